@@ -9,8 +9,9 @@ use bailiwick_storage::{FaultKind, IdentityExpectation, Storage};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use super::commands::{self, COMMANDS, Detail, Shell};
+use super::commands::{self, COMMANDS};
 use super::sandbox::Node;
+use super::shell::{Detail, Shell};
 use super::{Programs, Release, Sandbox, read};
 use crate::harness::{BOUND, enough, seed, until};
 
@@ -20,6 +21,14 @@ pub const STOPPED: &str = "stopped.tar.gz";
 pub const KILLED: &str = "killed.tar.gz";
 /// The archive of a backup with the content of [`STOPPED`].
 pub const BACKUP: &str = "backup.tar.gz";
+
+/// The transcript that leaves proposals and schedules pending in all three, if the release has it.
+pub(super) const PENDING: &str = "pending.txt";
+/// The transcript that approves or cancels what [`PENDING`] has left.
+pub(super) const RESOLVE: &str = "resolve.txt";
+/// The Unix time at which [`PENDING`] is recorded: 2090-01-01. A proposal lasts at most 30 days, so
+/// only one that was made in the far future stays pending.
+const FAR_FUTURE: u64 = 3_786_912_000;
 
 /// The transcript of reads that have the same answers on all three.
 const QUERIES: &str = "queries.txt";
@@ -63,9 +72,14 @@ impl From<NodeStatus> for Digest {
 
 /// Records `commands.txt`, and the data that it leaves.
 pub async fn record(release: &Release, programs: &Programs) {
-    let sandbox = Sandbox::new(release, programs, 1).await;
+    let mut sandbox = Sandbox::new(release, programs, 1).await;
     let mut node = sandbox.start(&[]).await;
     commands::run(&sandbox, COMMANDS, Detail::Shape).await.write(&release.directory);
+    if release.has(PENDING) {
+        node.stop().await;
+        record_pending(&mut sandbox).await;
+        node = sandbox.start(&[]).await;
+    }
     create_load_org(&sandbox.client()).await;
     commands::run(&sandbox, QUERIES, Detail::Values).await.write(&release.directory);
     if !release.is_first() {
@@ -91,6 +105,25 @@ pub async fn record(release: &Release, programs: &Programs) {
     let expected = serde_json::to_string(&Expected { stopped, killed, acknowledged });
     std::fs::write(release.directory.join(EXPECTED), expected.expect("JSON") + "\n")
         .expect("the file is written");
+
+    if release.has(RESOLVE) {
+        let sandbox = Sandbox::new(release, programs, 1).await;
+        let _node = start_from(&sandbox, STOPPED).await;
+        commands::run(&sandbox, RESOLVE, Detail::Shape).await.write(&release.directory);
+    }
+}
+
+/// Records [`PENDING`] in the far future. The replicated clock stays in the present, because it
+/// advances only when a time limit is reached, and `commands.txt` leaves none before then.
+async fn record_pending(sandbox: &mut Sandbox) {
+    sandbox.set_clock(Some(FAR_FUTURE)).await;
+    let node = sandbox.spawn(&sandbox.programs.node, 1, &[]);
+    // This process keeps the real time, so it would not accept the node's certificate.
+    let ready = "bailiwick org show harbour --at linearizable until:/org=harbour";
+    Shell::new(sandbox, Detail::Shape).run(ready).await;
+    commands::run(sandbox, PENDING, Detail::Shape).await.write(&sandbox.release.directory);
+    node.stop().await;
+    sandbox.set_clock(None).await;
 }
 
 /// Extracts an archived data directory, and starts a node on it.
@@ -189,9 +222,13 @@ async fn check_recovered(sandbox: &Sandbox, mut node: Node) {
     check_serves(sandbox, node).await;
 }
 
-/// Asserts that a node answers the recorded queries, takes a write, and leaves an intact audit log.
+/// Asserts that a node answers the recorded queries, resolves what is pending, takes a write, and
+/// leaves an intact audit log.
 async fn check_serves(sandbox: &Sandbox, node: Node) {
     sandbox.release.assert_compatible(&commands::run(sandbox, QUERIES, Detail::Values).await);
+    if sandbox.release.has(RESOLVE) {
+        sandbox.release.assert_compatible(&commands::run(sandbox, RESOLVE, Detail::Shape).await);
+    }
     assert!(create_store(&sandbox.client(), "after-upgrade").await, "a write failed");
     node.stop().await;
     sandbox.run_node_command(&["audit", "verify", "--data", DATA]).await;

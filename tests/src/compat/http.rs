@@ -1,70 +1,148 @@
-//! Observes the HTTP routes and metrics of a node that runs on a release's stopped data directory.
+//! Sends HTTP requests to the first node, and observes its routes and metrics.
 //!
-//! A step is `METHOD PATH [HEADER=VALUE]… [body=HEX]`. `$NAME` in a header is the token in
-//! `secrets/NAME.token`.
+//! A step is `METHOD PATH [FIELD=VALUE]…`. A path that starts with `plain:` goes to the plain
+//! listener.
+//!
+//! | Field | Meaning |
+//! |---|---|
+//! | `as=NAME` | The bearer token in `secrets/NAME.token` |
+//! | `json=TEXT`, `file=NAME`, `body=HEX` | The body |
+//! | Any other | A header, in which `$NAME` is the token in `secrets/NAME.token` |
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message;
 use serde_json::{Map, Value, json};
 
-use super::{Programs, Release, Sandbox, Transcript, data, read, shape};
+use super::shell::{Detail, Observed};
+use super::{Programs, Release, Sandbox, Transcript, commands, data, read, shape};
 use crate::harness::web::{Reply, Web};
 
-/// Runs the release's `http.txt`.
+/// The transcript that starts with the data of `commands.txt`.
+pub const HTTP: &str = "http.txt";
+
+/// Response headers whose values differ between two runs, or are prose.
+const VOLATILE: [&str; 9] = [
+    "content-disposition",
+    "etag",
+    "grpc-message",
+    "location",
+    "x-bailiwick-receipt",
+    "x-bailiwick-request-id",
+    "x-bailiwick-revision",
+    "x-bailiwick-staleness-ms",
+    "x-bailiwick-warnings",
+];
+
+/// Runs the release's `http.txt` on its stopped data directory.
 pub async fn observe(release: &Release, programs: &Programs) -> Transcript {
     let sandbox = Sandbox::new(release, programs, 1).await;
     let _node = data::start_from(&sandbox, data::STOPPED).await;
-    let mut transcript = release.transcript("http.txt");
-    for step in &mut transcript.steps {
-        step.result = describe(&send(&sandbox, &step.input).await);
-    }
-    transcript
+    commands::run(&sandbox, HTTP, Detail::Shape).await
 }
 
-async fn send(sandbox: &Sandbox, input: &str) -> Reply {
-    let words = shell_words::split(input).unwrap_or_else(|error| panic!("{input}: {error}"));
-    let [method, path, fields @ ..] = words.as_slice() else { panic!("no path: {input}") };
-    let mut headers = Vec::new();
+/// Sends the request of a step.
+pub(super) async fn send(sandbox: &Sandbox, method: &str, path: &str, fields: &[&str]) -> Observed {
+    let token = |name: &str| read(&sandbox.path(format!("secrets/{name}.token"))).trim().to_owned();
+    let mut headers = BTreeMap::new();
     let mut body = Vec::new();
     for field in fields {
-        let (name, value) = field.split_once('=').expect("HEADER=VALUE");
-        if name == "body" {
-            let byte = |at| u8::from_str_radix(&value[at..at + 2], 16).expect("hex digits");
-            body = (0..value.len()).step_by(2).map(byte).collect();
-        } else if let Some((prefix, token)) = value.split_once('$') {
-            let token = read(&sandbox.path(format!("secrets/{token}.token")));
-            headers.push((name, format!("{prefix}{}", token.trim())));
-        } else {
-            headers.push((name, value.to_owned()));
+        match field.split_once('=').expect("FIELD=VALUE") {
+            ("as", name) => {
+                headers.insert("authorization", format!("Bearer {}", token(name)));
+            }
+            ("json", text) => {
+                headers.entry("content-type").or_insert_with(|| "application/json".to_owned());
+                body = text.into();
+            }
+            ("file", name) => body = std::fs::read(sandbox.path(name)).expect("the file"),
+            ("body", hex) => {
+                let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hex digits");
+                body = (0..hex.len()).step_by(2).map(byte).collect();
+            }
+            (name, value) => {
+                let value = match value.split_once('$') {
+                    Some((prefix, name)) => format!("{prefix}{}", token(name)),
+                    None => value.to_owned(),
+                };
+                headers.insert(name, value);
+            }
         }
     }
     let headers: Vec<(&str, &str)> = headers.iter().map(|(name, v)| (*name, v.as_str())).collect();
-    let web = Web::new(&sandbox.addresses[0].web, Some(&sandbox.path("certs/ca.pem")));
-    web.send(method, path, &headers, body).await.unwrap_or_else(|error| panic!("{input}: {error}"))
+    let addresses = &sandbox.addresses[0];
+    let (web, path) = match path.strip_prefix("plain:") {
+        Some(path) => (Web::new(&addresses.plain, None), path),
+        None => (Web::new(&addresses.web, Some(&sandbox.path("certs/ca.pem"))), path),
+    };
+    let reply = web.send(method, path, &headers, body).await;
+    let reply = reply.unwrap_or_else(|error| panic!("{method} {path}: {error}"));
+    if reply.status >= 400 {
+        // The test harness shows this only if the test fails.
+        println!("$ {method} {path}\n{}", reply.text().trim_end());
+    }
+    describe(&reply)
 }
 
-fn describe(reply: &Reply) -> Value {
+fn describe(reply: &Reply) -> Observed {
     let mut headers = Map::new();
     for (name, value) in reply.headers.iter().chain(&reply.trailers) {
         let value = match name.as_str() {
             "date" | "content-length" => continue,
-            "x-bailiwick-revision" | "grpc-message" => Value::Null,
+            name if VOLATILE.contains(&name) => Value::Null,
             _ => value.to_str().expect("ASCII").into(),
         };
         headers.insert(name.to_string(), value);
     }
     let mut result = json!({"status": reply.status, "headers": headers});
+    let mut output = Value::Null;
     let content_type = reply.header("content-type").unwrap_or_default();
     if content_type.starts_with("application/openmetrics-text") {
         result["metrics"] = json!(metrics(&reply.text()));
     } else if content_type.starts_with("application/grpc") {
         let response = reply.body.get(GRPC_PREFIX_BYTES..).map(CheckResponse::decode);
         result["code"] = json!(response.and_then(|response| Some(response.ok()?.status?.code)));
+    } else if content_type.starts_with("text/csv") {
+        result["columns"] = json!(shape::columns(&reply.text()));
+    } else if content_type.starts_with("text/event-stream") {
+        result["events"] = shape::of(&events(&reply.text()));
     } else if let Ok(body) = serde_json::from_slice(&reply.body) {
-        result["json"] = shape::of(&body);
+        output = body;
+        if output["openapi"].is_string() {
+            result["operations"] = json!(operations(&output));
+        } else {
+            result["json"] = shape::of(&output);
+        }
     }
-    result
+    Observed { result, output }
+}
+
+/// Lists the names and the data of server-sent events.
+fn events(text: &str) -> Value {
+    let field = |line: &str| match line.split_once(": ")? {
+        ("event", name) => Some(name.into()),
+        ("data", data) => serde_json::from_str::<Value>(data).ok(),
+        _ => None,
+    };
+    text.lines().filter_map(field).collect()
+}
+
+/// Lists the operations of an OpenAPI document, each with its ID and with each of its parameters.
+/// Generated clients name their functions and arguments after these.
+fn operations(document: &Value) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    for (path, methods) in document["paths"].as_object().expect("paths") {
+        for (method, operation) in methods.as_object().expect("operations") {
+            let Some(id) = operation["operationId"].as_str() else { continue };
+            found.insert(format!("{id}: {method} {path}"));
+            for parameter in operation["parameters"].as_array().into_iter().flatten() {
+                let target = parameter["$ref"].as_str().and_then(|at| document.pointer(&at[1..]));
+                let name = target.unwrap_or(parameter)["name"].as_str().expect("a name");
+                found.insert(format!("{id}({name})"));
+            }
+        }
+    }
+    found
 }
 
 /// Lists the type of each metric, and each series with its labels. Bucket bounds may change.

@@ -1,36 +1,78 @@
 //! Runs every kind of command on a cluster in which old and new nodes must reach the same state.
 
 use bailiwick_client::Client;
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{MemberChange, MemberChangeRequest};
 
-use super::commands::{self, COMMANDS, Detail};
+use super::commands::{self, COMMANDS};
+use super::data::{PENDING, RESOLVE};
+use super::http::HTTP;
 use super::sandbox::Node;
-use super::{Programs, Release, Sandbox};
+use super::shell::{Detail, Shell};
+use super::{Programs, Release, Sandbox, Transcript};
 use crate::harness::{BOUND, until};
 
 const NODES: usize = 3;
+/// The steps are sent to node 1, which forwards their changes to this node.
+const LEADER: usize = 3;
 
-/// Runs the release's `commands.txt` on two old nodes and a new one, once with an old leader and
-/// once with a new leader. Asserts that all nodes have the same content and history.
+/// Runs the release's commands on two old nodes and a new one: once through a new node to an old
+/// leader, and once through an old node to a new leader. Asserts that all nodes have the same
+/// content and history.
 pub async fn check_commands(release: &Release, old: &Programs, new: &Programs) {
-    for leader in [1, NODES] {
+    let version = old.cluster_version().await;
+    for (upgraded, leader) in [(1, "old"), (LEADER, "new")] {
         let sandbox = Sandbox::new(release, old, NODES).await;
         let mut nodes: Vec<Node> =
             (1..=NODES).map(|id| sandbox.spawn(&old.node, id, &[])).collect();
         for node in &mut nodes {
             sandbox.ready(node).await;
         }
-        // An old leader must initialise the cluster, so that it starts at version 1.
-        assert_equal(&sandbox.client()).await;
-        nodes.pop().expect("the last node").stop().await;
-        let mut upgraded = sandbox.spawn(&new.node, NODES, &[]);
+        // An old leader must initialise the cluster, so that it starts at the release's version.
+        assert_equal(&sandbox.client(), &[1, 2, 3]).await;
+        nodes.remove(upgraded - 1).stop().await;
+        let mut upgraded = sandbox.spawn(&new.node, upgraded, &[]);
         sandbox.ready(&mut upgraded).await;
-        transfer_leadership(&sandbox.client(), leader).await;
 
-        commands::run(&sandbox, COMMANDS, Detail::Shape).await;
-        let revision = assert_equal(&sandbox.client()).await;
+        if version == ClusterVersion::V1 {
+            transfer_leadership(&sandbox.client(), LEADER).await;
+            commands::run(&sandbox, COMMANDS, Detail::Shape).await;
+        } else {
+            run_every_transcript(&sandbox, version).await;
+        }
+        let revision = assert_equal(&sandbox.client(), &[1, 2, 3]).await;
         assert!(revision > 10, "the commands made only {revision} revisions");
+
+        let remove = "bailiwick cluster remove 2 --yes";
+        assert_eq!(Shell::new(&sandbox, Detail::Shape).run(remove).await["exit"], 0, "{remove}");
+        let revision = assert_equal(&sandbox.client(), &[1, LEADER]).await;
+        eprintln!("   {leader} leader at cluster version {version}: equal at revision {revision}");
     }
+}
+
+/// Runs all transcripts that make changes, and asserts that each step ends as it was recorded.
+async fn run_every_transcript(sandbox: &Sandbox, version: ClusterVersion) {
+    for name in [COMMANDS, PENDING, HTTP, RESOLVE] {
+        transfer_leadership(&sandbox.client(), LEADER).await;
+        let observed = outcomes(commands::run(sandbox, name, Detail::Shape).await);
+        let recorded = outcomes(sandbox.release.transcript(name));
+        sandbox.release.assert_no_differences(recorded.differences(&observed));
+        let status = sandbox.client().node_status(LEADER - 1, false).await.expect("a status");
+        assert_eq!(status.state, "leader", "leadership moved during `{name}`");
+    }
+    let report = sandbox.client().version_report().await.expect("a report");
+    assert_eq!(report.cluster_version(), Some(version));
+}
+
+/// Keeps only the exit codes, statuses, errors and audited commands, because other output depends
+/// on the number of nodes and on the time.
+fn outcomes(mut transcript: Transcript) -> Transcript {
+    for fields in transcript.steps.iter_mut().filter_map(|step| step.result.as_object_mut()) {
+        let error = fields.remove("error").unwrap_or_else(|| "none".into());
+        fields.retain(|name, _| ["exit", "status", "commands"].contains(&name.as_str()));
+        fields.insert("error".to_owned(), error);
+    }
+    transcript
 }
 
 async fn transfer_leadership(client: &Client, to: usize) {
@@ -46,13 +88,14 @@ async fn transfer_leadership(client: &Client, to: usize) {
     .await;
 }
 
-/// Waits until all nodes report the same revision, content hash and history hash, and the cluster
+/// Waits until these nodes report the same revision, content hash and history hash, and the cluster
 /// is initialised. Returns the revision.
-async fn assert_equal(client: &Client) -> u64 {
+async fn assert_equal(client: &Client, nodes: &[usize]) -> u64 {
     until("all nodes are equal", BOUND, async || {
         let mut states = Vec::new();
-        for node in 0..NODES {
-            let status = client.node_status(node, true).await.map_err(|error| error.to_string())?;
+        for id in nodes {
+            let status =
+                client.node_status(id - 1, true).await.map_err(|error| error.to_string())?;
             states.push((status.revision.0, status.content_hash, status.history_hash));
         }
         states.dedup();

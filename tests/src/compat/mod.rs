@@ -5,9 +5,10 @@
 //! The recorder saves that transcript; a test compares it with the saved one.
 //!
 //! - `transcript` is the file format, and `shape` masks and compares values.
+//! - `shell` runs steps, and `sign_in` is the identity provider of those for single sign-on.
 //! - `sandbox` is a temporary directory with certificates, configuration files and nodes.
 //! - `commands`, `options`, `requests`, `http` and `data` check one interface each.
-//! - `formats` opens the data of each cluster version.
+//! - `formats` opens the data of each unreleased cluster version.
 //! - `proxy` records the RPC traffic between a client and a node.
 //! - `mixed` runs every command on a cluster of old and new nodes.
 //! - `rolling` upgrades a cluster behind nginx, under load.
@@ -23,6 +24,8 @@ pub mod requests;
 pub mod rolling;
 pub mod sandbox;
 mod shape;
+mod shell;
+mod sign_in;
 mod transcript;
 
 use std::path::{Path, PathBuf};
@@ -32,6 +35,8 @@ pub use transcript::{Step, Transcript};
 
 /// The first release. Its nodes apply log entries by other rules than all later ones.
 pub const FIRST_RELEASE: &str = "a176cde";
+/// The newest release. Its fixtures use every feature of its cluster version.
+pub const NEWEST_RELEASE: &str = "e555e51f";
 
 /// The fixtures of one release.
 #[derive(Clone, Debug)]
@@ -63,6 +68,11 @@ impl Release {
     /// whose log entries today's nodes can't apply.
     pub fn is_first(&self) -> bool {
         self.commit == FIRST_RELEASE
+    }
+
+    /// Returns whether the release has the fixture with this name.
+    pub fn has(&self, name: &str) -> bool {
+        self.directory.join(name).exists()
     }
 
     /// Reads one of the release's transcripts.

@@ -5,15 +5,18 @@ use std::collections::BTreeSet;
 use std::io::Read;
 
 use bailiwick_client::new_request_id;
-use bailiwick_rpc::api::CheckManyRequest;
+use bailiwick_rpc::api::{
+    AbilitiesRequest, AuditQuery, CheckManyRequest, DeniesRequest, MemberRef, OverviewPart,
+    OverviewRequest, RightsRequest, WhoCanRequest,
+};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::DeflateDecoder;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::commands::{Detail, Shell};
 use super::proxy::{Frames, Proxy, Upstream, Writes, method, read_frame, write_frame};
+use super::shell::{Detail, Shell};
 use super::{Programs, Release, Sandbox, Transcript, data, shape};
 use crate::harness::BOUND;
 
@@ -22,6 +25,8 @@ pub const REQUESTS: &str = "requests.txt";
 
 /// The step for the methods that only the client library calls.
 const LIBRARY: &str = "library";
+/// The same for the reports, from release e555e51f on.
+const LIBRARY_REPORTS: &str = "library reports";
 
 /// The first byte of a compressed reply.
 const COMPRESSED: u8 = 0xc1;
@@ -38,12 +43,13 @@ pub async fn record(release: &Release, programs: &Programs) -> Transcript {
     sandbox.write_profiles(&proxy.address);
     let mut transcript = release.transcript(REQUESTS);
     let mut shell = Shell::new(&sandbox, Detail::Shape);
+    shell.set("CLIENT", &proxy.address);
     let mut seen = BTreeSet::new();
     for step in &mut transcript.steps {
-        if step.input == LIBRARY {
-            call_library(&sandbox, &proxy.address).await;
-        } else {
-            shell.run(&step.input).await;
+        match step.input.as_str() {
+            LIBRARY => call_library(&sandbox, &proxy.address).await,
+            LIBRARY_REPORTS => call_library_reports(&sandbox, &proxy.address).await,
+            input => _ = shell.run(input).await,
         }
         let mut calls: Vec<Value> = proxy.take().iter().flat_map(calls).collect();
         // Most commands start with `Whoami`. Later `Backup` requests name the backup by its hash,
@@ -92,6 +98,25 @@ async fn call_library(sandbox: &Sandbox, address: &str) {
     };
     client.check_many(request).await.expect("decisions");
     client.node_status(0, true).await.expect("a status");
+}
+
+async fn call_library_reports(sandbox: &Sandbox, address: &str) {
+    let client = sandbox.client_of(vec![address.to_owned()]);
+    let org = || Some("harbour".parse().expect("a code"));
+    client.abilities(AbilitiesRequest {}).await.expect("abilities");
+    for part in [OverviewPart::Summary, OverviewPart::Traffic] {
+        let request = OverviewRequest { org: org(), part, ..OverviewRequest::default() };
+        client.overview(request).await.expect("an overview");
+    }
+    let subject = "user:bob".to_owned();
+    let request = RightsRequest { org: org(), subject, ..RightsRequest::default() };
+    client.rights(request).await.expect("rights");
+    client.member(MemberRef::Id(1)).await.expect("a member");
+    client.audit(AuditQuery { org: org(), ..AuditQuery::default() }).await.expect("entries");
+    client.denies(DeniesRequest { org: org(), ..DeniesRequest::default() }).await.expect("rows");
+    let (action, resource) = ("GET".to_owned(), "/v2/customers/42".to_owned());
+    let request = WhoCanRequest { org: org(), action, resource, ..WhoCanRequest::default() };
+    client.who_can(request).await.expect("subjects");
 }
 
 /// Pairs the requests of a connection with their replies.

@@ -8,9 +8,10 @@ use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use bailiwick_client::{Client, ClientConfig, Credential};
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::NodeStatus;
 use bailiwick_rpc::tls::KeyFiles;
 use bailiwick_rpc::token::Token;
@@ -19,10 +20,12 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use super::{Release, read};
-use crate::harness::{BOUND, ports, process, until};
+use crate::harness::{BOUND, Clock, ports, process, until};
 
 /// The token of the operator that the first step of `commands.txt` creates.
 const OPERATOR_TOKEN: &str = "secrets/operator.token";
+/// The certificate that is valid for every node. Older releases cannot create it.
+const SHARED_CERTIFICATE: &str = "certs/node.pem";
 
 /// The two programs under test. They may be of different versions.
 #[derive(Clone, Debug)]
@@ -37,6 +40,16 @@ impl Programs {
         let directory = std::path::absolute(directory).expect("a path");
         Self { node: directory.join("bailiwick-node"), cli: directory.join("bailiwick") }
     }
+
+    /// Returns the newest cluster version that the node supports.
+    pub async fn cluster_version(&self) -> ClusterVersion {
+        let printed = output(Command::new(&self.node).arg("--version").kill_on_drop(true)).await;
+        let text = String::from_utf8_lossy(&printed.stdout);
+        // Releases that predate cluster versions print no range.
+        let range = text.lines().find_map(|line| line.strip_prefix("cluster versions: "));
+        let newest = range.and_then(|range| range.rsplit(' ').next());
+        newest.map_or(ClusterVersion::V1, |text| ClusterVersion(text.parse().expect("a version")))
+    }
 }
 
 /// The addresses of a node's listeners.
@@ -45,6 +58,7 @@ pub struct Addresses {
     pub peer: String,
     pub client: String,
     pub web: String,
+    pub plain: String,
 }
 
 /// A directory that is removed on drop.
@@ -55,19 +69,30 @@ pub struct Sandbox {
     /// The addresses of each node; node 1 is first.
     pub addresses: Vec<Addresses>,
     directory: TempDir,
+    clock: Option<Clock>,
 }
 
 impl Sandbox {
     /// Prepares the files for a cluster of `nodes` nodes. Starts nothing.
     pub async fn new(release: &Release, programs: &Programs, nodes: usize) -> Self {
         let address = |port: u16| format!("127.0.0.1:{port}");
-        let addresses = ports::free(3 * nodes)
-            .chunks(3)
-            .map(|p| Addresses { peer: address(p[0]), client: address(p[1]), web: address(p[2]) })
+        let addresses = ports::free(4 * nodes)
+            .chunks(4)
+            .map(|p| Addresses {
+                peer: address(p[0]),
+                client: address(p[1]),
+                web: address(p[2]),
+                plain: address(p[3]),
+            })
             .collect();
         let directory = tempfile::tempdir().expect("a temporary directory");
-        let sandbox =
-            Self { release: release.clone(), programs: programs.clone(), addresses, directory };
+        let sandbox = Self {
+            release: release.clone(),
+            programs: programs.clone(),
+            addresses,
+            directory,
+            clock: None,
+        };
         for directory in ["secrets", "exported", ".config/bailiwick"] {
             fs::create_dir_all(sandbox.path(directory)).expect("a directory");
         }
@@ -76,26 +101,52 @@ impl Sandbox {
             fs::copy(entry.path(), sandbox.path(entry.file_name())).expect("a copy");
         }
 
-        let mut certs = sandbox.command(&programs.node);
-        certs.args(["certs", "--dir", "certs", "--cluster", "compat"]);
-        certs.args((1..=nodes).map(|id| format!("--node={id}=127.0.0.1")));
-        succeed(certs).await;
+        sandbox.create_certificates().await;
 
-        let members: Vec<String> = (1..)
-            .zip(&sandbox.addresses)
-            .map(|(id, a)| format!("{{ id = {id}, peer = {:?}, client = {:?} }}", a.peer, a.client))
-            .collect();
+        let version = programs.cluster_version().await.to_string();
+        let members = |identity: fn(usize) -> String| {
+            let member = |(id, own): (usize, &Addresses)| {
+                format!("{{ {}, peer = {:?}, client = {:?} }}", identity(id), own.peer, own.client)
+            };
+            (1..).zip(&sandbox.addresses).map(member).collect::<Vec<_>>().join(", ")
+        };
         for (id, own) in (1..).zip(&sandbox.addresses) {
             let config = read(&release.directory.join("node.toml"))
                 .replace("$NODE", &id.to_string())
                 .replace("$PEER", &own.peer)
                 .replace("$CLIENT", &own.client)
                 .replace("$WEB", &own.web)
-                .replace("$MEMBERS", &members.join(", "));
+                .replace("$PLAIN", &own.plain)
+                .replace("$VERSION", &version)
+                .replace("$MEMBERS", &members(|id| format!("id = {id}")))
+                .replace("$NAMED_MEMBERS", &members(|id| format!("id = {id}, name = 'n{id}'")));
             fs::write(sandbox.path(format!("node-{id}.toml")), config).expect("a configuration");
         }
         sandbox.write_profiles(&sandbox.addresses[0].client);
         sandbox
+    }
+
+    /// Sets the clock of the programs that start from now on to a Unix time, or back to the real
+    /// time, and replaces the certificates by ones that are valid then.
+    pub async fn set_clock(&mut self, unix_time: Option<u64>) {
+        self.clock = unix_time.map(|time| {
+            let clock = Clock::create(self.path("clock")).expect("libfaketime");
+            let now = UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs();
+            clock.set(&format!("+{}", time - now));
+            clock
+        });
+        fs::remove_dir_all(self.path("certs")).expect("the certificates are removed");
+        self.create_certificates().await;
+    }
+
+    async fn create_certificates(&self) {
+        let mut certs = self.command(&self.programs.node);
+        certs.args(["certs", "--dir", "certs", "--cluster", "compat"]);
+        certs.args((1..=self.addresses.len()).map(|id| format!("--node={id}=127.0.0.1")));
+        if read(&self.release.directory.join("node.toml")).contains(SHARED_CERTIFICATE) {
+            certs.arg("--shared=127.0.0.1");
+        }
+        succeed(certs).await;
     }
 
     /// Writes the release's client profiles, with the address that the command line connects to.
@@ -120,6 +171,7 @@ impl Sandbox {
         }
         command.current_dir(self.directory.path()).env("HOME", self.directory.path());
         command.env("BAILIWICK_PROFILE", "operator").env("NO_COLOR", "1");
+        command.envs(self.clock.iter().flat_map(Clock::environment));
         command.stdin(Stdio::null()).kill_on_drop(true);
         process::prepare(command.as_std_mut());
         command

@@ -10,9 +10,9 @@ const BYTES: &str = "<bytes>";
 
 /// Returns the shape of a value: its field names, its types and its codes.
 ///
-/// A code is a string without digits, spaces or punctuation, such as `store_unknown`, or the number
-/// in a field named `code`. Other scalars become placeholders, and arrays keep one element of each
-/// shape.
+/// A code is a string without digits, spaces or punctuation, such as `store_unknown`, the number in
+/// a field named `code`, or the boolean in a field named `decision`. Other scalars become
+/// placeholders, and arrays keep one element of each shape.
 pub fn of(value: &Value) -> Value {
     match value {
         Value::Null => Value::Null,
@@ -34,6 +34,7 @@ pub fn of(value: &Value) -> Value {
             let shape = |(name, value): (&String, &Value)| {
                 let shape = match (name.as_str(), value) {
                     ("code", Value::Number(_)) => value.clone(),
+                    ("decision", Value::Bool(_)) => value.clone(),
                     // Alarms depend on the machine, for example on its free disk space.
                     ("alarms", Value::Array(_)) => Value::Array(Vec::new()),
                     _ => of(value),
@@ -43,6 +44,11 @@ pub fn of(value: &Value) -> Value {
             Value::Object(fields.iter().map(shape).collect())
         }
     }
+}
+
+/// Returns the columns of a CSV file.
+pub fn columns(text: &str) -> Vec<&str> {
+    text.lines().next().unwrap_or_default().split(',').collect()
 }
 
 fn is_code(text: &str) -> bool {

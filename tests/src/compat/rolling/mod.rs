@@ -23,8 +23,8 @@ pub enum Shutdown {
     Kill,
 }
 
-/// Rolls a cluster forward, back and forward again, and then raises the cluster version. Prints a
-/// summary of each stage.
+/// Rolls a cluster forward, back and forward again, and then raises the cluster version if the new
+/// build has a later one. Prints a summary of each stage.
 ///
 /// # Panics
 /// If a check fails, an acknowledged change is lost or applied twice, or the nodes differ.
@@ -43,9 +43,11 @@ pub async fn check(old: &Programs, new: &Programs, shutdown: Shutdown) {
     roll::replace_nodes(&run, &stage, Build::New).await;
     run.verify(stage).await;
 
-    let stage = run.begin("cluster upgrade").await;
-    upgrade::raise_version(&run).await;
-    run.verify(stage).await;
+    if run.can_upgrade {
+        let stage = run.begin("cluster upgrade").await;
+        upgrade::raise_version(&run).await;
+        run.verify(stage).await;
+    }
 
     if shutdown == Shutdown::Kill {
         let mut stage = run.begin("kill all nodes").await;
@@ -53,14 +55,16 @@ pub async fn check(old: &Programs, new: &Programs, shutdown: Shutdown) {
         run.verify(stage).await;
     }
 
-    let stage = run.begin("restart at version 2").await;
+    let stage = run.begin("restart each leader").await;
     roll::restart_nodes(&run, &stage).await;
     run.verify(stage).await;
 
-    let stage = run.begin("refuse the old build").await;
-    old_build::check_data_is_refused(&run).await;
-    old_build::check_empty_node_is_refused(&mut run.cluster).await;
-    run.verify(stage).await;
+    if run.can_upgrade {
+        let stage = run.begin("refuse the old build").await;
+        old_build::check_data_is_refused(&run).await;
+        old_build::check_empty_node_is_refused(&mut run.cluster).await;
+        run.verify(stage).await;
 
-    upgrade::assert_upgraded_once(&run);
+        upgrade::assert_upgraded_once(&run);
+    }
 }

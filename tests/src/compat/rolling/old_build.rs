@@ -12,7 +12,7 @@ use super::run::{Build, ORG, Run};
 use crate::compat::copy_directory;
 use crate::harness::{BOUND, Cluster, until};
 
-/// Asserts that the old build exits on a version 2 data directory without changing its contents,
+/// Asserts that the old build exits on an upgraded data directory without changing its contents,
 /// and that the new build opens it again.
 pub async fn check_data_is_refused(run: &Run) {
     let id = 3;

@@ -30,13 +30,13 @@ pub async fn replace_nodes(run: &Run, stage: &Stage, build: Build) {
     stage.writers.acknowledged(LOAD_MIN).await;
     run.start_node(2, build).await;
     lead(run, stage, 2).await;
-    if build == Build::New {
+    if build == Build::New && run.can_upgrade {
         let refusal = upgrade::assert_refused(run).to_lowercase();
         assert!(refusal.contains("node 3"), "the refusal must name the old node: {refusal}");
     }
 
     lead(run, stage, 3).await;
-    if build == Build::New {
+    if build == Build::New && run.can_upgrade {
         upgrade::assert_refused(run);
     }
     run.shut_down(3);

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use bailiwick_policy::ids::Revision;
+use bailiwick_policy::version::ClusterVersion;
 
 use super::Shutdown;
 use super::checks::{API_KEY, Checks, SUBJECT, Tally};
@@ -31,6 +32,10 @@ pub struct Run {
     _nginx: Nginx,
     pub cluster: Cluster,
     pub shutdown: Shutdown,
+    /// The cluster version at the start, which is the newest one of the old build.
+    pub old_version: ClusterVersion,
+    /// Whether the new build supports a later cluster version.
+    pub can_upgrade: bool,
     /// The audited operations on the cluster in the finished stages.
     pub events: Vec<String>,
     old: Programs,
@@ -71,11 +76,14 @@ impl Run {
         let (key, revision) = Gateway::credential(&cluster.node(1).caller, ORG).await;
         cluster.reached(revision).await;
         let nginx = Nginx::start(&cluster, &key, API_KEY, SUBJECT);
+        let old_version = old.cluster_version().await;
         Self {
             checks: Checks::start(&nginx.address).await,
             _nginx: nginx,
             cluster,
             shutdown,
+            old_version,
+            can_upgrade: new.cluster_version().await > old_version,
             events: Vec::new(),
             old: old.clone(),
             new: new.clone(),

@@ -16,10 +16,11 @@ pub fn assert_refused(run: &Run) -> String {
     ran.stdout + &ran.stderr
 }
 
-/// Raises the cluster version from 1 to 2.
+/// Raises the cluster version.
 pub async fn raise_version(run: &Run) {
     let cli = run.cluster.cli(ORG);
-    assert_eq!(upgrade::cluster_version(&cli), Some(1), "the version must not rise by itself");
+    let old_version = Some(run.old_version.0.into());
+    assert_eq!(upgrade::cluster_version(&cli), old_version, "the version must not rise by itself");
     if run.shutdown == Shutdown::Kill {
         kill_leader_during_upgrade(run).await;
     } else {
@@ -41,7 +42,8 @@ async fn kill_leader_during_upgrade(run: &Run) {
     // A dry run takes about as long as the command needs to reach the point of proposing.
     let dry_runs = (0..3).map(|_| cli.expect(0, &["cluster", "upgrade", "--dry-run"]).took);
     let preparation = dry_runs.min().expect("three runs");
-    assert_eq!(upgrade::cluster_version(&cli), Some(1), "a dry run must change nothing");
+    let old_version = Some(run.old_version.0.into());
+    assert_eq!(upgrade::cluster_version(&cli), old_version, "a dry run must change nothing");
     let leader = cluster.leader().await;
     let set_delay = |delay: Duration| {
         cluster.nodes().iter().for_each(|node| node.process.slow_sync().set(delay));
