@@ -14,11 +14,20 @@ mod codes_4a0de200;
 #[path = "../../compat/4a0de200/program.rs"]
 mod program_4a0de200;
 
+#[rustfmt::skip]
+#[path = "../../compat/e555e51f/api.rs"]
+mod api_e555e51f;
+#[path = "../../compat/e555e51f/codes.rs"]
+mod codes_e555e51f;
+
 use std::collections::BTreeSet;
 
+use bailiwick_policy::attachment::AttachmentKind;
+use bailiwick_policy::ids::Revision;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_tests::compat::{
-    FIRST_RELEASE, Programs, Release, Sandbox, commands, data, formats, http, options, requests,
+    FIRST_RELEASE, NEWEST_RELEASE, Programs, Release, Sandbox, commands, data, formats, http,
+    options, requests,
 };
 use bailiwick_tests::harness::Cluster;
 use clap::CommandFactory;
@@ -63,19 +72,35 @@ async fn recorded_requests_get_replies_with_every_recorded_field() {
     }
 }
 
-#[test]
-fn the_recorded_requests_call_every_method_of_4a0de200() {
-    let steps = Release::new("4a0de200").transcript(requests::REQUESTS).steps;
+/// The methods of the services `Check`, `Admin`, `Browse` and `Cluster`.
+const METHODS_OF_4A0DE200: &str = "\
+    Check CheckMany Explain Submit Outcome Preview Faults Inverse Whoami List Get Watch Audit \
+    AuditEntry Diff Denies Usage Suggest WhoCan WhatCan EffectiveScopes Holdings Lint Status Node \
+    ChangeMembers Backup";
+
+/// The methods of the services `Reports`, `Versions` and `SingleSignOn`.
+const METHODS_SINCE_E555E51F: &str = "\
+    Matrix Holders RevisionAt DecisionHistory CheckAssuming Denials Reviews Review Rights \
+    Abilities Overview AuditFeed ObjectHistory VerifyAudit Attachments Directories Select \
+    Schedules Report Upgrade Member Issuers SignIn Refresh SignOut";
+
+/// Returns the methods that have a successful call in a release's recorded requests.
+fn recorded_methods(commit: &str) -> BTreeSet<String> {
+    let steps = Release::new(commit).transcript(requests::REQUESTS).steps;
     let calls = steps.iter().flat_map(|step| step.result.as_array().expect("calls"));
-    let succeeded = calls.filter(|call| {
+    let succeeded = calls.filter_map(|call| {
         let method = call["method"].as_str().expect("a method");
-        !call["reply"]["message"]["Ok"][method]["Ok"].is_null()
+        (!call["reply"]["message"]["Ok"][method]["Ok"].is_null()).then(|| method.to_owned())
     });
-    let methods: BTreeSet<&str> = succeeded.filter_map(|call| call["method"].as_str()).collect();
-    let all = "Check CheckMany Explain Submit Outcome Preview Faults Inverse Whoami List Get Watch \
-               Audit AuditEntry Diff Denies Usage Suggest WhoCan WhatCan EffectiveScopes Holdings \
-               Lint Status Node ChangeMembers Backup";
-    assert_eq!(methods, all.split(' ').collect());
+    succeeded.collect()
+}
+
+#[test]
+fn the_recorded_requests_call_every_method() {
+    let mut all: BTreeSet<String> = METHODS_OF_4A0DE200.split(' ').map(str::to_owned).collect();
+    assert_eq!(recorded_methods("4a0de200"), all);
+    all.extend(METHODS_SINCE_E555E51F.split(' ').map(str::to_owned));
+    assert_eq!(recorded_methods("e555e51f"), all);
 }
 
 #[tokio::test]
@@ -123,9 +148,39 @@ async fn a_backup_is_restored() {
 }
 
 #[tokio::test]
-async fn the_data_of_every_later_cluster_version_opens() {
+async fn the_data_of_e555e51f_has_every_kind_of_attachment_and_record() {
     let _turn = Cluster::turn().await;
-    for version in ClusterVersion::V2.0..=VersionRange::SUPPORTED.max.0 {
+    let sandbox = Sandbox::new(&Release::new("e555e51f"), &programs(), 1).await;
+    let _node = data::start_from(&sandbox, data::STOPPED).await;
+    let client = sandbox.client();
+    let last = client.node_status(0, false).await.expect("a status").revision;
+    let mut stored = BTreeSet::new();
+    for revision in (1..=last.0).map(Revision) {
+        for change in client.audit_entry(revision).await.expect("an entry").changes {
+            if let Some(object) = change.before {
+                stored.remove(&object.id());
+            }
+            stored.extend(change.after.map(|object| object.id()));
+        }
+    }
+    let attachments: BTreeSet<_> =
+        stored.iter().filter_map(|id| Some(id.as_attachment()?.0)).collect();
+    assert_eq!(attachments, AttachmentKind::ALL.into());
+    let records: BTreeSet<_> =
+        stored.iter().filter_map(|id| Some(id.as_record()?.kind())).collect();
+    assert_eq!(records, ["review", "review-user", "schedule"].into());
+}
+
+#[tokio::test]
+async fn every_cluster_version_has_data_that_opens() {
+    let _turn = Cluster::turn().await;
+    let sandbox = Sandbox::new(&Release::new(NEWEST_RELEASE), &programs(), 1).await;
+    let node = data::start_from(&sandbox, data::STOPPED).await;
+    let report = sandbox.client().version_report().await.expect("a report");
+    node.stop().await;
+    let released = ClusterVersion::V2;
+    assert_eq!(report.cluster_version(), Some(released));
+    for version in (released.0..=VersionRange::SUPPORTED.max.0).skip(1) {
         formats::check(ClusterVersion(version), &programs()).await;
     }
 }

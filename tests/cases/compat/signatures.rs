@@ -43,6 +43,36 @@ macro_rules! variants {
     };
 }
 
+/// The struct, which has further fields or may gain some, has these public fields.
+macro_rules! fields {
+    ($name:ty { $($field:tt: $type:ty),* }) => {
+        const _: fn($name) = |value| {
+            $(
+                let found = $crate::compat::signatures::type_of(&value.$field);
+                let _: std::marker::PhantomData<$type> = found;
+            )*
+        };
+    };
+}
+
+/// The enum, which may gain variants, has these variants and fields.
+macro_rules! some_variants {
+    ($name:ty { $($variant:ident $({ $($field:tt: $type:ty),* })?),* }) => {
+        const _: fn($name) = |value| {
+            type Enum = $name;
+            $(
+                if let Enum::$variant { $($($field: _,)*)? .. } = &value {}
+                $($(
+                    if let Enum::$variant { $field: field, .. } = &value {
+                        let found = $crate::compat::signatures::type_of(field);
+                        let _: std::marker::PhantomData<$type> = found;
+                    }
+                )*)?
+            )*
+        };
+    };
+}
+
 /// The function or method can be called like this. The future of an `async` one is `Send`.
 macro_rules! function {
     (async $($name:ident)::+($($argument:ident: $type:ty),*) -> $output:ty) => {

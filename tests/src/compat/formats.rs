@@ -1,24 +1,19 @@
-//! Data fixtures of the cluster versions after 1, in `tests/formats/`. They hold what the commands
-//! of a release's fixtures leave in a new cluster of that version.
-
-use std::path::PathBuf;
+//! Data fixtures of the cluster versions that no release has yet, in `tests/formats/`. They hold
+//! what the commands of the newest release leave in a new cluster of that version.
 
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 
-use super::{Programs, Release, copy_directory, data};
-
-/// The release whose commands and configuration the fixtures use.
-const BASE: &str = "4a0de200";
+use super::{NEWEST_RELEASE, Programs, Release, copy_directory, data};
 
 /// Asserts that a stopped directory, a killed one and a backup of this version open whole. With
 /// `GOLDEN_ADD=1`, records the fixtures of the newest version if they are missing.
 pub async fn check(version: ClusterVersion, programs: &Programs) {
     let scratch = tempfile::tempdir().expect("a temporary directory");
-    let base = Release::new(BASE);
+    let base = Release::new(NEWEST_RELEASE);
     copy_directory(&base.directory, scratch.path());
     let release = Release { directory: scratch.path().to_owned(), ..base };
 
-    let fixtures = directory(version);
+    let fixtures = crate::tidy::root().join(format!("tests/formats/cluster-version-{version}"));
     if !fixtures.exists() {
         assert!(
             version == VersionRange::SUPPORTED.max && std::env::var_os("GOLDEN_ADD").is_some(),
@@ -35,8 +30,4 @@ pub async fn check(version: ClusterVersion, programs: &Programs) {
     data::check_stopped(&release, programs).await;
     data::check_killed(&release, programs).await;
     data::check_backup(&release, programs).await;
-}
-
-fn directory(version: ClusterVersion) -> PathBuf {
-    crate::tidy::root().join(format!("tests/formats/cluster-version-{version}"))
 }
