@@ -145,12 +145,15 @@ fn operations(document: &Value) -> BTreeSet<String> {
     found
 }
 
-/// Lists the type of each metric, and each series with its labels. Bucket bounds may change.
+/// Lists the type of each metric, and each series with its labels. Bucket bounds may change,
+/// and so may the values of the labels that identify the build.
 fn metrics(text: &str) -> BTreeSet<&str> {
     let mut found = BTreeSet::new();
     for line in text.lines() {
         if let Some(metric) = line.strip_prefix("# TYPE ") {
             found.insert(metric);
+        } else if let Some(labels) = line.strip_prefix("bailiwick_build_info{") {
+            found.extend(labels.split(',').filter_map(|label| label.split('=').next()));
         } else if let Some((series, _)) = line.rsplit_once(' ').filter(|_| !line.starts_with('#')) {
             found.insert(series.find("{le=").map_or(series, |at| &series[..at + "{le".len()]));
         }

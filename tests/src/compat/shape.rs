@@ -35,6 +35,8 @@ pub fn of(value: &Value) -> Value {
                 let shape = match (name.as_str(), value) {
                     ("code", Value::Number(_)) => value.clone(),
                     ("decision", Value::Bool(_)) => value.clone(),
+                    // A build from a source archive has no commit.
+                    ("commit", _) => Value::Null,
                     // Alarms depend on the machine, for example on its free disk space.
                     ("alarms", Value::Array(_)) => Value::Array(Vec::new()),
                     _ => of(value),
