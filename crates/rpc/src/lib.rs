@@ -2,7 +2,7 @@
 //! be asked. It knows neither what a command means nor that there is more than one node.
 //!
 //! Read in this order: `limits`; `codec` and `transport` are bytes; `token`, `identity`, `certs`, `tls` and `renewal` are who;
-//! `preface`, `compatibility`, `net`, `connect`, `accept` and `server` are how two come together; `api`, `reports` and `services` are
+//! `preface`, `compatibility`, `net`, `connect`, `accept` and `server` are how two come together; `api`, `reports`, `call` and `services` are
 //! what callers say, `peer` and `discovery` are what nodes say to each other.
 
 pub mod limits;
@@ -29,6 +29,7 @@ pub mod preface;
 pub mod server;
 
 pub mod api;
+pub mod call;
 pub mod discovery;
 pub mod peer;
 pub mod reports;

@@ -175,3 +175,12 @@ pub trait SingleSignOn {
     /// Revokes the sign-in that has this token.
     async fn sign_out(token: Token) -> Result<api::SignOutReply, api::ApiError>;
 }
+
+/// Every read in the [table of reads](crate::call). The requests of the other services are released
+/// enums, which cannot gain variants, so new reads are served only here.
+#[tarpc::service]
+pub trait Calls {
+    /// Serves the read with this name, or fails with `unsupported` if the node does not know it.
+    /// The body and the result are MessagePack with named fields.
+    async fn call(name: String, body: ByteBuf) -> Result<ByteBuf, api::ApiError>;
+}

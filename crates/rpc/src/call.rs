@@ -1,0 +1,128 @@
+//! The table of reads. Each is a request type with a name and a reply type, and is served by the
+//! one method of the [`Calls`](crate::services::Calls) service, so a new read needs no new method.
+
+mod requests;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_bytes::ByteBuf;
+
+pub use requests::*;
+
+use crate::api::*;
+use crate::codec;
+
+/// The name of the [`Calls`](crate::services::Calls) service. Nodes up to release e555e51f do not
+/// offer it.
+pub const CALL_SERVICE: &str = "call";
+
+/// Passes the table of reads to a macro, which needs the items of [`api`](crate::api) and
+/// [`call`](crate::call) in scope. Names are part of the wire protocol.
+///
+/// `bailiwick-reads` implements the reads under `policy`. The node implements those under `node`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! with_calls {
+    ($callback:ident) => {
+        $callback! {
+            policy {
+                "abilities": AbilitiesRequest => AbilitiesReply,
+                "attachments": AttachmentsRequest => AttachmentsReply,
+                "audit": AuditQuery => AuditReply,
+                "audit_entry": AuditEntryRequest => AuditEntry,
+                "decision_history": DecisionHistoryRequest => DecisionHistoryReply,
+                "denials": DenialsRequest => DenialsReply,
+                "denies": DeniesRequest => DeniesReply,
+                "diff": DiffRequest => DiffReply,
+                "directories": DirectoriesRequest => DirectoriesReply,
+                "effective_scopes": ScopesRequest => ScopesReply,
+                "faults": FaultsRequest => FaultsReply,
+                "get": GetRequest => GetReply,
+                "holders": HoldersRequest => HoldersReply,
+                "holdings": HoldingsRequest => HoldingsReply,
+                "inverse": InverseRequest => ByteBuf,
+                "lint": LintRequest => LintReply,
+                "list": ListRequest => ListReply,
+                "matrix": MatrixRequest => MatrixReply,
+                "object_history": HistoryRequest => HistoryReply,
+                "outcome": OutcomeRequest => OutcomeReply,
+                "overview": OverviewRequest => OverviewReply,
+                "preview": PreviewRequest => PreviewReply,
+                "review": ReviewRequest => ReviewReply,
+                "reviews": ReviewsRequest => ReviewsReply,
+                "revision_at": RevisionAtRequest => RevisionAtReply,
+                "rights": RightsRequest => RightsReply,
+                "schedules": SchedulesRequest => SchedulesReply,
+                "suggest": SuggestRequest => SuggestReply,
+                "usage": UsageRequest => UsageReply,
+                "what_can": WhatCanRequest => WhatCanReply,
+                "who_can": WhoCanRequest => WhoCanReply,
+                "whoami": WhoAmIRequest => WhoAmI,
+            }
+            node {
+                "audit_feed": AuditFeedRequest => AuditFeedReply,
+                "check": CheckRequest => CheckReply,
+                "check_assuming": AssumedChecksRequest => AssumedChecksReply,
+                "explain": ExplainRequest => ExplainReply,
+                "member": MemberRef => MemberDetails,
+                "status": StatusRequest => ClusterStatus,
+                "verify_audit": VerifyAuditRequest => AuditVerification,
+                "versions": VersionsRequest => VersionReport,
+                "watch": WatchRequest => WatchReply,
+            }
+        }
+    };
+}
+
+/// A request that changes nothing, and can therefore be repeated on any node. This trait is sealed.
+pub trait Call: sealed::Sealed + Serialize + DeserializeOwned + Send + Sync + 'static {
+    /// The name of the read on the wire.
+    const NAME: &'static str;
+    /// The reply to the request.
+    type Reply: Serialize + DeserializeOwned + Send + 'static;
+}
+
+mod sealed {
+    pub trait Sealed {}
+}
+
+macro_rules! declare {
+    ($($section:ident { $($name:literal: $request:ty => $reply:ty,)* })*) => {
+        $($(
+            impl sealed::Sealed for $request {}
+
+            impl Call for $request {
+                const NAME: &'static str = $name;
+                type Reply = $reply;
+            }
+        )*)*
+
+        /// The names of all reads.
+        #[doc(hidden)]
+        pub const NAMES: &[&str] = &[$($($name,)*)*];
+    };
+}
+with_calls!(declare);
+
+/// Encodes a request or a reply as the body of a call.
+pub fn encode_body(message: &impl Serialize) -> Result<ByteBuf, codec::CodecError> {
+    Ok(ByteBuf::from(Vec::from(codec::encode(message)?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_read_has_its_own_name() {
+        assert_eq!(BTreeSet::from_iter(NAMES).len(), NAMES.len());
+    }
+
+    #[test]
+    fn a_request_without_fields_accepts_those_of_a_newer_client() {
+        let newer = encode_body(&StatusRequest::new(true)).unwrap();
+        assert_eq!(codec::decode(&newer), Ok(WhoAmIRequest::new()));
+    }
+}

@@ -1,0 +1,63 @@
+//! Request types for the reads whose methods in the older services take plain arguments.
+
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::query::ListQuery;
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+
+use crate::api::{At, AuditQuery, CheckRequest, RowFault};
+
+macro_rules! requests {
+    ($($(#[$attribute:meta])* $name:ident { $($field:ident: $kind:ty),* })*) => {$(
+        $(#[$attribute])*
+        #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+        #[non_exhaustive]
+        pub struct $name {
+            $(pub $field: $kind,)*
+        }
+
+        impl $name {
+            /// Creates the request.
+            pub fn new($($field: $kind),*) -> Self {
+                Self { $($field),* }
+            }
+        }
+    )*};
+}
+
+requests! {
+    /// Reads one audit log entry with its changes.
+    AuditEntryRequest { revision: Revision }
+    /// Compares two revisions of an organisation. Either may be the older.
+    DiffRequest { org: Option<OrgCode>, from: Revision, to: Revision }
+    /// Decides a check, and explains the decision.
+    ExplainRequest { check: CheckRequest }
+    /// Finds every invalid row of an encoded command that imports rows.
+    FaultsRequest { command: ByteBuf }
+    /// Reads one object.
+    GetRequest { id: ObjectId, at: At }
+    /// Reads a page of the audit log, with the entries that changed the relations of its object.
+    HistoryRequest { query: AuditQuery }
+    /// Returns the encoded command that would undo an audit log entry.
+    InverseRequest { of: Revision }
+    /// Finds likely mistakes in an organisation's policy.
+    LintRequest { org: Option<OrgCode> }
+    /// Reads a window of a list.
+    ListRequest { query: ListQuery, at: At }
+    /// Returns the outcome of an earlier change by the same credential.
+    OutcomeRequest { id: RequestId }
+    /// Returns the status of every member. With `hashes`, each member hashes its whole state.
+    StatusRequest { hashes: bool }
+    /// Has every member verify the hash chain of its audit log.
+    #[derive(Default)]
+    VerifyAuditRequest {}
+    /// Returns the build and the cluster version of every member.
+    #[derive(Default)]
+    VersionsRequest {}
+    /// Describes the caller's credential.
+    #[derive(Default)]
+    WhoAmIRequest {}
+}
+
+/// The revision at which rows were validated, and the invalid ones.
+pub type FaultsReply = (Revision, Vec<RowFault>);
