@@ -1,4 +1,5 @@
-//! The calls of the services, each with a time limit that suits it.
+//! The methods of the released services, each with a time limit that suits it. New reads have no
+//! method of their own: [`Client::call`] sends them.
 
 use std::time::Duration;
 
@@ -115,7 +116,13 @@ impl Client {
         &self,
         command: &Command,
     ) -> Result<(Revision, Vec<RowFault>), ClientError> {
-        let command = encode_command(command)?;
+        self.faults_of_encoded(encode_command(command)?).await
+    }
+
+    pub(crate) async fn faults_of_encoded(
+        &self,
+        command: ByteBuf,
+    ) -> Result<(Revision, Vec<RowFault>), ClientError> {
         self.read::<Changes, _, _, _>(self.slow(), call!(faults, command)).await
     }
 
@@ -414,7 +421,7 @@ impl Client {
     }
 
     /// The time limits of calls that take long to compute: one node may use the usual time of all. If it is silent, another has as much.
-    fn slow(&self) -> TimeLimits {
+    pub(crate) fn slow(&self) -> TimeLimits {
         let usual = self.limits().whole;
         TimeLimits { whole: 2 * usual, attempt: usual, measures: false }
     }

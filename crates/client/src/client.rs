@@ -12,6 +12,7 @@ use arc_swap::ArcSwap;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
 use bailiwick_rpc::api::{ApiError, SubmitRequest, encode_command};
+use bailiwick_rpc::call::CALL_SERVICE;
 use bailiwick_rpc::codec::{NO_ROOM, context_within};
 use bailiwick_rpc::connect::{ConnectError, connect};
 use bailiwick_rpc::pool::Link;
@@ -367,6 +368,11 @@ impl Client {
                 Ok(Err(no)) if is_passing(&no) => {
                     round.refused(&no, until).await;
                     last_no = Some(no);
+                }
+                // During a rolling upgrade, another node may know the read.
+                Ok(Err(no)) if S::NAME == CALL_SERVICE && no.code == ApiError::UNSUPPORTED => {
+                    is_unsupported = true;
+                    last_no.get_or_insert(no);
                 }
                 Ok(Err(no)) => return Err(ClientError::Api(no)),
                 // During a rolling upgrade, another node may offer the service.

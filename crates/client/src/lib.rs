@@ -31,6 +31,7 @@ mod clock;
 pub mod config;
 mod deprecated;
 pub mod error;
+mod generic;
 pub mod health;
 #[doc(hidden)]
 pub mod pool;

@@ -11,6 +11,7 @@ use bailiwick_rpc::api::{
 use bailiwick_rpc::connect::Connected;
 use bailiwick_rpc::pool::{self, Link};
 use bailiwick_rpc::preface::Accepted;
+use bailiwick_rpc::services::CallsClient;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio_util::task::TaskTracker;
@@ -101,6 +102,8 @@ services! {
     Versioning, "versions", true, VersionsClient, versions;
     /// The service for single sign-on.
     SigningIn, "sign-in", true, SingleSignOnClient, sign_in;
+    /// The service for the reads that have no method of their own.
+    Calling, "call", true, CallsClient, call;
 }
 
 /// An open connection, as its users see it.

@@ -12,11 +12,13 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::limits::REQUEST_KEPT_MS;
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::CALL_SERVICE;
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::net::{Net, Tcp};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler, Limits, NodeName, Stats, serve_connections};
+use bailiwick_rpc::services::Calls;
 use bailiwick_rpc::tls::{CallerTls, KeyFiles, NodeFiles};
 use bailiwick_rpc::token::Token;
 use futures::future::BoxFuture;
@@ -28,6 +30,9 @@ use tokio_util::sync::CancellationToken;
 
 /// Longer than anything here takes; a test that needs it has failed.
 pub const PATIENCE: Duration = Duration::from_secs(20);
+
+/// The ID of the node that predates the call service.
+pub const NODE_WITHOUT_CALLS: u64 = 1;
 
 /// How a node treats its next requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -243,7 +248,10 @@ impl Handler<CallerIdentity> for Mind {
     type Admitted = ();
 
     fn services(&self) -> &[&'static str] {
-        &SERVICES
+        if self.id == NODE_WITHOUT_CALLS {
+            return &SERVICES;
+        }
+        &["check", "admin", "browse", "cluster", CALL_SERVICE]
     }
 
     fn stale_after_ms(&self) -> Option<u64> {
@@ -267,6 +275,7 @@ impl Handler<CallerIdentity> for Mind {
             "admin" => Box::pin(connection.run(Admin::serve(mind))),
             "browse" => Box::pin(connection.run(Browse::serve(mind))),
             "cluster" => Box::pin(connection.run(Cluster::serve(mind))),
+            CALL_SERVICE => Box::pin(connection.run(Calls::serve(mind))),
             other => panic!("nothing here asks for `{other}`"),
         }
     }
@@ -303,6 +312,16 @@ impl Mind {
 
 fn unasked<T>() -> Result<T, ApiError> {
     Err(ApiError::new(ApiError::NOT_FOUND, "the tests don't ask this"))
+}
+
+impl Calls for Mind {
+    /// Node N knows one read, `echo-N`.
+    async fn call(self, _: Context, name: String, body: ByteBuf) -> Result<ByteBuf, ApiError> {
+        if name == format!("echo-{}", self.id) {
+            return Ok(body);
+        }
+        Err(ApiError::new(ApiError::UNSUPPORTED, "unknown read"))
+    }
 }
 
 impl Check for Mind {

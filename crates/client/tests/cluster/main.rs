@@ -9,6 +9,7 @@
 )]
 
 mod authz;
+mod calling;
 mod failing_over;
 mod fake;
 mod sessions;
