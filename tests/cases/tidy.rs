@@ -89,7 +89,7 @@ fn shared_crates_are_built_without_raft_rocksdb_or_a_terminal() {
     let banned = ["openraft", "rocksdb", "librocksdb-sys", "clap", "ratatui", "crossterm"];
     let everything = dependencies("bailiwick-tests");
     assert!(banned.iter().all(|name| everything.contains(*name)), "the names are outdated");
-    for package in ["bailiwick-pdp", "bailiwick-admin"] {
+    for package in ["bailiwick-pdp", "bailiwick-reads", "bailiwick-admin"] {
         let used = dependencies(package);
         let found: Vec<_> = banned.iter().filter(|name| used.contains(**name)).collect();
         assert!(found.is_empty(), "`{package}` depends on {found:?}");

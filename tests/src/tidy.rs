@@ -176,6 +176,7 @@ pub fn edge_faults(
         faults.extend(
             allowed
                 .difference(&edges.normal)
+                .filter(|unused| !edges.dev.contains(*unused))
                 .map(|used| format!("`{name}` may use `{used}`, and doesn't: mend the table")),
         );
         // The tests of a crate may use the crate itself.

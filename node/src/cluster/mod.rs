@@ -64,7 +64,6 @@ pub(crate) use certificates::reload as reload_certificates;
 pub(crate) use discovery::WaitingNode;
 pub(crate) use peer_api::PeerApi;
 pub(crate) use peer_health::PeerHealth;
-pub(crate) use planner::preview_digest;
 #[cfg(test)]
 pub(crate) use planner::{Verdict, compare_preview, preview_outdated};
 use propose::new_request_id;

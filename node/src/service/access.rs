@@ -9,9 +9,9 @@ use bailiwick_pdp::consistency::ReadView;
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::credential::PlatformRole;
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::view::Viewer;
+use bailiwick_reads::{Caller, Callers};
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::transport::MessageMemory;
@@ -40,6 +40,18 @@ pub(super) enum Access {
     Backup,
     /// Operators. The text completes "only a platform operator may …".
     Operator(&'static str),
+}
+
+impl From<Callers> for Access {
+    fn from(callers: Callers) -> Self {
+        match callers {
+            Callers::Any => Self::Any,
+            Callers::Users => Self::Browse,
+            Callers::Subjects => Self::Subject,
+            Callers::Auditors => Self::Audit,
+            Callers::Operators(action) => Self::Operator(action),
+        }
+    }
 }
 
 impl Access {
@@ -194,37 +206,9 @@ impl Context {
         self.service.pdp.reauthenticate(&self.principal)
     }
 
-    /// Fails if the request names another organisation than the caller's own.
-    pub fn ensure_own_org(&self, requested: Option<&OrgCode>) -> Result<(), Error> {
-        match (requested, self.viewer().org()) {
-            (Some(requested), Some(own)) if requested != own => {
-                Err(Error::org_not_found(requested))
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// The organisation that a request is about, if the caller may see it.
-    pub fn resolve_org(&self, requested: Option<OrgCode>) -> Result<OrgCode, Error> {
-        let org =
-            requested.or_else(|| self.viewer().org().cloned()).ok_or_else(Error::org_required)?;
-        if self.viewer().sees_org(org.as_str()) && self.latest().state.orgs.contains_key(&org) {
-            Ok(org)
-        } else {
-            Err(Error::org_not_found(org))
-        }
-    }
-
-    /// The organisation that a request is about, if the caller may see all of it.
-    pub fn resolve_whole_org(&self, requested: Option<OrgCode>) -> Result<OrgCode, Error> {
-        let org = self.resolve_org(requested)?;
-        if self.viewer().sees_all(&self.latest().state, org.as_str()) {
-            return Ok(org);
-        }
-        Err(Error::Forbidden(format!(
-            "this request covers all of organisation `{org}`: only its owners and platform \
-             operators can make it"
-        )))
+    /// The caller, with the rights that it has now.
+    pub fn caller(&self) -> Caller {
+        Caller { viewer: self.viewer.clone(), latest: self.latest() }
     }
 }
 

@@ -39,7 +39,7 @@ impl Service {
         after: Option<(Revision, Option<Receipt>)>,
     ) -> Result<(ChangeStream, Vec<WatchEvent>), Error> {
         let cx = self.admit(caller, Access::Browse, 0).await?;
-        let org = Some(cx.resolve_org(Some(org))?);
+        let org = Some(cx.caller().resolve_org(Some(org))?);
         let slot = self.0.stream_slots.acquire(&cx.viewer().credential)?;
         let (from, receipt) = after.unzip();
         let receipt = receipt.flatten();

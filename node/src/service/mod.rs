@@ -4,13 +4,12 @@
 //! `access`, which authenticates, applies quotas and authorizes. The handlers in the other modules
 //! need the [`access::Context`] that only this step produces, so no API can skip it. Callers of
 //! `sign_in` have no credential yet, so that module has its own admission.
+//!
+//! The reads of the policy are in `bailiwick_reads`. `read` admits them, and `host` supplies their
+//! inputs.
 
-mod abilities;
 mod access;
-mod advice;
-mod attachments;
 mod audit;
-mod browse;
 mod change_stream;
 mod client_certificates;
 mod credential_expiry;
@@ -19,20 +18,15 @@ mod directories;
 mod directory_activity;
 mod erasure;
 mod files;
-mod history;
-mod holders;
+#[cfg(test)]
+mod history_tests;
+mod host;
 mod manage;
 mod matrix;
 mod metrics;
-mod overview;
 mod peer_requests;
-mod preview;
 mod provision;
-mod redact;
-mod reports;
-mod reviews;
-mod rights;
-mod schedules;
+mod read;
 mod search;
 mod sign_in;
 mod status;
@@ -40,6 +34,7 @@ mod status;
 pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
+mod traffic;
 mod usage;
 mod versions;
 mod watch;
@@ -50,13 +45,11 @@ use std::time::Instant;
 
 use bailiwick_pdp::admission::ConnectionSlot;
 use bailiwick_pdp::{Error, Pdp};
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::query::ListQuery;
+use bailiwick_reads::redact;
 use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_storage::{AuditReader, UsageRead, UsageStore, Views};
-use serde_bytes::ByteBuf;
 use tokio::sync::Semaphore;
 
 pub use access::Session;
@@ -238,81 +231,6 @@ impl Service {
         write::submit(cx, request, options).await
     }
 
-    /// The outcome of an earlier change by the same credential.
-    pub async fn outcome(
-        &self,
-        caller: &CallerIdentity,
-        id: RequestId,
-    ) -> Result<OutcomeReply, Error> {
-        self.admit(caller, Access::Any, 0).await?.remote(|cx| write::outcome(cx, id)).await
-    }
-
-    /// What some commands would do.
-    pub async fn preview(
-        &self,
-        caller: &CallerIdentity,
-        request: PreviewRequest,
-    ) -> Result<PreviewReply, Error> {
-        let bytes = request.commands.iter().map(|command| command.len()).sum();
-        self.admit(caller, Access::Browse, bytes)
-            .await?
-            .query(|cx| preview::preview(cx, request))
-            .await
-    }
-
-    /// Every invalid row of a command that imports rows.
-    pub async fn validate_rows(
-        &self,
-        caller: &CallerIdentity,
-        command: ByteBuf,
-    ) -> Result<(Revision, Vec<RowFault>), Error> {
-        self.admit(caller, Access::Browse, command.len())
-            .await?
-            .query(|cx| preview::validate_rows(cx, command))
-            .await
-    }
-
-    /// The command that would undo an audit entry, which must belong to `org` if that is given.
-    pub async fn inverse(
-        &self,
-        caller: &CallerIdentity,
-        org: Option<OrgCode>,
-        of: Revision,
-    ) -> Result<ByteBuf, Error> {
-        self.admit(caller, Access::Browse, 0)
-            .await?
-            .query(move |cx| audit::inverse(cx, org, of))
-            .await
-    }
-
-    /// Describes the caller's credential.
-    pub async fn whoami(&self, caller: &CallerIdentity) -> Result<WhoAmI, Error> {
-        Ok(browse::whoami(self.admit(caller, Access::Any, 0).await?).await)
-    }
-
-    /// A page of a list.
-    pub async fn list(
-        &self,
-        caller: &CallerIdentity,
-        query: ListQuery,
-        at: At,
-    ) -> Result<ListReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| browse::list(cx, query, at)).await
-    }
-
-    /// One object.
-    pub async fn get(
-        &self,
-        caller: &CallerIdentity,
-        id: ObjectId,
-        at: At,
-        deadline: Instant,
-    ) -> Result<GetReply, Error> {
-        let cx = self.admit(caller, Access::Browse, 0).await?;
-        let permit = self.0.pdp.admit_read(cx.viewer(), &at, 0, deadline).await?;
-        permit.run(browse::get(cx, id, at)).await
-    }
-
     /// Waits for changes after a revision.
     pub async fn watch(
         &self,
@@ -321,123 +239,6 @@ impl Service {
     ) -> Result<WatchReply, Error> {
         let bytes = request.receipt.as_ref().map_or(0, |receipt| receipt.0.len());
         watch::watch(self.admit(caller, Access::Browse, bytes).await?, request).await
-    }
-
-    /// A page of the audit log.
-    pub async fn audit(
-        &self,
-        caller: &CallerIdentity,
-        query: AuditQuery,
-    ) -> Result<AuditReply, Error> {
-        self.admit(caller, Access::Audit, 0).await?.query(|cx| audit::search(cx, query)).await
-    }
-
-    /// One audit entry with its changes, restricted to `org` if that is given.
-    pub async fn audit_entry(
-        &self,
-        caller: &CallerIdentity,
-        org: Option<OrgCode>,
-        revision: Revision,
-    ) -> Result<AuditEntry, Error> {
-        self.admit(caller, Access::Audit, 0)
-            .await?
-            .query(move |cx| audit::entry(cx, org, revision))
-            .await
-    }
-
-    /// The differences between two revisions of an organisation.
-    pub async fn diff(
-        &self,
-        caller: &CallerIdentity,
-        org: Option<OrgCode>,
-        from: Revision,
-        to: Revision,
-    ) -> Result<DiffReply, Error> {
-        self.admit(caller, Access::Browse, 0)
-            .await?
-            .query(move |cx| audit::diff(cx, org, from, to))
-            .await
-    }
-
-    /// The calls that the nodes denied recently.
-    pub async fn denies(
-        &self,
-        caller: &CallerIdentity,
-        request: DeniesRequest,
-    ) -> Result<DeniesReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| denials::denies(cx, request)).await
-    }
-
-    /// The smallest access group that would permit some calls.
-    pub async fn suggest(
-        &self,
-        caller: &CallerIdentity,
-        request: SuggestRequest,
-    ) -> Result<SuggestReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| advice::suggest(cx, request)).await
-    }
-
-    /// Likely mistakes in an organisation's policy.
-    pub async fn lint(
-        &self,
-        caller: &CallerIdentity,
-        org: Option<OrgCode>,
-    ) -> Result<LintReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| advice::lint(cx, org)).await
-    }
-
-    /// A page of the subjects that may do something.
-    pub async fn who_can(
-        &self,
-        caller: &CallerIdentity,
-        request: WhoCanRequest,
-    ) -> Result<WhoCanReply, Error> {
-        self.holders(caller, request.into()).await.map(Into::into)
-    }
-
-    /// A page of what a subject may do.
-    pub async fn what_can(
-        &self,
-        caller: &CallerIdentity,
-        request: WhatCanRequest,
-    ) -> Result<WhatCanReply, Error> {
-        self.admit(caller, Access::Subject, 0)
-            .await?
-            .query(|cx| reports::what_can(cx, request))
-            .await
-    }
-
-    /// A page of the scopes that a subject holds.
-    pub async fn effective_scopes(
-        &self,
-        caller: &CallerIdentity,
-        request: ScopesRequest,
-    ) -> Result<ScopesReply, Error> {
-        self.admit(caller, Access::Subject, 0)
-            .await?
-            .query(|cx| reports::effective_scopes(cx, request))
-            .await
-    }
-
-    /// Everything that a user or an application holds.
-    pub async fn holdings(
-        &self,
-        caller: &CallerIdentity,
-        request: HoldingsRequest,
-    ) -> Result<HoldingsReply, Error> {
-        self.admit(caller, Access::Subject, 0)
-            .await?
-            .query(|cx| reports::holdings(cx, request))
-            .await
-    }
-
-    /// A page of an organisation's grants, with their last use.
-    pub async fn usage(
-        &self,
-        caller: &CallerIdentity,
-        request: UsageRequest,
-    ) -> Result<UsageReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| usage::report(cx, request)).await
     }
 
     /// The status of every member. With `hashes`, each node hashes its whole state.

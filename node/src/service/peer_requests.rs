@@ -18,8 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::write::{Origin, replicate};
 use super::{
-    Inner, Service, audit, credential_expiry, denials, directories, overview, sign_in, status,
-    usage,
+    Inner, Service, audit, credential_expiry, denials, directories, sign_in, status, traffic, usage,
 };
 use crate::cluster::{PeerRequests, wire};
 
@@ -64,9 +63,9 @@ impl PeerRequests for Service {
                 directories::TOPIC => {
                     wire::encode(&directories::local_activity(&self.0, &wire::decode(request)?))
                 }
-                overview::TOPIC => {
+                traffic::TOPIC => {
                     let org: Option<_> = wire::decode(request)?;
-                    wire::encode(&overview::local_traffic(&self.0, org.as_ref()))
+                    wire::encode(&traffic::local(&self.0, org.as_ref()))
                 }
                 sign_in::TOPIC => {
                     wire::encode(&sign_in::catch_up(&self.0, wire::decode(request)?).await)

@@ -23,7 +23,7 @@ impl Service {
 
 async fn page(cx: Context, request: SearchRequest) -> Result<SearchReply, Error> {
     let org = request.org().or(cx.viewer().org()).cloned().ok_or_else(Error::org_required)?;
-    cx.ensure_own_org(Some(&org))?;
+    cx.caller().ensure_own_org(Some(&org))?;
     let (read, viewer) = cx.read_with_viewer(&request.at()).await?;
     ensure_search_right(&cx)?;
     cx.run_blocking(move || request.run(&read, &viewer, &org)).await

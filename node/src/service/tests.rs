@@ -7,13 +7,19 @@ use bailiwick_policy::attachment::AttachmentEdit;
 use bailiwick_policy::command::{
     Command, Compound, ConceptRow, Field, Idempotency, NewKey, PutMode, ZoneRow,
 };
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::issuer::{
     Algorithm, Issuer, IssuerOptionsEdit, KeyNumbers, KeySource, PublicKey, SignIn, TokenSubject,
 };
 use bailiwick_policy::object::{ApplicationType, Secret};
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::query::List;
+use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::auth_log::Reason;
+use bailiwick_rpc::call::{
+    AuditEntryRequest, DiffRequest, FaultsRequest, GetRequest, HistoryRequest, InverseRequest,
+    LintRequest, ListRequest, OutcomeRequest, WhoAmIRequest,
+};
 use tokio::sync::Semaphore;
 
 use super::testing::{Fixture, Key, QUOTAS};
@@ -136,52 +142,64 @@ async fn call_all(
         ("check_many", service.check_many(caller, batch(At::Local, 2), deadline()).await.err()),
         ("explain", service.explain(caller, check(At::Local), deadline()).await.err()),
         ("submit", service.submit(caller, submission(&rename("Acme")), options()).await.err()),
-        ("outcome", service.outcome(caller, RequestId(1)).await.err()),
+        ("outcome", service.read(caller, OutcomeRequest::new(RequestId(1))).await.err()),
         ("change", service.change(caller, change).await.err()),
         ("replay", service.replay(caller, Idempotency::new(b"key", b"request")).await.err()),
         ("directory_session", service.directory_session(caller).await.err()),
-        ("whoami", service.whoami(caller).await.err()),
-        ("preview", service.preview(caller, preview).await.err()),
-        ("validate_rows", service.validate_rows(caller, command).await.err()),
-        ("inverse", service.inverse(caller, None, Revision(3)).await.err()),
-        ("list", service.list(caller, users(), At::Local).await.err()),
-        ("get", service.get(caller, ObjectId::Org(acme()), At::Local, deadline()).await.err()),
-        ("snapshot", service.snapshot(caller, None, At::Local).await.err()),
-        ("watch", service.watch(caller, WatchRequest::default()).await.err()),
-        ("audit", service.audit(caller, AuditQuery::default()).await.err()),
-        ("audit_entry", service.audit_entry(caller, None, Revision(3)).await.err()),
-        ("audit_feed", service.audit_feed(caller, AuditFeedRequest::default()).await.err()),
-        ("object_history", service.object_history(caller, AuditQuery::default()).await.err()),
-        ("diff", service.diff(caller, org.clone(), Revision(2), Revision(3)).await.err()),
-        ("denies", service.denies(caller, DeniesRequest::default()).await.err()),
-        ("suggest", service.suggest(caller, SuggestRequest::default()).await.err()),
-        ("lint", service.lint(caller, org).await.err()),
-        ("who_can", service.who_can(caller, WhoCanRequest::default()).await.err()),
-        ("matrix", service.matrix(caller, MatrixRequest::default()).await.err()),
-        ("holders", service.holders(caller, HoldersRequest::default()).await.err()),
-        ("revision_at", service.revision_at(caller, RevisionAtRequest::default()).await.err()),
-        ("denials", service.denials(caller, DenialsRequest::default()).await.err()),
-        ("abilities", service.abilities(caller, AbilitiesRequest::default()).await.err()),
-        ("overview", service.overview(caller, OverviewRequest::default()).await.err()),
-        ("reviews", service.reviews(caller, ReviewsRequest::default()).await.err()),
+        ("whoami", service.read(caller, WhoAmIRequest::new()).await.err()),
+        ("preview", service.read(caller, preview).await.err()),
+        ("validate_rows", service.read(caller, FaultsRequest::new(command)).await.err()),
+        ("inverse", service.read(caller, InverseRequest::new(Revision(3))).await.err()),
+        ("list", service.read(caller, ListRequest::new(users(), At::Local)).await.err()),
         (
-            "review",
+            "get",
             service
-                .review(caller, ReviewRequest::new(None, "q4".parse().unwrap(), At::Local))
+                .read_before(caller, GetRequest::new(ObjectId::Org(acme()), At::Local), deadline())
                 .await
                 .err(),
         ),
-        ("schedules", service.schedules(caller, SchedulesRequest::default()).await.err()),
-        ("rights", service.rights(caller, RightsRequest::default()).await.err()),
-        ("attachments", service.attachments(caller, AttachmentsRequest::default()).await.err()),
-        ("decision_history", service.decision_history(caller, Default::default()).await.err()),
-        ("usage", service.usage(caller, UsageRequest::default()).await.err()),
-        ("what_can", service.what_can(caller, WhatCanRequest::default()).await.err()),
+        ("snapshot", service.snapshot(caller, None, At::Local).await.err()),
+        ("watch", service.watch(caller, WatchRequest::default()).await.err()),
+        ("audit", service.read(caller, AuditQuery::default()).await.err()),
+        ("audit_entry", service.read(caller, AuditEntryRequest::new(Revision(3))).await.err()),
+        ("audit_feed", service.audit_feed(caller, AuditFeedRequest::default()).await.err()),
         (
-            "effective_scopes",
-            service.effective_scopes(caller, ScopesRequest::default()).await.err(),
+            "object_history",
+            service.read(caller, HistoryRequest::new(AuditQuery::default())).await.err(),
         ),
-        ("holdings", service.holdings(caller, HoldingsRequest::default()).await.err()),
+        (
+            "diff",
+            service
+                .read(caller, DiffRequest::new(org.clone(), Revision(2), Revision(3)))
+                .await
+                .err(),
+        ),
+        ("denies", service.read(caller, DeniesRequest::default()).await.err()),
+        ("suggest", service.read(caller, SuggestRequest::default()).await.err()),
+        ("lint", service.read(caller, LintRequest::new(org)).await.err()),
+        ("who_can", service.read(caller, WhoCanRequest::default()).await.err()),
+        ("matrix", service.read(caller, MatrixRequest::default()).await.err()),
+        ("holders", service.read(caller, HoldersRequest::default()).await.err()),
+        ("revision_at", service.read(caller, RevisionAtRequest::default()).await.err()),
+        ("denials", service.read(caller, DenialsRequest::default()).await.err()),
+        ("abilities", service.read(caller, AbilitiesRequest::default()).await.err()),
+        ("overview", service.read(caller, OverviewRequest::default()).await.err()),
+        ("reviews", service.read(caller, ReviewsRequest::default()).await.err()),
+        (
+            "review",
+            service
+                .read(caller, ReviewRequest::new(None, "q4".parse().unwrap(), At::Local))
+                .await
+                .err(),
+        ),
+        ("schedules", service.read(caller, SchedulesRequest::default()).await.err()),
+        ("rights", service.read(caller, RightsRequest::default()).await.err()),
+        ("attachments", service.read(caller, AttachmentsRequest::default()).await.err()),
+        ("decision_history", service.read(caller, DecisionHistoryRequest::default()).await.err()),
+        ("usage", service.read(caller, UsageRequest::default()).await.err()),
+        ("what_can", service.read(caller, WhatCanRequest::default()).await.err()),
+        ("effective_scopes", service.read(caller, ScopesRequest::default()).await.err()),
+        ("holdings", service.read(caller, HoldingsRequest::default()).await.err()),
         ("cluster_status", service.cluster_status(caller, false).await.err()),
         ("node_status", service.node_status(caller, false).await.err()),
         ("version_report", service.version_report(caller).await.err()),
@@ -385,8 +403,11 @@ async fn a_credential_that_is_revoked_while_its_request_waits_gets_no_answer() {
             .explain(&revoked_elsewhere().await, check(At::Linearizable), deadline())
             .await
             .err(),
-        service.list(&revoked_elsewhere().await, users(), At::Linearizable).await.err(),
-        service.audit_entry(&revoked_elsewhere().await, None, next()).await.err(),
+        service
+            .read(&revoked_elsewhere().await, ListRequest::new(users(), At::Linearizable))
+            .await
+            .err(),
+        service.read(&revoked_elsewhere().await, AuditEntryRequest::new(next())).await.err(),
     ];
     assert!(
         errors.iter().all(|error| matches!(error, Some(Error::Unauthenticated(_)))),
@@ -414,8 +435,10 @@ async fn a_credential_that_is_revoked_while_its_query_is_queued_gets_no_answer()
         fixture.commit(Command::RevokeCredential { id: key.id.clone() }).await;
         drop(running);
     };
-    let (result, ()) =
-        futures::join!(fixture.service.audit_entry(&key.identity, None, Revision(3)), revoke);
+    let (result, ()) = futures::join!(
+        fixture.service.read(&key.identity, AuditEntryRequest::new(Revision(3))),
+        revoke
+    );
     assert!(matches!(result, Err(Error::Unauthenticated(_))), "{result:?}");
 }
 
@@ -446,7 +469,10 @@ async fn the_request_rate_applies_to_every_operation_except_checks() {
         never_limited.retain(|name| served.contains(name));
     }
     assert_eq!(never_limited, ["check", "check_many"]);
-    assert!(fixture.service.whoami(&other.identity).await.is_ok(), "another credential");
+    assert!(
+        fixture.service.read(&other.identity, WhoAmIRequest::new()).await.is_ok(),
+        "another credential"
+    );
     let status = fixture.service.node_status(&fixture.operator, false).await.unwrap();
     assert!(status.alarms.iter().any(|alarm| alarm.contains("quota")), "{:?}", status.alarms);
 }
@@ -492,7 +518,11 @@ async fn receipt_errors_keep_the_prefix_that_released_clients_match() {
         [("nonsense", "invalid format"), ("other.1.1", "another cluster"), ("c1.999.1", "restored")]
     {
         let at = At::AtLeast(Receipt(receipt.to_owned()));
-        let error = fixture.service.list(&fixture.operator, users(), at).await.unwrap_err();
+        let error = fixture
+            .service
+            .read(&fixture.operator, ListRequest::new(users(), at))
+            .await
+            .unwrap_err();
         let message = ApiError::from(error).message;
         assert!(message.starts_with("receipt ") && message.contains(reason), "{message}");
     }
@@ -518,7 +548,8 @@ async fn missing_parent_errors_keep_the_words_that_released_clients_match() {
         Command::PutConcepts { org: acme(), mode, rows: vec![concept] },
     ] {
         let command = encode_command(&command).unwrap();
-        let (_, errors) = fixture.service.validate_rows(&fixture.operator, command).await.unwrap();
+        let (_, errors) =
+            fixture.service.read(&fixture.operator, FaultsRequest::new(command)).await.unwrap();
         let [error] = &errors[..] else { panic!("expected one error: {errors:?}") };
         assert!(error.column == "parent" && error.cause.contains("there is no"), "{error:?}");
     }

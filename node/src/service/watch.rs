@@ -3,29 +3,16 @@
 use std::time::Duration;
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::audit::who;
-use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::report::attachments::changed_objects;
-use bailiwick_policy::report::history::audit_part;
-use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
+use bailiwick_policy::ids::Revision;
+use bailiwick_reads::watch::read_events;
 use bailiwick_rpc::api::*;
-use bailiwick_storage::{AuditPage, AuditReader, Fault, Order};
 use tokio::time::{Instant, timeout_at};
 
 use super::access::Context;
-use super::audit::{restrict_to_org, subjects_of, weight};
 use super::write::receipt;
 
-/// The most events in one reply, and the most audit entries, by weight, that are read for it.
-const EVENTS_MAX: usize = 1_000;
-/// The objects that an event names. Further ones are only counted.
-const EVENT_OBJECTS: usize = 20;
-
 pub(super) async fn watch(cx: Context, request: WatchRequest) -> Result<WatchReply, Error> {
-    cx.ensure_own_org(request.org.as_ref())?;
+    cx.caller().ensure_own_org(request.org.as_ref())?;
     let from = request.from.unwrap_or_else(|| cx.latest().revision);
     let reply = match lost_position(&cx, &request, from).await? {
         Some(head) => WatchReply { next: head, compacted: Some(head), ..WatchReply::default() },
@@ -61,15 +48,15 @@ async fn wait_for_events(
     request: &WatchRequest,
     from: Revision,
 ) -> Result<WatchReply, Error> {
-    let max = request.max.clamp(1, EVENTS_MAX);
     let deadline = Instant::now() + Duration::from_millis(request.wait_ms.min(WATCH_WAIT_MS_MAX));
-    let org = request.org.clone().or_else(|| cx.viewer().org().cloned());
+    let (org, max) = (&request.org, request.max);
     let mut progress = cx.service.views.subscribe();
     let mut next = from;
     loop {
         let head = cx.latest().revision;
         if head > next {
-            let reply = cx.clone().query(|cx| read_events(cx, org.clone(), next, max)).await?;
+            let reply =
+                cx.clone().query(|cx| read_events(cx.into(), org.clone(), next, max)).await?;
             if !reply.events.is_empty() || reply.compacted.is_some() {
                 return Ok(reply);
             }
@@ -87,83 +74,14 @@ async fn wait_for_events(
     Ok(WatchReply { next, ..WatchReply::default() })
 }
 
-async fn read_events(
-    cx: Context,
-    org: Option<OrgCode>,
-    after: Revision,
-    max: usize,
-) -> Result<WatchReply, Error> {
-    let (view, viewer) = (cx.latest(), cx.viewer().clone());
-    cx.service
-        .audit
-        .read(move |audit| scan_events(audit, &view, &viewer, org.as_ref(), after, max))
-        .await
-}
-
-/// Returns the events after a revision that the viewer may see. The reply's `next` also skips the
-/// entries of other orgs.
-fn scan_events(
-    audit: &AuditReader,
-    view: &PolicyView,
-    viewer: &Viewer,
-    org: Option<&OrgCode>,
-    after: Revision,
-    max: usize,
-) -> Result<WatchReply, Fault> {
-    let from = Revision(after.0.saturating_add(1));
-    let (mut events, mut next, mut scanned) = (Vec::new(), view.revision, 0);
-    for row in
-        audit.about(&subjects_of(org), AuditPage { from, order: Order::Up, max: EVENTS_MAX })?
-    {
-        let row = row?;
-        let revision = row.revision;
-        if revision > view.revision {
-            break;
-        }
-        scanned += weight(&row);
-        let row = if let Some(org) = org { restrict_to_org(row, org) } else { Some(row) };
-        events.extend(
-            row.and_then(|row| audit_part(viewer, &view.state, row))
-                .map(|row| event(&row, &view.state)),
-        );
-        if events.len() >= max || scanned >= EVENTS_MAX {
-            next = revision;
-            break;
-        }
-    }
-    // The floor is read last, because a snapshot may have been installed in the meantime.
-    let floor = audit.floor()?;
-    if floor > from {
-        return Ok(WatchReply {
-            next: view.revision,
-            compacted: Some(floor),
-            ..WatchReply::default()
-        });
-    }
-    Ok(WatchReply { events, next, ..WatchReply::default() })
-}
-
-fn event(row: &AuditRow, state: &State) -> Event {
-    let objects = changed_objects(&row.changes);
-    Event {
-        revision: row.revision,
-        at: row.at,
-        org: row.org.clone(),
-        actor: who(state, &row.actor, &row.actor_label).name.to_string(),
-        command: row.command.to_string(),
-        reason: row.reason.as_deref().map(str::to_owned),
-        objects: objects.iter().take(EVENT_OBJECTS).map(ToString::to_string).collect(),
-        objects_total: objects.len() as u64,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use bailiwick_policy::command::PutMode;
+    use bailiwick_reads::watch::scan_events;
     use bailiwick_storage::engine::Space;
 
+    use super::super::audit::StoredLog;
     use super::super::testing::MemoryStore;
-    use super::*;
 
     #[tokio::test]
     async fn a_watch_of_an_org_skips_other_orgs_entries_without_reading_them() {
@@ -176,7 +94,7 @@ mod tests {
         let watch = |org: Option<&str>, after, max| {
             let org = org.map(|org| org.parse().unwrap());
             scan_events(
-                &memory.store.audit,
+                &StoredLog(&memory.store.audit),
                 &memory.view(),
                 &memory.operator(),
                 org.as_ref(),

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
-use bailiwick_policy::command::{Actor, Command};
-use bailiwick_policy::execute::{Known, outcome_of};
-use bailiwick_policy::ids::{CredentialId, OrgCode, RequestId, Revision};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
 use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::RULES;
+use bailiwick_reads::outcome;
 use bailiwick_rpc::api::*;
 use parking_lot::Mutex;
 use tracing::warn;
@@ -79,21 +79,6 @@ pub(super) async fn submit(
         cx.service.writes.record(start.elapsed());
     }
     Ok(redact::reply(cx.viewer(), &cx.latest().state, reply))
-}
-
-/// The outcome of a request, as of a read index that is taken after this call.
-pub(super) async fn outcome(cx: Context, id: RequestId) -> Result<OutcomeReply, Error> {
-    let view = cx.read(&At::Linearizable).await?.view;
-    let actor = Actor::Credential(cx.viewer().credential.clone());
-    Ok(match outcome_of(&view.state, &actor, id) {
-        Known::Applied(outcome) => OutcomeReply::Known(redact::reply(
-            cx.viewer(),
-            &view.state,
-            to_reply(&cx.service, &outcome),
-        )),
-        Known::NotApplied => OutcomeReply::NotApplied,
-        Known::Expired => OutcomeReply::Expired,
-    })
 }
 
 /// Replicates a change for an authenticated credential. The limit on concurrent writes applies on
@@ -172,19 +157,7 @@ pub(super) fn request_size(request: &SubmitRequest) -> usize {
 
 /// The receipt for a revision of this cluster.
 pub(super) fn receipt(service: &Inner, revision: Revision) -> Receipt {
-    let incarnation =
-        service.views.policy().state.cluster.as_ref().map_or(0, |cluster| cluster.incarnation);
-    Receipt::new(&service.cluster_name, incarnation, revision)
-}
-
-/// Converts a rejection to its form on the wire.
-pub(super) fn rejection_body(rejection: &Rejection) -> RejectionBody {
-    RejectionBody {
-        code: rejection.code_name().to_owned(),
-        message: rejection.message.to_string(),
-        examples: rejection.examples.iter().map(ToString::to_string).collect(),
-        count: rejection.count,
-    }
+    outcome::receipt(&service.cluster_name, &service.views.policy().state, revision)
 }
 
 fn validate(request: &SubmitRequest) -> Result<(), Error> {
@@ -204,15 +177,7 @@ fn validate(request: &SubmitRequest) -> Result<(), Error> {
 }
 
 pub(super) fn to_reply(service: &Inner, outcome: &Outcome) -> SubmitReply {
-    match outcome {
-        Outcome::Committed { revision, changed, warnings } => SubmitReply::Committed {
-            receipt: receipt(service, *revision),
-            revision: *revision,
-            changed: *changed,
-            warnings: warnings.iter().map(ToString::to_string).collect(),
-        },
-        Outcome::Rejected(rejection) => SubmitReply::Rejected(rejection_body(rejection)),
-    }
+    outcome::to_reply(&service.cluster_name, &service.views.policy().state, outcome)
 }
 
 fn retry_later(reason: &str) -> Error {

@@ -114,13 +114,7 @@ impl Pdp {
         if !matches!(at, At::AtExactly(_)) {
             return Ok(Cow::Borrowed(viewer));
         }
-        viewer.at(&self.reader().latest().state, &view.state).map(Cow::Owned).ok_or_else(|| {
-            Error::Forbidden(format!(
-                "your permissions have changed since revision {}: query the current revision, or \
-                 ask an owner to run this query",
-                view.revision
-            ))
-        })
+        past_viewer(viewer, &self.reader().latest().state, view).map(Cow::Owned)
     }
 
     /// Waits until a connection must be closed because its credential has become invalid or its
@@ -142,6 +136,17 @@ impl Pdp {
             }
         }
     }
+}
+
+/// The viewer whose rights filter a past view. They depend on the caller's current rights too.
+pub fn past_viewer(viewer: &Viewer, latest: &State, past: &PolicyView) -> Result<Viewer, Error> {
+    viewer.at(latest, &past.state).ok_or_else(|| {
+        Error::Forbidden(format!(
+            "your permissions have changed since revision {}: query the current revision, or ask \
+             an owner to run this query",
+            past.revision
+        ))
+    })
 }
 
 /// The error for an invitation code that is used for anything but signing in.

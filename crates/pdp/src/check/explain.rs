@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Decision, Request};
+use bailiwick_policy::decision::{Decision, Reason, Request};
 use bailiwick_policy::explain::{Explanation, explain};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::outcome::RejectionCode;
@@ -57,39 +57,44 @@ impl Pdp {
         };
         let viewer = self.viewer_at(&principal, &request.at, &read.view)?.into_owned();
         let pool = self.admission().pool().clone();
-        pool.run_blocking(move || self.explain_at(&viewer, &request, &read)).await?
+        pool.run_blocking(move || {
+            let count = |reason| self.metrics().count_decision(reason);
+            explain_at(&viewer, &request, &read, self.reader().now(), count)
+        })
+        .await?
     }
+}
 
-    fn explain_at(
-        &self,
-        viewer: &Viewer,
-        request: &CheckRequest,
-        read: &ReadView,
-    ) -> Result<ExplainReply, Error> {
-        let action = normalize_action(&request.action);
-        let parsed = parse_request(viewer, request, &action)?;
-        let now = self.reader().now();
-        let hypothetical = apply_given(viewer, request, &read.view.state, now)?;
-        let state = hypothetical.as_ref().unwrap_or(&read.view.state);
-        if let Some(reason) = hidden_reason(viewer, state, &parsed) {
-            self.metrics().count_decision(reason);
-            let reply = build_reply(reason.into(), read, &parsed);
-            return Ok(ExplainReply { reply, explanation: None });
-        }
-        let explanation = explain_for(viewer, state, &parsed, now);
-        let reply = if hypothetical.is_some() {
-            // A hypothetical state has no index, so the explanation supplies the decision.
-            let Explanation { reason, obligations, would_deny, .. } = explanation;
-            let places = explanation.places.iter().map(ToString::to_string).collect();
-            let decision = Decision { reason, obligations, would_deny };
-            CheckReply { places, ..build_reply(decision, read, &parsed) }
-        } else {
-            let decision = decide(&read.view.index, &parsed);
-            self.metrics().count_decision(decision.reason);
-            build_reply(decision, read, &parsed)
-        };
-        Ok(ExplainReply { reply, explanation: Some(explanation) })
+/// Explains a decision on a view. Calls `count` with the reason, unless the decision is hypothetical.
+pub fn explain_at(
+    viewer: &Viewer,
+    request: &CheckRequest,
+    read: &ReadView,
+    now: Tick,
+    count: impl FnOnce(Reason),
+) -> Result<ExplainReply, Error> {
+    let action = normalize_action(&request.action);
+    let parsed = parse_request(viewer, request, &action)?;
+    let hypothetical = apply_given(viewer, request, &read.view.state, now)?;
+    let state = hypothetical.as_ref().unwrap_or(&read.view.state);
+    if let Some(reason) = hidden_reason(viewer, state, &parsed) {
+        count(reason);
+        let reply = build_reply(reason.into(), read, &parsed);
+        return Ok(ExplainReply { reply, explanation: None });
     }
+    let explanation = explain_for(viewer, state, &parsed, now);
+    let reply = if hypothetical.is_some() {
+        // A hypothetical state has no index, so the explanation supplies the decision.
+        let Explanation { reason, obligations, would_deny, .. } = explanation;
+        let places = explanation.places.iter().map(ToString::to_string).collect();
+        let decision = Decision { reason, obligations, would_deny };
+        CheckReply { places, ..build_reply(decision, read, &parsed) }
+    } else {
+        let decision = decide(&read.view.index, &parsed);
+        count(decision.reason);
+        build_reply(decision, read, &parsed)
+    };
+    Ok(ExplainReply { reply, explanation: Some(explanation) })
 }
 
 /// The state after the request's hypothetical commands, or `None` if it has none.

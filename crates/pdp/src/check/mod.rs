@@ -24,6 +24,7 @@ use crate::authn::{Principal, invitation_forbidden};
 use crate::consistency::{ReadError, ReadView, time_left};
 use crate::freshness::millis_rounded_up;
 use crate::{Error, Pdp};
+pub use explain::explain_at;
 use record::Purpose;
 
 /// The most places that the permits in one reply may list in total.

@@ -1,4 +1,4 @@
-//! The tarpc API: the services of `bailiwick_rpc::api`.
+//! The tarpc API: the call service, and the released services, which forward to the same handlers.
 
 mod sign_in;
 #[cfg(test)]
@@ -10,9 +10,11 @@ use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::ListQuery;
 use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::*;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler};
+use bailiwick_rpc::services::Calls;
 use futures::future::BoxFuture;
 use serde_bytes::ByteBuf;
 use tarpc::context::Context;
@@ -27,7 +29,16 @@ impl Handler<CallerIdentity> for RpcApi {
     type Admitted = Option<Session>;
 
     fn services(&self) -> &[&'static str] {
-        &["check", "admin", "browse", "cluster", REPORTS_SERVICE, VERSIONS_SERVICE, SIGN_IN_SERVICE]
+        &[
+            "check",
+            "admin",
+            "browse",
+            "cluster",
+            REPORTS_SERVICE,
+            VERSIONS_SERVICE,
+            SIGN_IN_SERVICE,
+            CALL_SERVICE,
+        ]
     }
 
     fn stale_after_ms(&self) -> Option<u64> {
@@ -92,9 +103,21 @@ impl Adapter {
             "browse" => connection.run(Browse::serve(self)).await,
             REPORTS_SERVICE => connection.run(Reports::serve(self)).await,
             VERSIONS_SERVICE => connection.run(Versions::serve(self)).await,
+            CALL_SERVICE => connection.run(Calls::serve(self)).await,
             // The listener has refused any name that `services` does not list.
             _ => connection.run(Cluster::serve(self)).await,
         }
+    }
+}
+
+impl Calls for Adapter {
+    async fn call(
+        self,
+        context: Context,
+        name: String,
+        body: ByteBuf,
+    ) -> Result<ByteBuf, ApiError> {
+        Ok(self.service.call(&self.caller, &name, body, context.deadline).await?)
     }
 }
 
@@ -131,11 +154,11 @@ impl Admin for Adapter {
     }
 
     async fn outcome(self, _: Context, request_id: RequestId) -> Result<OutcomeReply, ApiError> {
-        Ok(self.service.outcome(&self.caller, request_id).await?)
+        Ok(self.service.read(&self.caller, OutcomeRequest::new(request_id)).await?)
     }
 
     async fn preview(self, _: Context, request: PreviewRequest) -> Result<PreviewReply, ApiError> {
-        Ok(self.service.preview(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn faults(
@@ -143,25 +166,28 @@ impl Admin for Adapter {
         _: Context,
         command: ByteBuf,
     ) -> Result<(Revision, Vec<RowFault>), ApiError> {
-        Ok(self.service.validate_rows(&self.caller, command).await?)
+        Ok(self.service.read(&self.caller, FaultsRequest::new(command)).await?)
     }
 
     async fn inverse(self, _: Context, of: Revision) -> Result<ByteBuf, ApiError> {
-        Ok(self.service.inverse(&self.caller, None, of).await?)
+        Ok(self.service.read(&self.caller, InverseRequest::new(of)).await?)
     }
 }
 
 impl Browse for Adapter {
     async fn whoami(self, _: Context) -> Result<WhoAmI, ApiError> {
-        Ok(self.service.whoami(&self.caller).await?)
+        Ok(self.service.read(&self.caller, WhoAmIRequest::new()).await?)
     }
 
     async fn list(self, _: Context, query: ListQuery, at: At) -> Result<ListReply, ApiError> {
-        Ok(self.service.list(&self.caller, query, at).await?)
+        Ok(self.service.read(&self.caller, ListRequest::new(query, at)).await?)
     }
 
     async fn get(self, context: Context, id: ObjectId, at: At) -> Result<GetReply, ApiError> {
-        Ok(self.service.get(&self.caller, id, at, context.deadline).await?)
+        Ok(self
+            .service
+            .read_before(&self.caller, GetRequest::new(id, at), context.deadline)
+            .await?)
     }
 
     async fn watch(self, _: Context, request: WatchRequest) -> Result<WatchReply, ApiError> {
@@ -169,11 +195,11 @@ impl Browse for Adapter {
     }
 
     async fn audit(self, _: Context, query: AuditQuery) -> Result<AuditReply, ApiError> {
-        Ok(self.service.audit(&self.caller, query).await?)
+        Ok(self.service.read(&self.caller, query).await?)
     }
 
     async fn audit_entry(self, _: Context, revision: Revision) -> Result<AuditEntry, ApiError> {
-        Ok(self.service.audit_entry(&self.caller, None, revision).await?)
+        Ok(self.service.read(&self.caller, AuditEntryRequest::new(revision)).await?)
     }
 
     async fn diff(
@@ -183,23 +209,23 @@ impl Browse for Adapter {
         from: Revision,
         to: Revision,
     ) -> Result<DiffReply, ApiError> {
-        Ok(self.service.diff(&self.caller, org, from, to).await?)
+        Ok(self.service.read(&self.caller, DiffRequest::new(org, from, to)).await?)
     }
 
     async fn denies(self, _: Context, request: DeniesRequest) -> Result<DeniesReply, ApiError> {
-        Ok(self.service.denies(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn suggest(self, _: Context, request: SuggestRequest) -> Result<SuggestReply, ApiError> {
-        Ok(self.service.suggest(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn who_can(self, _: Context, request: WhoCanRequest) -> Result<WhoCanReply, ApiError> {
-        Ok(self.service.who_can(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn what_can(self, _: Context, request: WhatCanRequest) -> Result<WhatCanReply, ApiError> {
-        Ok(self.service.what_can(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn effective_scopes(
@@ -207,7 +233,7 @@ impl Browse for Adapter {
         _: Context,
         request: ScopesRequest,
     ) -> Result<ScopesReply, ApiError> {
-        Ok(self.service.effective_scopes(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn holdings(
@@ -215,15 +241,15 @@ impl Browse for Adapter {
         _: Context,
         request: HoldingsRequest,
     ) -> Result<HoldingsReply, ApiError> {
-        Ok(self.service.holdings(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn usage(self, _: Context, request: UsageRequest) -> Result<UsageReply, ApiError> {
-        Ok(self.service.usage(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn lint(self, _: Context, org: Option<OrgCode>) -> Result<LintReply, ApiError> {
-        Ok(self.service.lint(&self.caller, org).await?)
+        Ok(self.service.read(&self.caller, LintRequest::new(org)).await?)
     }
 }
 
@@ -241,23 +267,23 @@ impl Reports for Adapter {
     }
 
     async fn matrix(self, _: Context, request: MatrixRequest) -> Result<MatrixReply, ApiError> {
-        Ok(self.service.matrix(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn reviews(self, _: Context, request: ReviewsRequest) -> Result<ReviewsReply, ApiError> {
-        Ok(self.service.reviews(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn review(self, _: Context, request: ReviewRequest) -> Result<ReviewReply, ApiError> {
-        Ok(self.service.review(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn holders(self, _: Context, request: HoldersRequest) -> Result<HoldersReply, ApiError> {
-        Ok(self.service.holders(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn object_history(self, _: Context, query: AuditQuery) -> Result<HistoryReply, ApiError> {
-        Ok(self.service.object_history(&self.caller, query).await?)
+        Ok(self.service.read(&self.caller, HistoryRequest::new(query)).await?)
     }
 
     async fn revision_at(
@@ -265,7 +291,7 @@ impl Reports for Adapter {
         _: Context,
         request: RevisionAtRequest,
     ) -> Result<RevisionAtReply, ApiError> {
-        Ok(self.service.revision_at(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn check_assuming(
@@ -281,15 +307,15 @@ impl Reports for Adapter {
         _: Context,
         request: DecisionHistoryRequest,
     ) -> Result<DecisionHistoryReply, ApiError> {
-        Ok(self.service.decision_history(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn denials(self, _: Context, request: DenialsRequest) -> Result<DenialsReply, ApiError> {
-        Ok(self.service.denials(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn rights(self, _: Context, request: RightsRequest) -> Result<RightsReply, ApiError> {
-        Ok(self.service.rights(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn attachments(
@@ -297,11 +323,11 @@ impl Reports for Adapter {
         _: Context,
         request: AttachmentsRequest,
     ) -> Result<AttachmentsReply, ApiError> {
-        Ok(self.service.attachments(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn select(self, _: Context, query: ListQuery, at: At) -> Result<ListReply, ApiError> {
-        Ok(self.service.list(&self.caller, query, at).await?)
+        Ok(self.service.read(&self.caller, ListRequest::new(query, at)).await?)
     }
 
     async fn directories(
@@ -309,7 +335,7 @@ impl Reports for Adapter {
         _: Context,
         request: DirectoriesRequest,
     ) -> Result<DirectoriesReply, ApiError> {
-        Ok(self.service.directories(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn schedules(
@@ -317,7 +343,7 @@ impl Reports for Adapter {
         _: Context,
         request: SchedulesRequest,
     ) -> Result<SchedulesReply, ApiError> {
-        Ok(self.service.schedules(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn abilities(
@@ -325,7 +351,7 @@ impl Reports for Adapter {
         _: Context,
         request: AbilitiesRequest,
     ) -> Result<AbilitiesReply, ApiError> {
-        Ok(self.service.abilities(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 
     async fn overview(
@@ -333,7 +359,7 @@ impl Reports for Adapter {
         _: Context,
         request: OverviewRequest,
     ) -> Result<OverviewReply, ApiError> {
-        Ok(self.service.overview(&self.caller, request).await?)
+        Ok(self.service.read(&self.caller, request).await?)
     }
 }
 

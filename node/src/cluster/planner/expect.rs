@@ -8,16 +8,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bailiwick_pdp::task::BackgroundPool;
-use bailiwick_policy::command::{Actor, Command, Envelope};
+use bailiwick_policy::command::{Actor, Envelope};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::outcome::{Change, Rejection, RejectionCode};
-use bailiwick_policy::preview::{Preview, effective_command, preview};
+use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
+use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::ApiError;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use sha2::{Digest, Sha256};
 
 use super::Pending;
 
@@ -142,50 +142,10 @@ pub fn compare_preview(state: &State, envelope: &Envelope, expected: &str) -> Ve
     }
 }
 
-/// The digest of some commands and their whole impact, including what the examples omit. A change
-/// has the same digest whether it is applied, proposed or approved.
-pub fn preview_digest(state: &State, commands: &[Command], preview: &Preview) -> String {
-    let commands: Vec<_> =
-        commands.iter().map(|command| effective_command(state, command)).collect();
-    // Encoding plain data cannot fail. If it did, the empty digest would conflict rather than
-    // match.
-    let Ok(bytes) = rmp_serde::to_vec_named(&(commands, &preview.impact)) else {
-        return String::new();
-    };
-    hex::encode(Sha256::new().chain_update(bytes).chain_update(preview.impact.omitted).finalize())
-}
-
 /// The rejection of a change that differs from its preview.
 pub fn preview_outdated() -> Rejection {
     Rejection::new(
         RejectionCode::Conflict,
         "the change or its impact differs from the preview: preview it again",
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use bailiwick_policy::impact::Impact;
-
-    use super::*;
-
-    #[test]
-    fn the_digest_covers_what_the_examples_omit() {
-        let digest = |omitted| {
-            let impact = Impact { omitted, ..Impact::default() };
-            preview_digest(&State::default(), &[], &Preview { impact, ..Preview::default() })
-        };
-        assert_ne!(digest([0; 32]), digest([1; 32]));
-    }
-
-    #[test]
-    fn the_digest_covers_the_command_but_not_whether_it_is_proposed() {
-        let org = || "acme".parse().unwrap();
-        let rename = |name: &str| Command::EditOrg { org: org(), name: name.parse().unwrap() };
-        let digest = |command| preview_digest(&State::default(), &[command], &Preview::default());
-        assert_ne!(digest(rename("Acme")), digest(rename("Acme Ltd")));
-        let proposed =
-            Command::Propose { org: org(), command: Box::new(rename("Acme")), lasts_ms: None };
-        assert_eq!(digest(proposed), digest(rename("Acme")));
-    }
 }

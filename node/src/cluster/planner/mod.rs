@@ -29,7 +29,7 @@ use bailiwick_storage::Payload;
 use futures::future::BoxFuture;
 use tokio::sync::{mpsc, oneshot};
 
-pub use expect::{Verdict, compare_preview, preview_digest, preview_outdated};
+pub use expect::{Verdict, compare_preview, preview_outdated};
 
 use super::propose::Proposed;
 use pipeline::Pipeline;

@@ -10,6 +10,7 @@ use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::plan::{Plan, plan};
 use bailiwick_policy::preview::preview;
+use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::ApiError;
 use bailiwick_storage::codec::{Logged, STEP_BYTES_MAX, decode_payload};
 use bailiwick_storage::offline;

@@ -9,9 +9,10 @@ use bailiwick_policy::moment::moment;
 use bailiwick_policy::object::Audience;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_rpc::api::{AuditFeedRequest, AuditQuery, HistoryReply, decode_command};
+use bailiwick_rpc::call::{AuditEntryRequest, HistoryRequest, InverseRequest};
 use bailiwick_rpc::identity::CallerIdentity;
 
-use crate::service::history::tests::{allocate, give_care, id, two_zones};
+use crate::service::history_tests::{allocate, give_care, id, two_zones};
 use crate::service::testing::Fixture;
 
 fn query(object: &str) -> AuditQuery {
@@ -24,7 +25,7 @@ async fn pages(fixture: &Fixture, caller: &CallerIdentity, object: &str) -> Vec<
     let (mut pages, mut cursor) = (Vec::new(), None);
     loop {
         let query = AuditQuery { cursor, max: 1, ..query(object) };
-        let reply = fixture.service.object_history(caller, query).await.unwrap();
+        let reply = fixture.service.read(caller, HistoryRequest::new(query)).await.unwrap();
         cursor = reply.page.next;
         pages.push(reply);
         if cursor.is_none() {
@@ -66,7 +67,16 @@ fn group_sets(verb: Verb) -> Command {
 
 /// The time at which the entry after the next few is made.
 async fn soon(fixture: &Fixture, revision: Revision) -> Tick {
-    Tick(fixture.service.audit_entry(&fixture.operator, None, revision).await.unwrap().at.0 + 3)
+    Tick(
+        fixture
+            .service
+            .read(&fixture.operator, AuditEntryRequest::new(revision))
+            .await
+            .unwrap()
+            .at
+            .0
+            + 3,
+    )
 }
 
 #[tokio::test]
@@ -75,7 +85,7 @@ async fn a_group_lists_who_joined_and_left_by_command_undo_and_removal() {
     let created = create_group(&fixture).await;
     let joined = fixture.commit(members(Verb::Add, &["kit", "sid"], None)).await;
     let left = fixture.commit(members(Verb::Remove, &["kit"], None)).await;
-    let undo = fixture.service.inverse(&fixture.operator, None, left).await.unwrap();
+    let undo = fixture.service.read(&fixture.operator, InverseRequest::new(left)).await.unwrap();
     fixture.commit(decode_command(&undo).unwrap()).await;
     fixture.commit(give_care("kit", "n1", None)).await;
     let target = ObjectId::User(id("acme"), id("sid"));
@@ -91,13 +101,13 @@ async fn a_group_lists_who_joined_and_left_by_command_undo_and_removal() {
     assert_eq!(texts(&fixture, "user-group:leads").await, expected);
 
     let (service, operator) = (&fixture.service, &fixture.operator);
-    let all = service.object_history(operator, query("user-group:leads")).await.unwrap();
+    let all = service.read(operator, HistoryRequest::new(query("user-group:leads"))).await.unwrap();
     let lines: Vec<_> =
         all.lines().map(|(entry, event)| (entry.revision, event.is_some())).collect();
     assert_eq!(lines[..3], [(created, false), (joined, true), (joined, true)]);
     let request = AuditFeedRequest { query: query("user-group:leads"), ..Default::default() };
     assert_eq!(service.audit_feed(operator, request).await.unwrap().events, all.events);
-    let released = service.audit(operator, query("user-group:leads")).await.unwrap();
+    let released = service.read(operator, query("user-group:leads")).await.unwrap();
     assert_eq!(released.entries.len(), 1, "the released call lists only the group's own changes");
 }
 
@@ -182,7 +192,7 @@ async fn a_large_entry_lists_all_the_rows_that_concern_the_object() {
     let (org, mode, rows) = (id("acme"), PutMode::Import, (0..2_000).map(row).collect());
     fixture.commit(Command::PutStores { org, mode, rows }).await;
     let newest = AuditQuery { oldest_first: false, max: 1, ..query("zone:south") };
-    let reply = fixture.service.object_history(&fixture.operator, newest).await.unwrap();
+    let reply = fixture.service.read(&fixture.operator, HistoryRequest::new(newest)).await.unwrap();
     assert_eq!((reply.events.len(), reply.page.entries[0].changes_total), (500, 2_000));
     let listed = reply.page.entries[0].changes.iter().map(|it| it.id().unwrap().to_string());
     assert!(listed.eq(reply.events.iter().take(3).map(|event| event.subject.clone())));
@@ -199,6 +209,6 @@ async fn unrelated_entries_are_not_read() {
         fixture.commit(Command::PutUsers { org: id("acme"), mode: PutMode::Edit, rows }).await;
     }
     let newest = AuditQuery { oldest_first: false, ..query("user-group:leads") };
-    let reply = fixture.service.object_history(&fixture.operator, newest).await.unwrap();
+    let reply = fixture.service.read(&fixture.operator, HistoryRequest::new(newest)).await.unwrap();
     assert_eq!((reply.page.entries.len(), reply.page.next), (2, None));
 }

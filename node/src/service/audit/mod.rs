@@ -1,42 +1,27 @@
-//! Reads the audit log. An owner sees their organisation's entries, whoever made them, and an
-//! operator sees all entries. An admin sees the changes to their own users and stores.
+//! This node's audit log: access for reads, the feed's long poll, and verification.
 
-mod diff;
-mod entry;
 mod feed;
-mod history;
 #[cfg(test)]
 mod history_tests;
-mod lineage;
-mod search;
 pub(super) mod verify;
 
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::task::BackgroundPool;
-use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::outcome::{AuditRow, Change};
-use bailiwick_rpc::api::At;
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_reads::audit as reads;
+use bailiwick_rpc::api::{At, AuditEntry};
 use bailiwick_rpc::identity::CallerIdentity;
-use bailiwick_storage::{AuditReader, AuditSubject, Fault};
+use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
+use serde_bytes::ByteBuf;
 use tokio::sync::Semaphore;
 
-pub(super) use diff::diff;
-pub(super) use entry::{entry, inverse};
-pub(super) use search::{find_first_not_before, search};
-
-use super::access::{Access, Context};
-use super::{Service, redact};
+use super::Service;
+use super::access::Access;
 
 /// Concurrent readers of the audit log on this node. A single entry can take megabytes.
 const READERS_MAX: usize = 4;
-/// How many entries about one object are searched for a related entry.
-pub(super) const BATCH_ROWS: usize = 32;
-/// This many changes in an entry cost as much to read as another entry. An import has thousands.
-const WEIGHT_CHANGES: usize = 32;
-/// The size of the changes in one reply: half a frame, which leaves space for the rest.
-const REPLY_BYTES_MAX: usize = bailiwick_rpc::limits::FRAME_BYTES_MAX / 2;
 
 /// The audit log, with a limit on concurrent readers.
 pub(super) struct AuditLog {
@@ -57,11 +42,33 @@ impl AuditLog {
     ) -> Result<T, Error> {
         let reader = self.reader.clone();
         let result = self.pool.run_limited(&self.readers, move || read(&reader)).await?;
-        result.map_err(|fault| Error::Unavailable(fault.to_string()))
+        result.map_err(unavailable)
     }
 }
 
 impl Service {
+    /// One audit log entry, restricted to what an organisation sees.
+    pub async fn org_audit_entry(
+        &self,
+        caller: &CallerIdentity,
+        org: OrgCode,
+        revision: Revision,
+    ) -> Result<AuditEntry, Error> {
+        let cx = self.admit(caller, Access::Audit, 0).await?;
+        cx.query(|cx| reads::entry(cx.into(), Some(org), revision)).await
+    }
+
+    /// The command that would undo an audit log entry, which must belong to the organisation.
+    pub async fn org_inverse(
+        &self,
+        caller: &CallerIdentity,
+        org: OrgCode,
+        of: Revision,
+    ) -> Result<ByteBuf, Error> {
+        let cx = self.admit(caller, Access::Browse, 0).await?;
+        cx.query(|cx| reads::inverse(cx.into(), Some(org), of)).await
+    }
+
     /// Fails unless the organisation exists. Its audit log would otherwise only look empty.
     pub async fn ensure_org_exists(
         &self,
@@ -73,120 +80,49 @@ impl Service {
             // This node may only be lagging.
             cx.clone().remote(|cx| async move { cx.read(&At::Linearizable).await }).await?;
         }
-        cx.resolve_org(Some(org.clone())).map(drop)
+        cx.caller().resolve_org(Some(org.clone())).map(drop)
     }
 }
 
-/// The cost of reading an entry, in units of one small entry.
-pub(super) fn weight(row: &AuditRow) -> usize {
-    1 + row.changes.len() / WEIGHT_CHANGES
-}
+/// The audit log on disk, as reads see it.
+pub(super) struct StoredLog<'a>(pub &'a AuditReader);
 
-/// The index keys of the entries that an org sees: its own, and changes to the platform's
-/// catalogue. Without an org the list is empty, which selects all entries.
-pub(super) fn subjects_of(org: Option<&OrgCode>) -> Vec<AuditSubject> {
-    org.map_or_else(Vec::new, |org| {
-        vec![AuditSubject::Org(org.clone()), AuditSubject::Object(ObjectId::Platform)]
-    })
-}
-
-/// Restricts an entry to what an org sees. An entry that belongs to no org, such as a new catalogue
-/// or the expiry of time-limited grants, keeps only the changes that affect this org. Returns
-/// `None` if nothing is left.
-pub(super) fn restrict_to_org(mut row: AuditRow, org: &OrgCode) -> Option<AuditRow> {
-    if row.org.is_some() {
-        return Some(row).filter(|row| row.org.as_ref() == Some(org));
-    }
-    // The cluster's first entry contains the initial catalogue, but no org sees it.
-    let is_new_catalogue = &*row.command == "catalogue apply";
-    row.changes.retain(|change| {
-        change.org() == Some(org) || is_new_catalogue && change.id() == Some(ObjectId::Platform)
-    });
-    Some(row).filter(|row| !row.changes.is_empty())
-}
-
-/// The encoded size of a change. Encoding plain data into memory cannot fail, but a failure would
-/// count as a large change.
-fn encoded_size(change: &Change) -> usize {
-    rmp_serde::to_vec_named(change).map_or(REPLY_BYTES_MAX, |bytes| bytes.len())
-}
-
-/// Takes as many leading changes as fit into one reply, with their secrets redacted.
-fn take_fitting(changes: impl IntoIterator<Item = Change>) -> Vec<Change> {
-    let mut bytes = 0;
-    let fits = |change: &Change| {
-        bytes += encoded_size(change);
-        bytes <= REPLY_BYTES_MAX
-    };
-    changes.into_iter().map(redact::secrets).take_while(fits).collect()
-}
-
-/// Waits for a revision that this node has not applied yet. Fails if it does not exist.
-async fn wait_for_revision(cx: &Context, revision: Revision) -> Result<(), Error> {
-    if cx.latest().revision >= revision {
-        return Ok(());
-    }
-    let newest = cx.read(&At::Linearizable).await?.view.revision;
-    if newest >= revision {
-        return Ok(());
-    }
-    Err(Error::NotFound(format!(
-        "revision {revision} does not exist yet: the current revision is {newest}"
-    )))
-}
-
-#[cfg(test)]
-mod tests {
-    use bailiwick_policy::command::Actor;
-    use bailiwick_policy::ids::{RequestId, Tick};
-    use bailiwick_policy::object::{Meta, Object, Zone};
-
-    use super::*;
-
-    pub(super) fn zone(name: &str, by: &str) -> Object {
-        let meta = Meta { updated_by: by.into(), ..Meta::default() };
-        Object::Zone(Arc::new(Zone {
-            org: "acme".parse().unwrap(),
-            code: "north".parse().unwrap(),
-            name: name.parse().unwrap(),
-            parent: None,
-            meta,
-            suspended: false,
-        }))
-    }
-
-    pub(super) fn row(revision: u64, org: Option<&str>, changes: Vec<Change>) -> AuditRow {
-        AuditRow {
-            revision: Revision(revision),
-            at: Tick(revision),
-            org: org.map(|org| org.parse().unwrap()),
-            actor: Actor::System,
-            actor_label: "cluster".into(),
-            request_id: RequestId(u128::from(revision)),
-            job: None,
-            reason: None,
-            command: "zone edit".into(),
-            changes,
-        }
-    }
-
-    pub(super) fn change(before: Option<Object>, after: Option<Object>) -> Vec<Change> {
-        vec![Change { before, after }]
-    }
-
-    #[test]
-    fn an_org_sees_what_the_clusters_entries_change_for_it() {
-        let org: OrgCode = "acme".parse().unwrap();
-        let platform = change(None, Some(Object::Platform(Arc::default())));
-        let ours = change(None, Some(zone("N", "the cluster")));
-        let seen = |of: Option<&str>, command: &str, changes: Vec<Change>| {
-            restrict_to_org(AuditRow { command: command.into(), ..row(1, of, changes) }, &org)
-                .map(|row| row.changes)
+impl reads::AuditLog for StoredLog<'_> {
+    fn about(
+        &self,
+        subjects: &[reads::AuditSubject],
+        page: reads::AuditPage,
+    ) -> Result<reads::AuditRows<'_>, Error> {
+        let key = |subject| match subject {
+            reads::AuditSubject::Org(org) => AuditSubject::Org(org),
+            reads::AuditSubject::Actor(actor) => AuditSubject::Actor(actor),
+            reads::AuditSubject::Object(id) => AuditSubject::Object(id),
+            reads::AuditSubject::Relations(id) => AuditSubject::Relations(id),
+            reads::AuditSubject::GroupAssignments(id) => AuditSubject::GroupAssignments(id),
         };
-        assert_eq!(seen(Some("acme"), "zone create", ours.clone()), Some(ours.clone()));
-        assert_eq!(seen(Some("rival"), "zone create", Vec::new()), None);
-        assert_eq!(seen(None, "catalogue apply", platform.clone()), Some(platform.clone()));
-        assert_eq!(seen(None, "init", platform.clone()), None);
-        assert_eq!(seen(None, "tick", [platform, ours.clone()].concat()), Some(ours));
+        let subjects: Vec<_> = subjects.iter().cloned().map(key).collect();
+        let order = match page.order {
+            reads::Order::Up => Order::Up,
+            reads::Order::Down => Order::Down,
+        };
+        let page = AuditPage { from: page.from, order, max: page.max };
+        let rows = self.0.about(&subjects, page).map_err(unavailable)?;
+        Ok(Box::new(rows.map(|row| row.map_err(unavailable))))
     }
+
+    fn floor(&self) -> Result<Revision, Error> {
+        self.0.floor().map_err(unavailable)
+    }
+
+    fn head_at(&self, revision: Revision) -> Result<Option<[u8; 32]>, Error> {
+        self.0.head_at(revision).map_err(unavailable)
+    }
+
+    fn redacted_by(&self, revision: Revision) -> Result<Option<Revision>, Error> {
+        self.0.redacted_by(revision).map_err(unavailable)
+    }
+}
+
+fn unavailable(fault: Fault) -> Error {
+    Error::Unavailable(fault.to_string())
 }

@@ -11,6 +11,7 @@ use bailiwick_policy::plan::RULES;
 use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, Receipt, SubmitRequest, encode_command,
 };
+use bailiwick_rpc::call::{DiffRequest, OutcomeRequest};
 use bailiwick_rpc::identity::CallerIdentity;
 use parking_lot::Mutex;
 
@@ -99,7 +100,7 @@ impl ServiceWriter {
             without_impact: !with_impact,
             at_least: Some(self.latest.lock().clone()),
         };
-        self.service.preview(&self.caller, request).await
+        self.service.read(&self.caller, request).await
     }
 }
 
@@ -132,7 +133,7 @@ impl Writer for ServiceWriter {
     }
 
     async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, CallError> {
-        self.service.outcome(&self.caller, id).await.map_err(to_call_error)
+        self.service.read(&self.caller, OutcomeRequest::new(id)).await.map_err(to_call_error)
     }
 
     async fn preview(
@@ -149,7 +150,8 @@ impl Writer for ServiceWriter {
         from: Revision,
         to: Revision,
     ) -> Result<bool, CallError> {
-        let diff = self.service.diff(&self.caller, Some(org.clone()), from, to).await;
+        let diff =
+            self.service.read(&self.caller, DiffRequest::new(Some(org.clone()), from, to)).await;
         let diff = diff.map_err(to_call_error)?;
         Ok(diff.changes_total > 0 || !diff.impact.is_none())
     }

@@ -271,7 +271,7 @@ impl Service {
         let cx = self.admit(caller, Access::Browse, 0).await?;
         let query = cx.query(|cx| async move {
             let (read, viewer) = cx.read_with_viewer(&at).await?;
-            let org = cx.resolve_org(Some(org))?;
+            let org = cx.caller().resolve_org(Some(org))?;
             if !read.view.state.orgs.contains_key(&org) {
                 return Err(Error::org_not_found(org));
             }

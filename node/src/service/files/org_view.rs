@@ -15,10 +15,9 @@ use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::{Viewer, reduced};
+use bailiwick_reads::browse;
+use bailiwick_reads::preview::row_faults;
 use bailiwick_rpc::api::{ApiError, RowFault};
-
-use crate::service::browse;
-use crate::service::preview::row_faults;
 
 pub(super) struct OrgView {
     pub view: Arc<PolicyView>,

@@ -94,7 +94,7 @@ impl Checker for ServiceChecker {
     }
 
     async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, CallError> {
-        self.service.who_can(&self.caller, request).await.map_err(to_call_error)
+        self.service.read(&self.caller, request).await.map_err(to_call_error)
     }
 
     async fn has_partial_view(&self) -> bool {

@@ -10,10 +10,11 @@ use bailiwick_policy::query::{self, Item, ListQuery};
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::{Viewer, visible};
+use bailiwick_reads::browse;
 use bailiwick_rpc::api::RejectionBody;
 
 use crate::service::access::Context;
-use crate::service::{browse, credential_expiry};
+use crate::service::credential_expiry;
 
 /// One revision of the state. Every method treats an object that the caller may not see as absent.
 #[derive(Clone)]

@@ -10,6 +10,7 @@ use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::state::State;
 use bailiwick_policy::usage::{self, Used};
+use bailiwick_reads::usage::MarksReply;
 use bailiwick_rpc::api::UsageWindow;
 use bailiwick_storage::{UsageRead, UsageStore, Views};
 use parking_lot::Mutex;
@@ -31,15 +32,6 @@ const CLOCK_EVERY: usize = 64;
 pub struct MarksRequest {
     pub org: String,
     pub grants: Vec<String>,
-}
-
-/// A node's marks.
-#[derive(Serialize, Deserialize, Default)]
-#[serde(default)]
-pub struct MarksReply {
-    pub window: UsageWindow,
-    /// The index of a grant in the request, its first use, and its last use.
-    pub marks: Vec<(u64, Tick, Tick)>,
 }
 
 /// The marks of this node.

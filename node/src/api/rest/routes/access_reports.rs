@@ -10,6 +10,7 @@ use bailiwick_policy::whoami::WhoAmI as Holdings;
 use bailiwick_rpc::api::{
     CheckContext, HoldersRequest, HoldingsRequest, ScopesRequest, WhatCanRequest,
 };
+use bailiwick_rpc::call::WhoAmIRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -131,7 +132,7 @@ async fn who_can(
     };
     if query.format != Some(TableFormat::Csv) {
         let is_first = request.cursor.is_none();
-        let reply = service.holders(caller, request).await?;
+        let reply = service.read(caller, request).await?;
         let (next, mut report) = (reply.next.clone(), WhoCanReport::from(reply));
         report.complete &= is_first;
         let (revision, staleness_ms) = (report.revision, Some(report.staleness_ms));
@@ -139,10 +140,10 @@ async fn who_can(
     }
     formats::refuse_with_csv(&call, &["limit", "cursor"])?;
     request.max = 0;
-    let mut all = service.holders(caller, request.clone()).await?;
+    let mut all = service.read(caller, request.clone()).await?;
     while all.next.is_some() && all.rows.len() < WHO_CAN_EXPORT_MAX {
         request.cursor = all.next.take();
-        let page = service.holders(caller, request.clone()).await?;
+        let page = service.read(caller, request.clone()).await?;
         all.rows.extend(page.rows);
         all.next = page.next;
     }
@@ -170,7 +171,7 @@ async fn what_can(
         max: paging.limit,
         at,
     };
-    let reply = call.service().what_can(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request).await?;
     let (revision, staleness_ms, next) = (reply.revision, reply.staleness_ms, reply.next.clone());
     Ok(Reply::new(&call, revision, Some(staleness_ms), Paged::new(reply.into(), next)))
 }
@@ -184,7 +185,7 @@ async fn scopes(
 ) -> Result<Reply<Paged<EffectiveScopes>>, Problem> {
     let (service, mut subject) = (call.service(), of.validated()?);
     if subject.is_empty() {
-        let caller = service.whoami(call.caller()).await?;
+        let caller = service.read(call.caller(), WhoAmIRequest::new()).await?;
         let user = caller.user.map(|id| format!("user:{id}"));
         let application = caller.application.map(|id| format!("application:{id}"));
         subject = user.or(application).unwrap_or_default();
@@ -196,7 +197,7 @@ async fn scopes(
         max: paging.limit,
         at,
     };
-    let reply = service.effective_scopes(call.caller(), request).await?;
+    let reply = service.read(call.caller(), request).await?;
     let (revision, staleness_ms) = (reply.revision, reply.staleness_ms);
     let scopes = reply.scopes.iter().map(Into::into).collect();
     let report = EffectiveScopes { subject, scopes, revision, staleness_ms };
@@ -210,7 +211,7 @@ async fn entitlements(
     Consistency(at): Consistency,
 ) -> Result<Reply<Entitlements>, Problem> {
     let request = HoldingsRequest { org: Some(org), subject: of.validated()?, at };
-    let reply = call.service().holdings(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request).await?;
     let (revision, staleness_ms) = (reply.held.revision, Some(reply.staleness_ms));
     Ok(Reply::new(&call, revision, staleness_ms, Entitlements { holdings: reply.held }))
 }
@@ -229,7 +230,7 @@ async fn compare(
         ..WhatCanRequest::default()
     };
     let (service, caller) = (call.service(), call.caller());
-    let page = |request| service.what_can(caller, request);
+    let page = |request| service.read(caller, request);
     let comparison = rights::compare(&page, request, subject("second", query.second)?).await?;
     Ok(Reply::new(&call, comparison.revision, None, comparison))
 }

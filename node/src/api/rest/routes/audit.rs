@@ -7,6 +7,7 @@ use bailiwick_rpc::api::{
     AUDIT_PAGE_MAX, ApiError, At, AuditFeedRequest, AuditQuery, FeedEntry, FeedStart, HistoryReply,
     RevisionAtRequest, decode_command,
 };
+use bailiwick_rpc::call::{DiffRequest, HistoryRequest};
 use schemars::JsonSchema;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -145,7 +146,7 @@ async fn search(
     let query = AuditQuery { cursor, oldest_first, max: paging.limit, ..query };
     call.service().ensure_org_exists(call.caller(), &org).await?;
     let HistoryReply { page: reply, events, .. } =
-        call.service().object_history(call.caller(), query).await?;
+        call.service().read(call.caller(), HistoryRequest::new(query)).await?;
     let page = Page {
         items: reply.entries.iter().map(|entry| AuditRecord::with_events(entry, &events)).collect(),
         next_cursor: reply.next.map(|revision| Paging::cursor(&revision.to_string())),
@@ -160,7 +161,7 @@ async fn entry(
 ) -> Result<Json<AuditRecord>, Problem> {
     let (service, caller) = (call.service(), call.caller());
     service.ensure_org_exists(caller, &org).await?;
-    let entry = service.audit_entry(caller, Some(org), Revision(path.revision)).await?;
+    let entry = service.org_audit_entry(caller, org, Revision(path.revision)).await?;
     Ok(Json((&entry).into()))
 }
 
@@ -172,7 +173,7 @@ async fn undo(
 ) -> Result<Written<ChangeResult>, Problem> {
     let inverse = async {
         let of = Revision(path.revision);
-        let encoded = call.service().inverse(call.caller(), Some(org), of).await?;
+        let encoded = call.service().org_inverse(call.caller(), org, of).await?;
         Ok::<_, Problem>(decode_command(&encoded)?)
     };
     Ok(write.submit_with(inverse).await?.result())
@@ -222,7 +223,10 @@ async fn diff(
         Some(to) => Revision(to),
         None => call.snapshot(At::Linearizable).await?.revision(),
     };
-    let reply = call.service().diff(call.caller(), Some(org), Revision(range.from), to).await?;
+    let reply = call
+        .service()
+        .read(call.caller(), DiffRequest::new(Some(org), Revision(range.from), to))
+        .await?;
     Ok(Json((&reply).into()))
 }
 
@@ -232,7 +236,7 @@ async fn revision_at(
     Query(PointInTime { time }): Query<PointInTime>,
 ) -> Result<Json<RevisionAt>, Problem> {
     let request = RevisionAtRequest { org: Some(org), time: time.0 };
-    let reply = call.service().revision_at(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request).await?;
     Ok(Json(RevisionAt {
         revision: reply.revision.0,
         has_overdue_limits: reply.has_overdue_limits,

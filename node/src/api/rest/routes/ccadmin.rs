@@ -9,6 +9,7 @@ use bailiwick_policy::name::Name;
 use bailiwick_policy::object::Meta;
 use bailiwick_policy::platform::PrivilegeKind;
 use bailiwick_policy::query::Item;
+use bailiwick_rpc::call::WhoAmIRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -220,7 +221,7 @@ fn creator(snapshot: &Snapshot, org: &OrgCode, meta: &Meta) -> OracleUser {
 }
 
 async fn own_org(call: &Call) -> Result<OrgCode, Problem> {
-    call.service().whoami(call.caller()).await?.org.ok_or_else(|| {
+    call.service().read(call.caller(), WhoAmIRequest::new()).await?.org.ok_or_else(|| {
         let detail = "this route acts on the caller's organisation, and the credential has none: \
                       send a user's key, or use the routes below /v1/orgs";
         bailiwick_pdp::Error::Forbidden(detail.to_owned()).into()

@@ -15,6 +15,7 @@ use bailiwick_rpc::api::{
     ApiError, At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest, HoldingsRequest,
     RightsRequest, encode_command,
 };
+use bailiwick_rpc::call::WhoAmIRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -176,7 +177,7 @@ async fn explain(
         let CheckRequest { subject, action, resource, context, .. } = request;
         let (org, at) = (Some(org), At::Local);
         let history = DecisionHistoryRequest { org, subject, action, resource, context, since, at };
-        now = match service.decision_history(caller, history).await {
+        now = match service.read(caller, history).await {
             Ok(history) => Some(CurrentDecision::from(&history)),
             Err(Error::Forbidden(_) | Error::NotFound(_)) => None,
             Err(error) => return Err(error.into()),
@@ -193,11 +194,11 @@ async fn whoami(
     Consistency(at): Consistency,
 ) -> Result<Json<Identity>, Problem> {
     let service = call.service();
-    let (caller, mut holds) = (service.whoami(call.caller()).await?, None);
+    let (caller, mut holds) = (service.read(call.caller(), WhoAmIRequest::new()).await?, None);
     match caller.kind.as_str() {
         "user" | "application" => {
             let request = HoldingsRequest { org: Some(org), at, ..HoldingsRequest::default() };
-            holds = Some(service.holdings(call.caller(), request).await?.held);
+            holds = Some(service.read(call.caller(), request).await?.held);
         }
         "operator" => service.ensure_org_exists(call.caller(), &org).await?,
         _without_rights => {}
@@ -208,7 +209,7 @@ async fn whoami(
     {
         let (org, subject) = (Some(held.org.clone()), format!("user:{user}"));
         let request = RightsRequest { org, subject, at: At::AtExactly(held.revision) };
-        let rights = service.rights(call.caller(), request).await?.rights;
+        let rights = service.read(call.caller(), request).await?.rights;
         inherited_sets.extend(rights.inherited_sets.into_iter().map(Into::into));
     }
     Ok(Json(Identity { caller, holds, inherited_sets }))

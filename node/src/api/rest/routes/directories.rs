@@ -255,6 +255,6 @@ async fn report(
     Consistency(at): Consistency,
 ) -> Result<Reply<DirectoryReport>, Problem> {
     let request = DirectoriesRequest { org: Some(org), at };
-    let reply = call.service().directories(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request).await?;
     Ok(Reply::new(&call, reply.revision, Some(reply.staleness_ms), (&reply).into()))
 }

@@ -7,6 +7,7 @@ use bailiwick_policy::ids::{CredentialId, ObjectId};
 use bailiwick_policy::limits::{INVITATION_MS_MAX, KEY_MS_MAX, KEY_MS_MIN};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::query::Item;
+use bailiwick_rpc::call::WhoAmIRequest;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -177,7 +178,7 @@ async fn redeem(
     Json(body): Json<Redemption>,
 ) -> Result<Created<NewCredential>, Problem> {
     // An invitation can read nothing else. Its label is the user's name.
-    let invitation = call.service().whoami(call.caller()).await?;
+    let invitation = call.service().read(call.caller(), WhoAmIRequest::new()).await?;
     let label = body.label.map_or_else(|| invitation.label.parse::<Name>(), |label| Ok(label.0));
     let mut command = Command::RedeemInvitation {
         secret: write.new_secret()?,

@@ -120,7 +120,7 @@ async fn get(
         let file = call.service().matrix_csv(call.caller(), request, delimiter).await?;
         return Ok(formats::download(&call, CSV, file));
     }
-    let reply = call.service().matrix(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request).await?;
     let (row_offset, row_total) = (reply.window.row_offset, reply.window.row_total);
     let (column_offset, column_total) = (reply.window.column_offset, reply.window.column_total);
     let mut reader = MatrixReader::new(query);

@@ -13,6 +13,7 @@ use bailiwick_policy::lint::Finding;
 use bailiwick_rpc::api::{
     At, DENIES_MAX, DenialsRequest, OverviewPart, OverviewRequest, SuggestRequest, UsageRequest,
 };
+use bailiwick_rpc::call::LintRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -81,13 +82,13 @@ async fn overview(
     Consistency(at): Consistency,
 ) -> Result<Reply<OverviewReport>, Problem> {
     let request = OverviewRequest { org: Some(org), part: OverviewPart::Summary, at };
-    let reply = call.service().overview(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request).await?;
     Ok(Reply::new(&call, reply.revision, None, reply.into()))
 }
 
 async fn traffic(call: Call, Org(org): Org) -> Result<Json<TrafficReport>, Problem> {
     let request = OverviewRequest { org: Some(org), part: OverviewPart::Traffic, at: At::Local };
-    Ok(Json(call.service().overview(call.caller(), request).await?.into()))
+    Ok(Json(call.service().read(call.caller(), request).await?.into()))
 }
 
 /// Waits for every change committed so far, before a report that reads this node's latest state.
@@ -97,7 +98,7 @@ async fn catch_up(call: &Call) -> Result<(), Problem> {
 
 async fn lint(call: Call, Org(org): Org) -> Result<Reply<LintReport>, Problem> {
     catch_up(&call).await?;
-    let reply = call.service().lint(call.caller(), Some(org)).await?;
+    let reply = call.service().read(call.caller(), LintRequest::new(Some(org))).await?;
     let report = LintReport {
         revision: reply.revision.0,
         findings: reply.findings,
@@ -116,7 +117,7 @@ async fn usage(
     catch_up(&call).await?;
     let (cursor, max) = (paging.after, paging.limit);
     let request = UsageRequest { org: Some(org), of, unused_days, cursor, max };
-    let reply = call.service().usage(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request).await?;
     let report = UsageReport {
         rows: reply.rows.into_iter().map(Into::into).collect(),
         windows: reply.windows.into_iter().map(Into::into).collect(),
@@ -142,7 +143,7 @@ async fn denials(
         observed: query.observed,
         since: query.since.map(|time| time.0),
     };
-    Ok(Json(call.service().denials(call.caller(), request).await?.into()))
+    Ok(Json(call.service().read(call.caller(), request).await?.into()))
 }
 
 async fn suggest(
@@ -154,6 +155,6 @@ async fn suggest(
     let (service, caller, layout) = (call.service(), call.caller(), layout.parse()?);
     let CallLog { calls, different, unasked } =
         service.read_call_log(caller, org.clone(), call.body().clone(), layout).await?;
-    let reply = service.suggest(caller, SuggestRequest { org: Some(org), calls, narrow }).await?;
+    let reply = service.read(caller, SuggestRequest { org: Some(org), calls, narrow }).await?;
     Ok(Reply::new(&call, reply.revision, None, SuggestedGroup::new(reply, different, unasked)))
 }

@@ -2,6 +2,7 @@
 
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::{OutcomeReply, SubmitReply};
+use bailiwick_rpc::call::OutcomeRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -37,7 +38,7 @@ struct RequestOutcome {
 async fn get(call: Call, Path(path): Path<RequestPath>) -> Result<Json<RequestOutcome>, Problem> {
     let (outcome, result, rejection) = match call
         .service()
-        .outcome(call.caller(), path.id.0)
+        .read(call.caller(), OutcomeRequest::new(path.id.0))
         .await?
     {
         OutcomeReply::Known(SubmitReply::Committed { receipt, revision, changed, warnings }) => {

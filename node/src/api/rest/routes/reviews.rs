@@ -112,8 +112,7 @@ async fn list(
     Org(org): Org,
     Consistency(at): Consistency,
 ) -> Result<Reply<ReviewList>, Problem> {
-    let reply =
-        call.service().reviews(call.caller(), ReviewsRequest { org: Some(org), at }).await?;
+    let reply = call.service().read(call.caller(), ReviewsRequest { org: Some(org), at }).await?;
     Ok(Reply::new(&call, reply.revision, Some(reply.staleness_ms), reply.into()))
 }
 
@@ -147,7 +146,7 @@ async fn get(
     };
     let (org, id) = (Some(org), path.id.0);
     let request = ReviewRequest { org, id, filter, cursor: paging.after, max: paging.limit, at };
-    let reply = call.service().review(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request).await?;
     let (revision, staleness_ms, next) = (reply.revision, reply.staleness_ms, reply.next.clone());
     Ok(Reply::new(&call, revision, Some(staleness_ms), Paged::new(reply.into(), next)))
 }
@@ -237,7 +236,7 @@ async fn export(
 ) -> Result<Response, Problem> {
     let (service, caller) = (call.service(), call.caller());
     let request = ReviewRequest::new(Some(org), path.id.0, at);
-    let all = reviews::read(|request| service.review(caller, request), request, usize::MAX).await?;
+    let all = reviews::read(|request| service.read(caller, request), request, usize::MAX).await?;
     let revision = all.revision;
     let write_csv = move || {
         let report = ReviewReport::from(all);
@@ -259,7 +258,7 @@ async fn read(
     let (service, caller) = (call.service(), call.caller());
     let first = ReviewRequest::new(Some(org.clone()), id.clone(), At::Linearizable);
     let request = ReviewRequest { filter, ..first };
-    Ok(reviews::read(|request| service.review(caller, request), request, limit).await?)
+    Ok(reviews::read(|request| service.read(caller, request), request, limit).await?)
 }
 
 /// Parses the conditions that queries and bodies share. `field` is the name of the targets.

@@ -109,7 +109,7 @@ async fn list(
     })?;
     let request = SchedulesRequest { org: Some(org), id: None, at };
     let SchedulesReply { mut schedules, revision, staleness_ms, .. } =
-        call.service().schedules(call.caller(), request).await?;
+        call.service().read(call.caller(), request).await?;
     let status = filter.status.map(ScheduleStatus::from);
     schedules.retain(|it| Some(it.id) > after && status.is_none_or(|status| status == it.status));
     schedules.sort_by_key(|schedule| schedule.id);
@@ -128,8 +128,7 @@ async fn get(
 ) -> Result<Reply<ScheduleDetails>, Problem> {
     let (service, caller, id) = (call.service(), call.caller(), path.id()?);
     let request = SchedulesRequest { org: Some(org.clone()), id: Some(id), at: At::Linearizable };
-    let SchedulesReply { schedules, command, revision, .. } =
-        service.schedules(caller, request).await?;
+    let SchedulesReply { schedules, command, revision, .. } = service.read(caller, request).await?;
     let Some((schedule, command)) = schedules.into_iter().next().zip(command) else {
         return Err(Problem::not_found(format!("schedule:{id}")));
     };

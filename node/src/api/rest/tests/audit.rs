@@ -24,7 +24,7 @@ fn rename(name: &str) -> Value {
 async fn a_search_and_the_feed_have_the_services_entries() {
     let node = shop().await;
     add_store(&node, "rival", "r1").await;
-    let direct = node.fixture.service.audit(&node.owner.identity, AuditQuery::default()).await;
+    let direct = node.fixture.service.read(&node.owner.identity, AuditQuery::default()).await;
     let mut direct: Vec<_> = direct.unwrap().entries.iter().map(AuditRecord::from).collect();
     let paged = all_pages(&node, "GET audit/entries?oldest_first=false", "items").await;
     assert_eq!(json!(paged), json!(direct));

@@ -7,6 +7,7 @@ use bailiwick_admin::results::decision::Decision;
 use bailiwick_admin::results::holders::WhoCanReport;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_rpc::api::{CheckRequest, HoldersRequest, WhatCanRequest};
+use bailiwick_rpc::call::LintRequest;
 use serde_json::{Value, json};
 
 use super::{DOCUMENT, Node};
@@ -126,7 +127,7 @@ async fn pages_add_up_to_the_services_reports() {
     let (service, owner) = (&node.fixture.service, &node.owner.identity);
     let (action, resource) = ("GET".to_owned(), "/orders".to_owned());
     let request = HoldersRequest { action, resource, ..HoldersRequest::default() };
-    let direct = WhoCanReport::from(service.holders(owner, request).await.unwrap());
+    let direct = WhoCanReport::from(service.read(owner, request).await.unwrap());
     let line = "GET reports/who-can?action=GET&resource=/orders";
     assert!(direct.rows.len() >= 3);
     assert_eq!(json!(all_pages(&node, line, "rows").await), json!(direct.rows));
@@ -136,7 +137,7 @@ async fn pages_add_up_to_the_services_reports() {
     assert!(csv.text.contains("'=North 1") && csv.header("x-bailiwick-partial").is_empty());
 
     let request = WhatCanRequest { subject: "store:n2".to_owned(), ..WhatCanRequest::default() };
-    let direct = WhatCanReport::from(service.what_can(owner, request).await.unwrap());
+    let direct = WhatCanReport::from(service.read(owner, request).await.unwrap());
     let paged = all_pages(&node, "GET reports/what-can?subject=store:n2", "endpoints").await;
     assert_eq!((paged.len(), json!(paged)), (2, json!(direct.endpoints)));
 
@@ -169,7 +170,8 @@ async fn reports_on_the_organisation_show_its_checks_and_objects() {
     assert_eq!([&overview["stores"]["total"], &overview["most_denied"][0]["count"]], [3, 1]);
     assert!(node.call("GET reports/traffic").await.expect(200).json["checks"].is_array());
 
-    let direct = node.fixture.service.lint(&node.owner.identity, None).await.unwrap();
+    let direct =
+        node.fixture.service.read(&node.owner.identity, LintRequest::new(None)).await.unwrap();
     assert!(!direct.findings.is_empty());
     assert_eq!(node.call("GET reports/lint").await.json["findings"], json!(direct.findings));
     let unused = all_pages(&node, "GET reports/usage?of=user:kit&unused_days=1", "rows").await;

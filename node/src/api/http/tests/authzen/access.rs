@@ -31,11 +31,11 @@ async fn rpc_statuses(node: &Node, caller: &CallerIdentity) -> [u16; 5] {
     let check = CheckRequest { org, subject, action, resource, ..Default::default() };
     // A subject that the caller may not see is not found, where a search has no results.
     let what =
-        service.what_can(caller, what).await.err().filter(|it| !matches!(it, Error::NotFound(_)));
+        service.read(caller, what).await.err().filter(|it| !matches!(it, Error::NotFound(_)));
     let errors = [
         service.check(caller, check, deadline).await.err(),
         service.check_many(caller, batch, deadline).await.err(),
-        service.who_can(caller, who).await.err(),
+        service.read(caller, who).await.err(),
         what.clone(),
         what,
     ];

@@ -1,20 +1,54 @@
 //! Reads objects and lists, filtered by what the caller may see.
 
 use bailiwick_pdp::Error;
-use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::credential::PlatformRole;
-use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::query::{self, ListQuery, Window};
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
-use bailiwick_rpc::api::{At, GetReply, ListReply, WhoAmI};
+use bailiwick_rpc::api::{GetReply, ListReply, WhoAmI};
+use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
 
-use super::access::Context;
-use super::credential_expiry;
+use crate::{Callers, Context, Cost, Read, Snapshot};
 
-pub(super) async fn whoami(cx: Context) -> WhoAmI {
-    let now = cx.service.cluster.timestamp().await.unwrap_or_else(wall_clock);
+impl Read for WhoAmIRequest {
+    fn callers(&self) -> Callers {
+        Callers::Any
+    }
+
+    fn cost(&self) -> Cost {
+        Cost::Free
+    }
+
+    async fn serve(self, cx: Context) -> Result<WhoAmI, Error> {
+        Ok(whoami(&cx, cx.cluster_time().await))
+    }
+}
+
+impl Read for ListRequest {
+    async fn serve(self, cx: Context) -> Result<ListReply, Error> {
+        let mut reply = cx.evaluate(self.at, self.query, list).await?;
+        cx.add_certificate_expiries(&mut reply.window.items).await?;
+        Ok(reply)
+    }
+}
+
+impl Read for GetRequest {
+    fn cost(&self) -> Cost {
+        Cost::Lookup(self.at.clone())
+    }
+
+    async fn serve(self, cx: Context) -> Result<GetReply, Error> {
+        let snapshot = cx.snapshot(&self.at).await?;
+        let mut item = query::item(snapshot.state(), &snapshot.viewer()?, &self.id)
+            .ok_or_else(|| Error::NotFound(format!("`{}` not found", self.id)))?;
+        cx.add_certificate_expiries(std::slice::from_mut(&mut item)).await?;
+        Ok(GetReply { item, revision: snapshot.revision(), staleness_ms: snapshot.staleness_ms() })
+    }
+}
+
+fn whoami(cx: &Context, now: Tick) -> WhoAmI {
     let (viewer, view) = (cx.viewer(), cx.latest());
     let (kind, user, application) = match &viewer.kind {
         CredentialKind::Operator => ("operator", None, None),
@@ -40,29 +74,18 @@ pub(super) async fn whoami(cx: Context) -> WhoAmI {
         until: credential.and_then(|credential| credential.bounds.not_after),
         administers: Some(viewer.administers(&view.state)),
         sees_all: Some(sees_all),
-        cluster: cx.service.cluster_name.clone(),
-        node: cx.service.node,
+        cluster: cx.node().cluster.to_owned(),
+        node: cx.node().id,
         now: Some(now),
     }
 }
 
-pub(super) async fn list(cx: Context, query: ListQuery, at: At) -> Result<ListReply, Error> {
-    let (read, viewer) = cx.read_with_viewer(&at).await?;
-    let (revision, staleness_ms) = (read.view.revision, read.staleness_ms());
-    let mut window = cx.run_blocking(move || window(&read.view.state, &viewer, &query)).await?;
-    credential_expiry::complete(&cx.service, window.items.iter_mut()).await?;
-    Ok(ListReply { window, revision, staleness_ms })
+fn list(snapshot: &Snapshot, query: ListQuery) -> Result<ListReply, Error> {
+    let window = window(snapshot.state(), &snapshot.viewer()?, &query)?;
+    Ok(ListReply { window, revision: snapshot.revision(), staleness_ms: snapshot.staleness_ms() })
 }
 
 /// A window of a list. An invalid selector is the caller's error.
-pub(super) fn window(state: &State, viewer: &Viewer, query: &ListQuery) -> Result<Window, Error> {
+pub fn window(state: &State, viewer: &Viewer, query: &ListQuery) -> Result<Window, Error> {
     query::try_list(state, viewer, query).map_err(|error| Error::BadRequest(error.to_string()))
-}
-
-pub(super) async fn get(cx: Context, id: ObjectId, at: At) -> Result<GetReply, Error> {
-    let (read, viewer) = cx.read_with_viewer(&at).await?;
-    let mut item = query::item(&read.view.state, &viewer, &id)
-        .ok_or_else(|| Error::NotFound(format!("`{id}` not found")))?;
-    credential_expiry::complete(&cx.service, std::iter::once(&mut item)).await?;
-    Ok(GetReply { item, revision: read.view.revision, staleness_ms: read.staleness_ms() })
 }

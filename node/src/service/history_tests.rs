@@ -2,15 +2,19 @@
 
 use std::time::{Duration, Instant};
 
+use bailiwick_pdp::Error;
 use bailiwick_policy::command::{
     Assign, Command, EndpointRow, Field, PutMode, StoreRow, UserRow, Verb, ZoneRow,
 };
+use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::{AuditEntryRequest, InverseRequest};
+use bailiwick_rpc::identity::CallerIdentity;
 
-use super::*;
 use crate::service::testing::{Fixture, Key, QUOTAS};
 
 const MODULE: &str = "Member Care/Customer Profile";
@@ -95,12 +99,12 @@ pub fn give_care(user: &str, store: &str, until: Option<Tick>) -> Command {
 }
 
 async fn time_of(fixture: &Fixture, revision: Revision) -> Tick {
-    fixture.service.audit_entry(&fixture.operator, None, revision).await.unwrap().at
+    fixture.service.read(&fixture.operator, AuditEntryRequest::new(revision)).await.unwrap().at
 }
 
 async fn revision_at(fixture: &Fixture, time: Tick) -> Result<RevisionAtReply, Error> {
     let request = RevisionAtRequest { org: Some(id("acme")), time };
-    fixture.service.revision_at(&fixture.operator, request).await
+    fixture.service.read(&fixture.operator, request).await
 }
 
 fn history_of(subject: &str, since: Revision) -> DecisionHistoryRequest {
@@ -161,20 +165,20 @@ async fn the_history_of_a_decision_names_the_last_change_that_led_to_it() {
     let (fixture, admin) = two_zones().await;
     let denied = fixture.commit(give_care("kit", "n1", None)).await;
     let service = &fixture.service;
-    let unchanged = service.decision_history(&admin, history_of("store:n1", denied)).await.unwrap();
+    let unchanged = service.read(&admin, history_of("store:n1", denied)).await.unwrap();
     assert_eq!((unchanged.current.decision.as_str(), unchanged.changed_at), ("deny", None));
 
     fixture.commit(allocate(&["n1"], Some("Admin"))).await;
     fixture.commit(allocate(&["n1"], None)).await;
     let permitted = fixture.commit(allocate(&["n1", "s1"], Some("Admin"))).await;
     fixture.commit(give_care("sid", "s1", None)).await;
-    let reply = service.decision_history(&admin, history_of("store:n1", denied)).await.unwrap();
+    let reply = service.read(&admin, history_of("store:n1", denied)).await.unwrap();
     assert_eq!((reply.current.decision.as_str(), reply.changed_at), ("permit", Some(permitted)));
     let entry = reply.entry.unwrap();
     assert_eq!((objects(&entry.changes), entry.changes_total), (vec!["store:n1".to_owned()], 1));
 
     for hidden in ["store:s1", "store:none", "user:sid"] {
-        let error = service.decision_history(&admin, history_of(hidden, denied)).await.unwrap_err();
+        let error = service.read(&admin, history_of(hidden, denied)).await.unwrap_err();
         assert_eq!(error.to_string(), format!("`{hidden}` not found"));
     }
 }
@@ -205,9 +209,9 @@ async fn a_zone_admin_gets_the_denials_of_their_own_stores_and_users_with_revisi
     fixture.commit(allocate(&["n1"], Some("Admin"))).await;
 
     let request = DenialsRequest { org: Some(id("acme")), ..DenialsRequest::default() };
-    let all = fixture.service.denials(&fixture.operator, request.clone()).await.unwrap();
+    let all = fixture.service.read(&fixture.operator, request.clone()).await.unwrap();
     assert_eq!((all.rows.len(), all.visible_only), (6, false));
-    let own = fixture.service.denials(&admin, request.clone()).await.unwrap();
+    let own = fixture.service.read(&admin, request.clone()).await.unwrap();
     let mut rows: Vec<_> =
         own.rows.iter().map(|row| (&*row.subject, row.place.as_deref(), row.revision)).collect();
     rows.sort();
@@ -216,8 +220,9 @@ async fn a_zone_admin_gets_the_denials_of_their_own_stores_and_users_with_revisi
     assert!(own.visible_only);
 
     let later = DenialsRequest { since: Some(Tick(u64::MAX)), ..request.clone() };
-    assert_eq!(fixture.service.denials(&admin, later).await.unwrap().rows, []);
-    let without_places = fixture.service.denies(&fixture.operator, request.into()).await.unwrap();
+    assert_eq!(fixture.service.read(&admin, later).await.unwrap().rows, []);
+    let without_places =
+        fixture.service.read(&fixture.operator, DeniesRequest::from(request)).await.unwrap();
     assert_eq!(without_places.rows.len(), 5, "both rows of `user:kit` are one");
 }
 
@@ -229,18 +234,27 @@ async fn a_zone_admin_reads_only_their_part_of_the_audit_log() {
     let other = fixture.commit(give_care("sid", "s1", None)).await;
     let service = &fixture.service;
 
-    let page = service.audit(&admin, AuditQuery::default()).await.unwrap();
+    let page = service.read(&admin, AuditQuery::default()).await.unwrap();
     let newest: Vec<_> = page.entries.iter().take(2).map(|entry| entry.revision).collect();
     assert_eq!(newest, [own, both]);
     let text = format!("{page:?}");
     assert!(!["south", "\"s1\"", "sid"].iter().any(|hidden| text.contains(hidden)), "{text}");
     let search = AuditQuery { text: "store:s1".to_owned(), ..AuditQuery::default() };
-    assert_eq!(service.audit(&admin, search).await.unwrap().entries, []);
+    assert_eq!(service.read(&admin, search).await.unwrap().entries, []);
 
-    assert_eq!(service.audit_entry(&admin, None, both).await.unwrap().changes_total, 1);
-    assert!(matches!(service.inverse(&admin, None, both).await, Err(Error::Forbidden(_))));
-    assert!(matches!(service.audit_entry(&admin, None, other).await, Err(Error::NotFound(_))));
-    assert!(matches!(service.inverse(&admin, None, other).await, Err(Error::NotFound(_))));
+    assert_eq!(service.read(&admin, AuditEntryRequest::new(both)).await.unwrap().changes_total, 1);
+    assert!(matches!(
+        service.read(&admin, InverseRequest::new(both)).await,
+        Err(Error::Forbidden(_))
+    ));
+    assert!(matches!(
+        service.read(&admin, AuditEntryRequest::new(other)).await,
+        Err(Error::NotFound(_))
+    ));
+    assert!(matches!(
+        service.read(&admin, InverseRequest::new(other)).await,
+        Err(Error::NotFound(_))
+    ));
 }
 
 #[tokio::test]
@@ -255,12 +269,16 @@ async fn both_lists_of_who_can_include_a_user_who_is_permitted_at_one_store() {
         context: CheckContext { place: Some("org".to_owned()), ..CheckContext::default() },
         ..HoldersRequest::default()
     };
-    let all = fixture.service.who_can(&fixture.operator, request.clone().into()).await.unwrap();
+    let all = fixture
+        .service
+        .read(&fixture.operator, WhoCanRequest::from(request.clone()))
+        .await
+        .unwrap();
     let rows: Vec<_> = all.rows.iter().map(|row| (&*row.subject, row.places.join(" "))).collect();
     let expected = [("user:ann", ""), ("user:kit", "store:n1"), ("user:sid", "store:s1")];
     assert_eq!(rows, expected.map(|(subject, places)| (subject, places.to_owned())));
 
-    let own = fixture.service.holders(&admin, HoldersRequest { max: 1, ..request }).await.unwrap();
+    let own = fixture.service.read(&admin, HoldersRequest { max: 1, ..request }).await.unwrap();
     let subjects: Vec<_> = own.rows.iter().map(|row| &*row.subject).collect();
     assert_eq!((subjects, own.next, own.visible_only), (vec!["user:kit"], None, true));
     assert_eq!(own.totals, []);

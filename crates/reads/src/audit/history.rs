@@ -6,44 +6,43 @@ use bailiwick_policy::report::relations::ObjectHistory;
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{AuditQuery, HistoryEvent, HistoryReply};
-use bailiwick_rpc::identity::CallerIdentity;
-use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
+use bailiwick_rpc::call::HistoryRequest;
 
-use super::REPLY_BYTES_MAX;
 use super::search::Search;
-use crate::service::Service;
-use crate::service::access::{Access, Context};
+use super::{AuditLog, AuditPage, AuditSubject, Order, REPLY_BYTES_MAX};
+use crate::{Callers, Context, Read, Snapshot};
 
 /// The size of one entry's events.
 const EVENTS_BYTES_MAX: usize = REPLY_BYTES_MAX / 4;
 
-impl Service {
-    /// A page of the audit log. If the query names an object, the page also has the entries that
-    /// changed its relations.
-    pub async fn object_history(
-        &self,
-        caller: &CallerIdentity,
-        query: AuditQuery,
-    ) -> Result<HistoryReply, Error> {
-        self.admit(caller, Access::Audit, 0).await?.query(|cx| read_page(cx, query)).await
+impl Read for HistoryRequest {
+    fn callers(&self) -> Callers {
+        Callers::Auditors
+    }
+
+    async fn serve(self, cx: Context) -> Result<HistoryReply, Error> {
+        cx.evaluate_with_audit(self.query.at.clone(), self.query, page).await
     }
 }
 
-async fn read_page(cx: Context, query: AuditQuery) -> Result<HistoryReply, Error> {
-    cx.ensure_own_org(query.org.as_ref())?;
-    let (read, viewer) = cx.read_with_viewer(&query.at).await?;
-    let search = Search::parse(&viewer, &read.view.state, query)?;
-    cx.service.audit.read(move |audit| search.run_with_relations(audit, &viewer, &read.view)).await
+fn page(
+    snapshot: &Snapshot,
+    audit: &dyn AuditLog,
+    query: AuditQuery,
+) -> Result<HistoryReply, Error> {
+    snapshot.caller.ensure_own_org(query.org.as_ref())?;
+    let (view, viewer) = (&snapshot.read.view, snapshot.viewer()?);
+    Search::parse(&viewer, &view.state, query)?.run_with_relations(audit, &viewer, view)
 }
 
 /// Prepares the history of an object for the entries from a revision on.
 pub(super) fn load<'a>(
-    audit: &AuditReader,
+    audit: &dyn AuditLog,
     state: &'a State,
     viewer: &'a Viewer,
     object: &ObjectId,
     from: Revision,
-) -> Result<ObjectHistory<'a>, Fault> {
+) -> Result<ObjectHistory<'a>, Error> {
     let subject = [AuditSubject::GroupAssignments(object.clone())];
     let rows = audit.about(&subject, AuditPage { from, order: Order::Up, max: usize::MAX })?;
     ObjectHistory::new(state, viewer, object.clone(), rows)

@@ -13,10 +13,10 @@ use bailiwick_policy::outcome::{AuditRow, Change};
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::without_issuer_hosts;
 use bailiwick_rpc::api::DiffReply;
-use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
+use bailiwick_rpc::call::DiffRequest;
 
-use super::{take_fitting, wait_for_revision, weight};
-use crate::service::access::Context;
+use super::{AuditLog, AuditPage, AuditSubject, Order, take_fitting, wait_for_revision, weight};
+use crate::{Context, Read};
 
 /// The changes that a reply lists. Further ones are only counted.
 const DIFF_CHANGES: usize = 200;
@@ -25,13 +25,19 @@ const DIFF_ENTRIES_MAX: u64 = 100_000;
 /// The most changed objects. Each takes about two kilobytes during the comparison.
 const DIFF_OBJECTS_MAX: usize = if cfg!(test) { 100 } else { 100_000 };
 
-pub(in crate::service) async fn diff(
+impl Read for DiffRequest {
+    async fn serve(self, cx: Context) -> Result<DiffReply, Error> {
+        diff(cx, self.org, self.from, self.to).await
+    }
+}
+
+async fn diff(
     cx: Context,
     org: Option<OrgCode>,
     from: Revision,
     to: Revision,
 ) -> Result<DiffReply, Error> {
-    let org = cx.resolve_whole_org(org)?;
+    let org = cx.caller().resolve_whole_org(org)?;
     let (low, high) = (from.min(to), from.max(to));
     let entries = high.0 - low.0;
     if entries > DIFF_ENTRIES_MAX {
@@ -42,8 +48,7 @@ pub(in crate::service) async fn diff(
     }
     wait_for_revision(&cx, high).await?;
     let of = org.clone();
-    let mut changes =
-        cx.service.audit.read(move |audit| changes_between(audit, &of, low, high)).await??;
+    let mut changes = cx.read_audit(move |audit| changes_between(audit, &of, low, high)).await?;
     if from > to {
         changes = changes.iter().map(Change::inverse).collect();
     }
@@ -55,8 +60,8 @@ pub(in crate::service) async fn diff(
     }
     // The clock matters only through the grants of this organisation that it starts or expires.
     changes.retain(|change| change.id() != Some(ObjectId::Clock));
-    let before = cx.service.cluster.state_at(from).await?;
-    let after = cx.service.cluster.state_at(to).await?;
+    let before = cx.state_at(from).await?;
+    let after = cx.state_at(to).await?;
     cx.run_blocking(move || {
         let (earlier, later) =
             if before.clock <= after.clock { (&before, &after) } else { (&after, &before) };
@@ -131,13 +136,13 @@ fn isolate_org(state: &State, org: &OrgCode) -> State {
 /// Expired time limits and new versions of the platform's catalogue also change an org. Fails if
 /// some entries have been compacted, or if there are too many changes to hold in memory.
 fn changes_between(
-    audit: &AuditReader,
+    audit: &dyn AuditLog,
     org: &OrgCode,
     low: Revision,
     high: Revision,
-) -> Result<Result<Vec<Change>, Error>, Fault> {
+) -> Result<Vec<Change>, Error> {
     if audit.floor()? > Revision(low.0.saturating_add(1)) {
-        return Ok(Err(ReadError::Indeterminate(Reason::Compacted).into()));
+        return Err(ReadError::Indeterminate(Reason::Compacted).into());
     }
     let subjects = [
         AuditSubject::Org(org.clone()),
@@ -163,10 +168,10 @@ fn changes_between(
                  {DIFF_OBJECTS_MAX} objects): choose a smaller range, or write all changes to a \
                  file with `audit export`"
             );
-            return Ok(Err(Error::BadRequest(message)));
+            return Err(Error::BadRequest(message));
         }
     }
-    Ok(Ok(changes.into_values().filter(differs).collect()))
+    Ok(changes.into_values().filter(differs).collect())
 }
 
 #[cfg(test)]
@@ -174,19 +179,18 @@ mod tests {
     use bailiwick_policy::command::PutMode;
 
     use super::*;
-    use crate::service::audit::tests::{change, row, zone};
-    use crate::service::testing::MemoryStore;
+    use crate::audit::tests::{change, row, zone};
+    use crate::testing::Memory;
 
-    #[tokio::test]
-    async fn a_diff_of_too_many_objects_is_rejected() {
-        let mut memory = MemoryStore::new().await;
+    #[test]
+    fn a_diff_of_too_many_objects_is_rejected() {
+        let mut memory = Memory::new();
         let before = memory.view().revision;
-        let half = memory.stores("acme", PutMode::Create, 0..60, "Store").await;
-        let rivals = memory.stores("rival", PutMode::Create, 0..60, "Store").await;
-        let all = memory.stores("acme", PutMode::Create, 60..120, "Store").await;
-        let between = |low, high| {
-            changes_between(&memory.store.audit, &"acme".parse().unwrap(), low, high).unwrap()
-        };
+        let half = memory.stores("acme", PutMode::Create, 0..60, "Store");
+        let rivals = memory.stores("rival", PutMode::Create, 0..60, "Store");
+        let all = memory.stores("acme", PutMode::Create, 60..120, "Store");
+        let between =
+            |low, high| changes_between(&memory.audit, &"acme".parse().unwrap(), low, high);
         assert_eq!(between(before, half).unwrap().len(), 60);
         assert_eq!(between(before, rivals).unwrap().len(), 60);
         assert_eq!(between(half, all).unwrap().len(), 60);

@@ -1,10 +1,12 @@
 //! The incarnations that a cluster's history has passed through. Revisions repeat after a restore,
 //! so only an incarnation and a revision together identify an entry.
 
+use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::AuditRow;
-use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
+
+use super::{AuditLog, AuditPage, AuditSubject, Order};
 
 /// The entry that started an incarnation.
 #[derive(Clone, Copy, Debug)]
@@ -53,11 +55,11 @@ pub(super) struct Lineage {
 impl Lineage {
     /// Reads the restores after a revision, up to `head`, which is in `incarnation`.
     pub fn read(
-        audit: &AuditReader,
+        audit: &dyn AuditLog,
         after: Revision,
         head: Revision,
         incarnation: u64,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, Error> {
         let from = Revision(after.0.saturating_add(1));
         let page = AuditPage { from, order: Order::Up, max: usize::MAX };
         let mut restores = Vec::new();

@@ -3,7 +3,6 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::{build_reply, normalize_action};
-use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decision::{Ask, Request, Subject};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, Tick};
@@ -14,44 +13,41 @@ use bailiwick_policy::report::history::{Rewind, advances_clock, audit_part, in_e
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
-use bailiwick_rpc::identity::CallerIdentity;
-use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 
-use super::access::{Access, Context};
-use super::audit::{find_first_not_before, restrict_to_org, weight};
-use super::{Service, redact};
+use crate::audit::{
+    AuditLog, AuditPage, AuditSubject, Order, find_first_not_before, restrict_to_org, weight,
+};
+use crate::{Context, Read, Snapshot, redact};
 
 /// The audit log entries, by weight, that are searched for the change of a decision.
 const SEARCHED_ENTRIES: usize = 4_096;
 /// The changes that a reply lists of the entry that changed a decision.
 const LISTED_CHANGES: usize = 3;
 
-impl Service {
-    /// The revision that was current at a time.
-    pub async fn revision_at(
-        &self,
-        caller: &CallerIdentity,
-        request: RevisionAtRequest,
-    ) -> Result<RevisionAtReply, Error> {
-        self.admit(caller, Access::Browse, 0).await?.query(|cx| revision_at(cx, request)).await
+impl Read for RevisionAtRequest {
+    async fn serve(self, cx: Context) -> Result<RevisionAtReply, Error> {
+        revision_at(cx, self).await
+    }
+}
+
+impl Read for DecisionHistoryRequest {
+    fn size(&self) -> usize {
+        self.subject.len() + self.action.len() + self.resource.len()
     }
 
-    /// The current decision on a request, and the change that led to it.
-    pub async fn decision_history(
-        &self,
-        caller: &CallerIdentity,
-        request: DecisionHistoryRequest,
-    ) -> Result<DecisionHistoryReply, Error> {
-        let bytes = request.subject.len() + request.action.len() + request.resource.len();
-        let cx = self.admit(caller, Access::Browse, bytes).await?;
-        cx.query(|cx| decision_history(cx, request)).await
+    async fn serve(self, cx: Context) -> Result<DecisionHistoryReply, Error> {
+        let org = cx.caller().resolve_org(self.org.clone())?;
+        // A malformed request fails before a past view is rebuilt for it.
+        parse(&org, &self, &normalize_action(&self.action))?;
+        let past = cx.snapshot(&At::AtExactly(self.since)).await?;
+        cx.evaluate_with_audit(self.at.clone(), (self, org, past), decision_history).await
     }
 }
 
 async fn revision_at(cx: Context, request: RevisionAtRequest) -> Result<RevisionAtReply, Error> {
-    cx.ensure_own_org(request.org.as_ref())?;
+    cx.caller().ensure_own_org(request.org.as_ref())?;
     let (org, time) = (request.org.or_else(|| cx.viewer().org().cloned()), request.time);
-    let now = cx.service.cluster.timestamp().await.unwrap_or_else(wall_clock);
+    let now = cx.cluster_time().await;
     // The caller may have taken the time from a node whose clock is slightly ahead.
     if time.0 > now.0.saturating_add(REQUEST_AHEAD_MS) {
         return Err(Error::BadRequest(format!(
@@ -66,8 +62,8 @@ async fn revision_at(cx: Context, request: RevisionAtRequest) -> Result<Revision
         view = cx.read(&At::Linearizable).await?.view;
     }
     let head = view.revision;
-    let (last, next) = cx.service.audit.read(move |audit| last_by(audit, head, time)).await??;
-    let state = cx.service.cluster.state_at(last).await?;
+    let (last, next) = cx.read_audit(move |audit| last_by(audit, head, time)).await?;
+    let state = cx.state_at(last).await?;
     if let Some(org) = &org
         && !state.orgs.contains_key(org)
     {
@@ -82,19 +78,19 @@ async fn revision_at(cx: Context, request: RevisionAtRequest) -> Result<Revision
 
 /// The last revision that was committed by `time`, and the entry after it.
 fn last_by(
-    audit: &AuditReader,
+    audit: &dyn AuditLog,
     head: Revision,
     time: Tick,
-) -> Result<Result<(Revision, Option<AuditRow>), Error>, Fault> {
+) -> Result<(Revision, Option<AuditRow>), Error> {
     let floor = audit.floor()?.max(Revision(1));
     let after = find_first_not_before(audit, floor, head, Tick(time.0.saturating_add(1)))?;
-    let next = audit.rows(after, 1)?.pop();
+    let next = audit.first_from(after)?;
     if after > floor {
-        return Ok(Ok((Revision(after.0 - 1), next)));
+        return Ok((Revision(after.0 - 1), next));
     }
     let (time, start) = (moment(time), next.map(|row| moment(row.at)));
     let start = start.unwrap_or_else(|| "the next change".to_owned());
-    Ok(Err(if floor == Revision(1) {
+    Err(if floor == Revision(1) {
         Error::NotFound(format!("{time} is before the cluster was created, at {start}"))
     } else {
         Error::Other(ApiError::new(
@@ -104,47 +100,38 @@ fn last_by(
                  time, or restore a backup to a separate cluster"
             ),
         ))
-    }))
+    })
 }
 
-async fn decision_history(
-    cx: Context,
-    request: DecisionHistoryRequest,
+fn decision_history(
+    snapshot: &Snapshot,
+    audit: &dyn AuditLog,
+    (request, org, past): (DecisionHistoryRequest, OrgCode, Snapshot),
 ) -> Result<DecisionHistoryReply, Error> {
-    let action = normalize_action(&request.action).into_owned();
-    let org = cx.resolve_org(request.org.clone())?;
+    let action = normalize_action(&request.action);
     let parsed = parse(&org, &request, &action)?;
+    let (read, state, viewer) = (&snapshot.read, snapshot.state(), snapshot.viewer()?);
     // The caller must be able to ask about the subject at both ends of the period.
-    let (past, past_viewer) = cx.read_with_viewer(&At::AtExactly(request.since)).await?;
-    let (read, viewer) = cx.read_with_viewer(&request.at).await?;
     let may_check = |viewer: &Viewer, state: &State| {
         viewer.may_check(state, org.as_str(), parsed.subject, parsed.context.place)
     };
-    if !may_check(&past_viewer, &past.view.state) || !may_check(&viewer, &read.view.state) {
+    if !may_check(&past.viewer()?, past.state()) || !may_check(&viewer, state) {
         return Err(Error::NotFound(format!("`{}` not found", request.subject)));
     }
-    let search = move |audit: &AuditReader| {
-        let parsed = match parse(&org, &request, &action) {
-            Ok(parsed) => parsed,
-            Err(error) => return Ok(Err(error)),
-        };
-        let state = &read.view.state;
-        let mut reply = DecisionHistoryReply {
-            current: build_reply(decide(&read.view.index, &parsed), &read, &parsed),
-            ..DecisionHistoryReply::default()
-        };
-        match find_change(audit, state, &org, parsed, request.since)? {
-            Search::Found(row) => {
-                reply.changed_at = Some(row.revision);
-                reply.is_time_limit = advances_clock(&row).is_some();
-                reply.entry = visible_entry(&viewer, state, &org, row);
-            }
-            Search::Truncated => reply.is_truncated = true,
-            Search::Unchanged => {}
-        }
-        Ok(Ok(reply))
+    let mut reply = DecisionHistoryReply {
+        current: build_reply(decide(&read.view.index, &parsed), read, &parsed),
+        ..DecisionHistoryReply::default()
     };
-    cx.service.audit.read(search).await?
+    match find_change(audit, state, &org, parsed, request.since)? {
+        Search::Found(row) => {
+            reply.changed_at = Some(row.revision);
+            reply.is_time_limit = advances_clock(&row).is_some();
+            reply.entry = visible_entry(&viewer, state, &org, row);
+        }
+        Search::Truncated => reply.is_truncated = true,
+        Search::Unchanged => {}
+    }
+    Ok(reply)
 }
 
 fn parse<'a>(
@@ -168,12 +155,12 @@ enum Search {
 
 /// Finds the last entry after `since` that changed the outcome of a request.
 fn find_change(
-    audit: &AuditReader,
+    audit: &dyn AuditLog,
     state: &State,
     org: &OrgCode,
     request: Request<'_>,
     since: Revision,
-) -> Result<Search, Fault> {
+) -> Result<Search, Error> {
     let subjects = [
         AuditSubject::Org(org.clone()),
         AuditSubject::Object(ObjectId::Clock),
@@ -208,6 +195,3 @@ fn visible_entry(
     let changes = row.changes.iter().take(LISTED_CHANGES).cloned().map(redact::secrets).collect();
     Some(AuditEntry { changes, ..AuditEntry::of(&row, state) })
 }
-
-#[cfg(test)]
-pub(super) mod tests;

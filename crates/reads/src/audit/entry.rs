@@ -8,19 +8,37 @@ use bailiwick_policy::outcome::{AuditRow, Change};
 use bailiwick_policy::plan;
 use bailiwick_policy::report::history::audit_part;
 use bailiwick_rpc::api::{ApiError, AuditEntry, encode_command};
+use bailiwick_rpc::call::{AuditEntryRequest, InverseRequest};
 use bailiwick_rpc::limits::FRAME_BYTES_MAX;
-use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 use serde_bytes::ByteBuf;
 
-use super::{BATCH_ROWS, restrict_to_org, take_fitting, wait_for_revision, weight};
-use crate::service::access::Context;
-use crate::service::redact;
+use super::{
+    AuditLog, AuditPage, AuditSubject, BATCH_ROWS, Order, restrict_to_org, take_fitting,
+    wait_for_revision, weight,
+};
+use crate::{Callers, Context, Read, redact};
 
 /// The largest undo command: a frame, less the rest of the request that submits it.
 const UNDO_BYTES_MAX: usize = FRAME_BYTES_MAX - 64 * 1024;
 
-/// An entry with as many of its changes as fit into one reply.
-pub(in crate::service) async fn entry(
+impl Read for AuditEntryRequest {
+    fn callers(&self) -> Callers {
+        Callers::Auditors
+    }
+
+    async fn serve(self, cx: Context) -> Result<AuditEntry, Error> {
+        entry(cx, None, self.revision).await
+    }
+}
+
+impl Read for InverseRequest {
+    async fn serve(self, cx: Context) -> Result<ByteBuf, Error> {
+        inverse(cx, None, self.of).await
+    }
+}
+
+/// An entry with as many of its changes as fit into one reply, restricted to `org` if that is given.
+pub async fn entry(
     cx: Context,
     org: Option<OrgCode>,
     revision: Revision,
@@ -28,16 +46,13 @@ pub(in crate::service) async fn entry(
     let (row, _is_complete) = visible_row(&cx, org.as_ref(), revision).await?;
     let changes = take_fitting(row.changes.iter().cloned());
     let entry = AuditEntry::of(&row, &cx.latest().state);
-    let (undone_by, _weight) = cx.service.audit.read(move |audit| find_undo(audit, &row)).await?;
+    let (undone_by, _weight) = cx.read_audit(move |audit| find_undo(audit, &row)).await?;
     Ok(AuditEntry { changes, undone_by, ..entry })
 }
 
-/// The command that would undo an entry. Whether it is allowed is decided when it is planned.
-pub(in crate::service) async fn inverse(
-    cx: Context,
-    org: Option<OrgCode>,
-    of: Revision,
-) -> Result<ByteBuf, Error> {
+/// The command that would undo an entry, which must belong to `org` if that is given. Whether the
+/// command is allowed is decided when it is planned.
+pub async fn inverse(cx: Context, org: Option<OrgCode>, of: Revision) -> Result<ByteBuf, Error> {
     let (row, is_complete) = visible_row(&cx, org.as_ref(), of).await?;
     if org.is_some() && row.org != org {
         return Err(Error::Forbidden(format!(
@@ -59,7 +74,7 @@ pub(in crate::service) async fn inverse(
             row.command
         )));
     }
-    if let Some(erasure) = cx.service.audit.read(move |audit| audit.redacted_by(of)).await? {
+    if let Some(erasure) = cx.read_audit(move |audit| audit.redacted_by(of)).await? {
         return Err(Error::BadRequest(format!(
             "cannot undo audit log entry {of} (`{}`): it was redacted when a user was erased at \
              revision {erasure}; revert its changes manually",
@@ -90,10 +105,10 @@ async fn visible_row(
     org: Option<&OrgCode>,
     revision: Revision,
 ) -> Result<(AuditRow, bool), Error> {
-    cx.ensure_own_org(org)?;
+    cx.caller().ensure_own_org(org)?;
     wait_for_revision(cx, revision).await?;
-    let read = move |audit: &AuditReader| Ok((audit.rows(revision, 1)?.pop(), audit.floor()?));
-    let (row, floor) = cx.service.audit.read(read).await?;
+    let read = move |audit: &dyn AuditLog| Ok((audit.first_from(revision)?, audit.floor()?));
+    let (row, floor) = cx.read_audit(read).await?;
     let mut row = row.filter(|row| row.revision == revision);
     if let Some(org) = org.or(cx.viewer().org()) {
         row = row.and_then(|row| restrict_to_org(row, org));
@@ -119,9 +134,9 @@ async fn visible_row(
 /// An undo changes every object that it can restore, so it is among the next entries about any one
 /// of them. Some objects cannot be restored: a removed user, for example, stays removed.
 pub(super) fn find_undo(
-    audit: &AuditReader,
+    audit: &dyn AuditLog,
     row: &AuditRow,
-) -> Result<(Option<Revision>, usize), Fault> {
+) -> Result<(Option<Revision>, usize), Error> {
     let Command::Revert { changes, .. } = plan::inverse(row) else { return Ok((None, 0)) };
     let mut restored = changes.iter().rev().filter_map(Change::id);
     let Some(object) =
@@ -143,7 +158,7 @@ pub(super) fn find_undo(
         else {
             continue;
         };
-        let later = if of == row.revision { None } else { audit.rows(of, 1)?.pop() };
+        let later = if of == row.revision { None } else { audit.first_from(of)? };
         read += later.as_ref().map_or(0, weight);
         if restores(&candidate, later.as_ref().unwrap_or(row)) {
             undoing.push((candidate.revision, of));

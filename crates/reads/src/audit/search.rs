@@ -13,27 +13,34 @@ use bailiwick_policy::report::relations::ObjectHistory;
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
-use bailiwick_storage::{AuditPage, AuditReader, AuditSubject, Fault, Order};
 
 use super::entry::find_undo;
 use super::history::{self, event_size, truncate_events};
-use super::{REPLY_BYTES_MAX, encoded_size, restrict_to_org, subjects_of, take_fitting, weight};
-use crate::service::access::Context;
-use crate::service::redact;
+use super::{
+    AuditLog, AuditPage, AuditSubject, Order, REPLY_BYTES_MAX, encoded_size, restrict_to_org,
+    subjects_of, take_fitting, weight,
+};
+use crate::{Callers, Context, Read, Snapshot, redact};
 
 /// The most entries, by weight, that one request reads. The cursor continues after them.
 const SCAN_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
 /// The changes that a page lists for each entry.
 const PAGE_CHANGES: usize = 3;
 
-pub(in crate::service) async fn search(
-    cx: Context,
-    query: AuditQuery,
-) -> Result<AuditReply, Error> {
-    cx.ensure_own_org(query.org.as_ref())?;
-    let (read, viewer) = cx.read_with_viewer(&query.at).await?;
-    let search = Search::parse(&viewer, &read.view.state, query)?;
-    cx.service.audit.read(move |audit| search.run(audit, &viewer, &read.view)).await
+impl Read for AuditQuery {
+    fn callers(&self) -> Callers {
+        Callers::Auditors
+    }
+
+    async fn serve(self, cx: Context) -> Result<AuditReply, Error> {
+        cx.evaluate_with_audit(self.at.clone(), self, page).await
+    }
+}
+
+fn page(snapshot: &Snapshot, audit: &dyn AuditLog, query: AuditQuery) -> Result<AuditReply, Error> {
+    snapshot.caller.ensure_own_org(query.org.as_ref())?;
+    let (view, viewer) = (&snapshot.read.view, snapshot.viewer()?);
+    Search::parse(&viewer, &view.state, query)?.run(audit, &viewer, view)
 }
 
 /// A parsed audit query.
@@ -150,10 +157,10 @@ impl Search {
     /// clock.
     fn range(
         &self,
-        audit: &AuditReader,
+        audit: &dyn AuditLog,
         floor: Revision,
         head: Revision,
-    ) -> Result<(Revision, Revision, Option<Revision>), Fault> {
+    ) -> Result<(Revision, Revision, Option<Revision>), Error> {
         let (mut low, mut high, mut in_force) = (floor, head, None);
         if let Some(since) = self.since {
             low = low.max(find_first_not_before(audit, floor, head, since)?);
@@ -175,20 +182,20 @@ impl Search {
     /// Reads a page. An object's entries are those that changed the object itself.
     pub fn run(
         &self,
-        audit: &AuditReader,
+        audit: &dyn AuditLog,
         viewer: &Viewer,
         view: &PolicyView,
-    ) -> Result<AuditReply, Fault> {
+    ) -> Result<AuditReply, Error> {
         Ok(self.scan(audit, viewer, view, None)?.0)
     }
 
     /// Reads a page. An object's entries include those that changed its relations.
     pub fn run_with_relations(
         &self,
-        audit: &AuditReader,
+        audit: &dyn AuditLog,
         viewer: &Viewer,
         view: &PolicyView,
-    ) -> Result<HistoryReply, Fault> {
+    ) -> Result<HistoryReply, Error> {
         let from = self.cursor.filter(|_| self.order == Order::Up).unwrap_or_default();
         // Another organisation's entries must not even move the cursor.
         let object =
@@ -200,11 +207,11 @@ impl Search {
 
     fn scan(
         &self,
-        audit: &AuditReader,
+        audit: &dyn AuditLog,
         viewer: &Viewer,
         view: &PolicyView,
         history: Option<&ObjectHistory<'_>>,
-    ) -> Result<(AuditReply, Vec<HistoryEvent>), Fault> {
+    ) -> Result<(AuditReply, Vec<HistoryEvent>), Error> {
         let head = view.revision;
         let floor = audit.floor()?.max(Revision(1));
         let (low, high, in_force) = self.range(audit, floor, head)?;
@@ -299,17 +306,16 @@ fn resolve_actors(
 
 /// Finds the first revision whose timestamp is not before `at`. Returns the revision after `head`
 /// if there is none.
-pub(in crate::service) fn find_first_not_before(
-    audit: &AuditReader,
+pub(crate) fn find_first_not_before(
+    audit: &dyn AuditLog,
     floor: Revision,
     head: Revision,
     at: Tick,
-) -> Result<Revision, Fault> {
+) -> Result<Revision, Error> {
     let (mut low, mut high) = (floor.0, head.0.saturating_add(1));
     while low < high {
         let middle = low + (high - low) / 2;
-        let rows = audit.rows(Revision(middle), 1)?;
-        if rows.first().is_some_and(|row| row.at < at) {
+        if audit.first_from(Revision(middle))?.is_some_and(|row| row.at < at) {
             low = middle + 1;
         } else {
             high = middle;
@@ -328,20 +334,20 @@ mod tests {
     use bailiwick_policy::plan;
 
     use super::*;
-    use crate::service::testing::MemoryStore;
+    use crate::testing::Memory;
 
     /// The search for an undo reads later entries, which count towards the limit. The page then
     /// ends early, but no result is lost.
-    #[tokio::test]
-    async fn searching_for_undos_counts_towards_the_scan_limit() {
-        let mut memory = MemoryStore::new().await;
-        memory.stores("acme", PutMode::Create, 0..3, "Store").await;
+    #[test]
+    fn searching_for_undos_counts_towards_the_scan_limit() {
+        let mut memory = Memory::new();
+        memory.stores("acme", PutMode::Create, 0..3, "Store");
         for n in 0..20 {
-            memory.stores("acme", PutMode::Edit, 0..3, &format!("Name {n}")).await;
+            memory.stores("acme", PutMode::Edit, 0..3, &format!("Name {n}"));
         }
         let last = memory.view().revision;
-        let undo = plan::inverse(&memory.store.audit.rows(last, 1).unwrap()[0]);
-        let undone_by = memory.commit(undo).await;
+        let undo = plan::inverse(&memory.audit.first_from(last).unwrap().unwrap());
+        let undone_by = memory.commit(undo);
 
         let (view, operator) = (memory.view(), memory.operator());
         let (mut cursor, mut pages, mut entries) = (None, 0, Vec::new());
@@ -350,7 +356,7 @@ mod tests {
                 AuditQuery { org: Some("acme".parse().unwrap()), cursor, ..AuditQuery::default() };
             let reply = Search::parse(&operator, &view.state, query)
                 .unwrap()
-                .run(&memory.store.audit, &operator, &view)
+                .run(&memory.audit, &operator, &view)
                 .unwrap();
             entries
                 .extend(reply.entries.into_iter().map(|entry| (entry.revision, entry.undone_by)));
@@ -371,19 +377,21 @@ mod tests {
         );
     }
 
-    #[tokio::test]
-    async fn an_entry_counts_as_undone_although_a_removed_user_is_not_restored() {
-        let mut memory = MemoryStore::new().await;
+    #[test]
+    fn an_entry_counts_as_undone_although_a_removed_user_is_not_restored() {
+        let mut memory = Memory::new();
         let org: OrgCode = "acme".parse().unwrap();
-        memory.stores("acme", PutMode::Create, 0..1, "Store").await;
+        memory.stores("acme", PutMode::Create, 0..1, "Store");
         let bob = UserRow {
             name: Some("Bob".parse().unwrap()),
             places: Field::To(vec![Place::Org]),
             ..UserRow::new("bob".parse().unwrap())
         };
-        memory
-            .commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![bob] })
-            .await;
+        memory.commit(Command::PutUsers {
+            org: org.clone(),
+            mode: PutMode::Create,
+            rows: vec![bob],
+        });
         let state = memory.view().state.clone();
         let removed = [
             ObjectId::User(org.clone(), "bob".parse().unwrap()),
@@ -391,17 +399,17 @@ mod tests {
         ];
         let changes =
             removed.iter().map(|id| Change { before: state.get(id), after: None }).collect();
-        let pruned = memory.commit(Command::Apply { org, changes }).await;
-        let row = memory.store.audit.rows(pruned, 1).unwrap().remove(0);
-        let undone_by = memory.commit(plan::inverse(&row)).await;
-        assert_eq!(find_undo(&memory.store.audit, &row).unwrap().0, Some(undone_by));
+        let pruned = memory.commit(Command::Apply { org, changes });
+        let row = memory.audit.first_from(pruned).unwrap().unwrap();
+        let undone_by = memory.commit(plan::inverse(&row));
+        assert_eq!(find_undo(&memory.audit, &row).unwrap().0, Some(undone_by));
     }
 
-    #[tokio::test]
-    async fn text_search_covers_all_visible_changes() {
-        let mut memory = MemoryStore::new().await;
-        let created = memory.stores("acme", PutMode::Create, 0..40, "Store").await;
-        memory.stores("rival", PutMode::Create, 0..50, "Store").await;
+    #[test]
+    fn text_search_covers_all_visible_changes() {
+        let mut memory = Memory::new();
+        let created = memory.stores("acme", PutMode::Create, 0..40, "Store");
+        memory.stores("rival", PutMode::Create, 0..50, "Store");
         let (view, operator) = (memory.view(), memory.operator());
         let found = |text: &str| {
             let query = AuditQuery {
@@ -411,18 +419,18 @@ mod tests {
             };
             let reply = Search::parse(&operator, &view.state, query)
                 .unwrap()
-                .run(&memory.store.audit, &operator, &view)
+                .run(&memory.audit, &operator, &view)
                 .unwrap();
             reply.entries.iter().map(|entry| entry.revision).collect::<Vec<_>>()
         };
         assert_eq!((found("STORE:s39"), found("store:s49")), (vec![created], Vec::new()));
     }
 
-    #[tokio::test]
-    async fn an_auditor_of_a_store_learns_nothing_of_others_that_an_entry_changed() {
-        let mut memory = MemoryStore::new().await;
+    #[test]
+    fn an_auditor_of_a_store_learns_nothing_of_others_that_an_entry_changed() {
+        let mut memory = Memory::new();
         let (org, bob): (OrgCode, UserId) = ("acme".parse().unwrap(), "bob".parse().unwrap());
-        let created = memory.stores("acme", PutMode::Create, 0..2, "Store").await;
+        let created = memory.stores("acme", PutMode::Create, 0..2, "Store");
         let places = || vec!["store:s0".parse::<Place>().unwrap()];
         let row = UserRow {
             name: Some("Bob".parse().unwrap()),
@@ -430,32 +438,30 @@ mod tests {
             places: Field::To(places()),
             ..UserRow::new(bob.clone())
         };
-        memory
-            .commit(Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![row] })
-            .await;
+        memory.commit(Command::PutUsers {
+            org: org.clone(),
+            mode: PutMode::Create,
+            rows: vec![row],
+        });
         let grants = vec![ModuleGrant {
             module: "Administration/Audit".parse().unwrap(),
             actions: "V".parse().unwrap(),
         }];
-        memory
-            .commit(Command::CreateSet {
-                org: org.clone(),
-                name: "Auditor".parse().unwrap(),
-                description: "".into(),
-                grants,
-                clone_of: None,
-            })
-            .await;
+        memory.commit(Command::CreateSet {
+            org: org.clone(),
+            name: "Auditor".parse().unwrap(),
+            description: "".into(),
+            grants,
+            clone_of: None,
+        });
         let sets = vec![Assign::new("Auditor").at(places())];
-        memory
-            .commit(Command::AssignSets {
-                org: org.clone(),
-                user: bob.clone(),
-                verb: Verb::Add,
-                sets,
-                permissions: Vec::new(),
-            })
-            .await;
+        memory.commit(Command::AssignSets {
+            org: org.clone(),
+            user: bob.clone(),
+            verb: Verb::Add,
+            sets,
+            permissions: Vec::new(),
+        });
         let viewer = Viewer {
             credential: "bob".parse().unwrap(),
             label: "Bob".into(),
@@ -466,7 +472,7 @@ mod tests {
             let query = AuditQuery { text: text.to_owned(), ..AuditQuery::default() };
             let reply = Search::parse(&viewer, &view.state, query)
                 .unwrap()
-                .run(&memory.store.audit, &viewer, &view)
+                .run(&memory.audit, &viewer, &view)
                 .unwrap();
             reply
                 .entries
@@ -479,12 +485,12 @@ mod tests {
 
     /// The last entry that an org sees may be older than the revision in force, because time limits
     /// expire through entries of the cluster.
-    #[tokio::test]
-    async fn the_revision_in_force_is_reported_whichever_org_made_it() {
-        let mut memory = MemoryStore::new().await;
-        let ours = memory.stores("acme", PutMode::Create, 0..1, "Store").await;
-        let theirs = memory.stores("rival", PutMode::Create, 0..1, "Store").await;
-        memory.stores("acme", PutMode::Edit, 0..1, "Shop").await;
+    #[test]
+    fn the_revision_in_force_is_reported_whichever_org_made_it() {
+        let mut memory = Memory::new();
+        let ours = memory.stores("acme", PutMode::Create, 0..1, "Store");
+        let theirs = memory.stores("rival", PutMode::Create, 0..1, "Store");
+        memory.stores("acme", PutMode::Edit, 0..1, "Shop");
         let (view, operator) = (memory.view(), memory.operator());
         let search_until = |until: Option<Tick>| {
             let query = AuditQuery {
@@ -495,11 +501,11 @@ mod tests {
             };
             let reply = Search::parse(&operator, &view.state, query)
                 .unwrap()
-                .run(&memory.store.audit, &operator, &view)
+                .run(&memory.audit, &operator, &view)
                 .unwrap();
             (reply.entries.first().map(|entry| entry.revision), reply.in_force)
         };
-        let after = Tick(memory.store.audit.rows(theirs, 1).unwrap()[0].at.0 + 1);
+        let after = Tick(memory.audit.first_from(theirs).unwrap().unwrap().at.0 + 1);
         assert_eq!(search_until(Some(after)), (Some(ours), Some(theirs)));
         assert_eq!(
             search_until(Some(Tick(1))),

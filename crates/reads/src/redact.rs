@@ -29,7 +29,7 @@ pub(super) fn secrets(mut change: Change) -> Change {
 }
 
 /// Removes hidden objects from the examples of a rejected change.
-pub(super) fn reply(viewer: &Viewer, state: &State, mut reply: SubmitReply) -> SubmitReply {
+pub fn reply(viewer: &Viewer, state: &State, mut reply: SubmitReply) -> SubmitReply {
     if let SubmitReply::Rejected(body) = &mut reply {
         examples(viewer, state, &mut body.examples);
     }

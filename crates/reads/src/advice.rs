@@ -1,0 +1,75 @@
+//! Advice on a policy: likely mistakes, and an access group derived from observed calls.
+
+use std::collections::BTreeMap;
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::lint::{self, Finding};
+use bailiwick_policy::state::OrgState;
+use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::LintRequest;
+
+use crate::{Context, Read, Snapshot};
+
+impl Read for LintRequest {
+    async fn serve(self, cx: Context) -> Result<LintReply, Error> {
+        let snapshot = cx.snapshot(&At::Local).await?;
+        let host = cx.clone();
+        cx.run_blocking(move || {
+            let org = whole_org(&snapshot, self.org)?;
+            Ok(lint(&snapshot, org, host.key_set_findings(snapshot.state(), org)))
+        })
+        .await
+    }
+}
+
+impl Read for SuggestRequest {
+    async fn serve(self, cx: Context) -> Result<SuggestReply, Error> {
+        cx.evaluate(At::Local, self, suggest).await
+    }
+}
+
+fn whole_org(snapshot: &Snapshot, org: Option<OrgCode>) -> Result<&OrgState, Error> {
+    let org = snapshot.caller.resolve_whole_org(org)?;
+    Ok(snapshot.state().orgs.get(&org).ok_or_else(|| Error::org_not_found(&org))?)
+}
+
+/// Adds the findings about the policy to those that the node has made.
+fn lint(snapshot: &Snapshot, org: &OrgState, mut findings: Vec<Finding>) -> LintReply {
+    findings.extend(lint::all(snapshot.state(), org));
+    let mut counts = BTreeMap::new();
+    for finding in &findings {
+        *counts.entry(finding.code.to_string()).or_default() += 1;
+    }
+    findings.truncate(LINT_MAX);
+    LintReply { findings, counts, revision: snapshot.revision() }
+}
+
+fn suggest(snapshot: &Snapshot, request: SuggestRequest) -> Result<SuggestReply, Error> {
+    let SuggestRequest { org, calls, narrow } = request;
+    if calls.len() > SUGGEST_CALLS_MAX {
+        return Err(Error::BadRequest(format!(
+            "too many distinct calls in one request ({}, the limit is {SUGGEST_CALLS_MAX})",
+            calls.len()
+        )));
+    }
+    let org = whole_org(snapshot, org)?;
+    let endpoints = calls.iter().map(|(method, path, _)| (method.as_str(), path.as_str()));
+    let suggestion = bailiwick_policy::suggest::suggest(org, endpoints, narrow);
+    let mut reply = SuggestReply {
+        grants: suggestion.grants,
+        revision: snapshot.revision(),
+        ..SuggestReply::default()
+    };
+    for ((method, path, count), reason) in calls.into_iter().zip(suggestion.left) {
+        match reason {
+            None => reply.covered = reply.covered.saturating_add(count),
+            Some(reason) => reply.left.push((method, path, reason.as_str().to_owned(), count)),
+        }
+    }
+    reply.left_total = reply.left.len() as u64;
+    // The most frequent calls first.
+    reply.left.sort_by(|a, b| b.3.cmp(&a.3).then_with(|| a.cmp(b)));
+    reply.left.truncate(SUGGEST_LEFT_MAX);
+    Ok(reply)
+}

@@ -1,0 +1,56 @@
+//! Everyone who may do something within a place, with where, through what and until when.
+
+use bailiwick_pdp::Error;
+use bailiwick_pdp::check::normalize_action;
+use bailiwick_policy::decision::Ask;
+use bailiwick_policy::report::holders::holders;
+use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest};
+use bailiwick_rpc::api::{HoldersReply, HoldersRequest, WhoCanReply, WhoCanRequest};
+
+use crate::page::{Cursor, page_at, page_size};
+use crate::{Context, Read, Snapshot};
+
+impl Read for HoldersRequest {
+    fn size(&self) -> usize {
+        self.action.len() + self.resource.len()
+    }
+
+    async fn serve(self, cx: Context) -> Result<HoldersReply, Error> {
+        cx.evaluate(page_at(self.cursor.as_deref(), &self.at)?, self, page).await
+    }
+}
+
+impl Read for WhoCanRequest {
+    fn size(&self) -> usize {
+        self.action.len() + self.resource.len()
+    }
+
+    async fn serve(self, cx: Context) -> Result<WhoCanReply, Error> {
+        HoldersRequest::from(self).serve(cx).await.map(Into::into)
+    }
+}
+
+/// A page of the permitted subjects that the caller sees.
+fn page(snapshot: &Snapshot, request: HoldersRequest) -> Result<HoldersReply, Error> {
+    let action = normalize_action(&request.action);
+    let ask = Ask::parse(&action, &request.resource).map_err(Error::BadRequest)?;
+    let kind = request.kind.as_deref().map(SubjectKind::from_prefix);
+    let kind = kind.transpose().map_err(Error::BadRequest)?;
+    let cursor = request.cursor.as_deref().map(Cursor::parse).transpose()?;
+    let (view, viewer) = (&snapshot.read.view, snapshot.viewer()?);
+    let org = snapshot.caller.resolve_org(request.org.clone())?;
+    let query = SubjectlessRequest { org: org.as_str(), ask, context: request.context.read() };
+    let after = cursor.map(|cursor| cursor.after.into());
+    let page = PageOf { kind, after, rows: page_size(request.max) };
+    let found =
+        holders(&view.state, &view.index, &viewer, &query, &page).map_err(Error::BadRequest)?;
+    let totals = found.totals.into_iter();
+    Ok(HoldersReply {
+        rows: found.rows,
+        next: found.next.map(|after| Cursor::encode(view.revision, after)),
+        totals: totals.map(|(kind, count)| (kind.prefix().to_owned(), count)).collect(),
+        visible_only: !viewer.sees_all(&view.state, org.as_str()),
+        revision: view.revision,
+        staleness_ms: snapshot.staleness_ms(),
+    })
+}

@@ -1,0 +1,78 @@
+//! A window of a permission matrix.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::report::matrix::{self, MatrixError, MatrixQuery, MatrixWindow, Viewpoint};
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::{At, MatrixReply, MatrixRequest};
+
+use crate::{Context, Read, Snapshot};
+
+impl Read for MatrixRequest {
+    fn size(&self) -> usize {
+        let toggled: usize = self.query.folding.toggled.iter().map(String::len).sum();
+        self.query.row_filter.len() + self.query.column_filter.len() + toggled
+    }
+
+    async fn serve(self, cx: Context) -> Result<MatrixReply, Error> {
+        let source = Source::load(&cx, &self).await?;
+        cx.run_blocking(move || {
+            let (revision, staleness_ms) =
+                (source.current.revision(), source.current.staleness_ms());
+            Ok(MatrixReply { window: source.window(&self.query)?, revision, staleness_ms })
+        })
+        .await
+    }
+}
+
+/// The revisions that a matrix is computed from, each with the caller's rights in it.
+pub struct Source {
+    pub org: OrgCode,
+    pub current: Snapshot,
+    pub viewer: Viewer,
+    earlier: Option<(Snapshot, Viewer)>,
+}
+
+impl Source {
+    /// Reads the requested revisions.
+    pub async fn load(cx: &Context, request: &MatrixRequest) -> Result<Self, Error> {
+        let current = cx.snapshot(&request.at).await?;
+        let viewer = current.viewer()?;
+        let org = current.caller.resolve_org(request.org.clone())?;
+        let earlier = match request.compare_with {
+            // Reading a later revision would wait for it.
+            Some(compared) if compared > current.revision() => {
+                return Err(to_error(MatrixError::NotEarlier {
+                    compared,
+                    shown: current.revision(),
+                }));
+            }
+            Some(compared) => {
+                let earlier = cx.snapshot(&At::AtExactly(compared)).await?;
+                let viewer = earlier.viewer()?;
+                Some((earlier, viewer))
+            }
+            None => None,
+        };
+        Ok(Self { org, current, viewer, earlier })
+    }
+
+    /// Computes a window, limited to what the caller may see.
+    pub fn window(&self, query: &MatrixQuery) -> Result<MatrixWindow, Error> {
+        let current = Viewpoint { state: self.current.state(), viewer: &self.viewer };
+        let earlier = self.earlier.as_ref();
+        let earlier = earlier.map(|(earlier, viewer)| Viewpoint { state: earlier.state(), viewer });
+        matrix::matrix(&self.org, query, current, earlier).map_err(to_error)
+    }
+}
+
+fn to_error(error: MatrixError) -> Error {
+    match error {
+        MatrixError::PlaceNotFound(_) => Error::NotFound(error.to_string()),
+        MatrixError::FilterTooLong(_)
+        | MatrixError::TooManyToggledRows
+        | MatrixError::Selector(_)
+        | MatrixError::NoStores
+        | MatrixError::NotEarlier { .. } => Error::BadRequest(error.to_string()),
+    }
+}

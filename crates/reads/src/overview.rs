@@ -1,0 +1,102 @@
+//! An organisation's key figures, latest changes, denials and traffic.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::report::overview::{ChangeSummary, LISTED, overview, summarize_change};
+use bailiwick_policy::sign_in::is_sign_in_entry;
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::{
+    At, DenialsRequest, DeniedSubject, OverviewPart, OverviewReply, OverviewRequest,
+};
+
+use crate::audit::{AuditLog, AuditPage, Order, restrict_to_org, subjects_of, weight};
+use crate::{Callers, Context, Cost, Read, Snapshot};
+
+/// The weight of the audit log entries that are searched for the latest changes.
+const SEARCHED_WEIGHT: usize = 500;
+/// How many entries are read at most, including those of sign-ins, which are skipped.
+const SEARCHED_ENTRIES: usize = 5_000;
+
+impl Read for OverviewRequest {
+    fn callers(&self) -> Callers {
+        match self.part {
+            OverviewPart::Summary | OverviewPart::Traffic => Callers::Users,
+            OverviewPart::ClusterTraffic => {
+                Callers::Operators("see the traffic of all organisations")
+            }
+        }
+    }
+
+    fn cost(&self) -> Cost {
+        match self.part {
+            OverviewPart::Summary => Cost::Query,
+            OverviewPart::Traffic | OverviewPart::ClusterTraffic => Cost::Remote,
+        }
+    }
+
+    async fn serve(self, cx: Context) -> Result<OverviewReply, Error> {
+        let org = match self.part {
+            OverviewPart::Summary => return summary(cx, self.org, self.at).await,
+            OverviewPart::Traffic => Some(cx.caller().resolve_whole_org(self.org)?),
+            OverviewPart::ClusterTraffic => None,
+        };
+        let (traffic, silent) = cx.traffic(org).await?;
+        let revision = cx.latest().revision;
+        Ok(OverviewReply { revision, traffic: Some(traffic), silent, ..OverviewReply::default() })
+    }
+}
+
+async fn summary(cx: Context, org: Option<OrgCode>, at: At) -> Result<OverviewReply, Error> {
+    if matches!(at, At::AtExactly(_)) {
+        return Err(Error::BadRequest(
+            "the overview shows the present only: omit the revision".to_owned(),
+        ));
+    }
+    let Snapshot { read, caller, now, .. } = cx.snapshot(&at).await?;
+    let (org, view, viewer) = (caller.resolve_org(org)?, read.view, caller.viewer);
+    let summary = {
+        let (view, viewer, org) = (view.clone(), viewer.clone(), org.clone());
+        cx.run_blocking(move || {
+            overview(&view.state, &viewer, &org, now).ok_or_else(|| Error::org_not_found(&org))
+        })
+        .await?
+    };
+    let revision = view.revision;
+    let enforced =
+        DenialsRequest { org: Some(org.clone()), observed: Some(false), ..Default::default() };
+    let changes = cx.read_audit(move |audit| latest_changes(audit, &view, &viewer, &org)).await?;
+    let denials = enforced.serve(cx).await?;
+    Ok(OverviewReply {
+        revision,
+        summary: Some(summary),
+        changes,
+        most_denied: DeniedSubject::most_frequent(&denials.rows),
+        traffic: None,
+        silent: denials.silent,
+    })
+}
+
+fn latest_changes(
+    audit: &dyn AuditLog,
+    view: &PolicyView,
+    viewer: &Viewer,
+    org: &OrgCode,
+) -> Result<Vec<ChangeSummary>, Error> {
+    let page = AuditPage { from: view.revision, order: Order::Down, max: SEARCHED_ENTRIES };
+    let (mut changes, mut searched) = (Vec::new(), 0);
+    for row in audit.about(&subjects_of(Some(org)), page)? {
+        let row = row?;
+        if is_sign_in_entry(&row) {
+            continue;
+        }
+        searched += weight(&row);
+        if let Some(row) = restrict_to_org(row, org) {
+            changes.extend(summarize_change(&view.state, viewer, org, row));
+        }
+        if changes.len() >= LISTED || searched >= SEARCHED_WEIGHT {
+            break;
+        }
+    }
+    Ok(changes)
+}

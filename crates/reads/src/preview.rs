@@ -1,0 +1,154 @@
+//! Dry runs: what commands would change, and which rows of an import are invalid.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::outcome::Change;
+use bailiwick_policy::plan;
+use bailiwick_policy::preview::{Preview, effective_command};
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::{reduced, visible};
+use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::{FaultsReply, FaultsRequest};
+use sha2::{Digest, Sha256};
+
+use crate::outcome::rejection_body;
+use crate::{Context, Read, Snapshot, redact};
+
+/// The changes that a preview lists. Further ones are only counted.
+const CHANGES_LISTED: usize = 200;
+
+impl Read for PreviewRequest {
+    fn size(&self) -> usize {
+        self.commands.iter().map(|command| command.len()).sum()
+    }
+
+    async fn serve(self, cx: Context) -> Result<PreviewReply, Error> {
+        let count = self.commands.len();
+        if count > PREVIEW_COMMANDS_MAX {
+            return Err(Error::BadRequest(format!(
+                "too many commands in one preview ({count}, the limit is {PREVIEW_COMMANDS_MAX})"
+            )));
+        }
+        cx.evaluate(self.at_least.clone().map_or(At::Local, At::AtLeast), self, preview).await
+    }
+}
+
+impl Read for FaultsRequest {
+    fn size(&self) -> usize {
+        self.command.len()
+    }
+
+    async fn serve(self, cx: Context) -> Result<FaultsReply, Error> {
+        cx.evaluate(At::Local, self, validate_rows).await
+    }
+}
+
+fn validate_rows(snapshot: &Snapshot, request: FaultsRequest) -> Result<FaultsReply, Error> {
+    let (state, viewer) = (snapshot.state(), snapshot.viewer()?);
+    let command = decode_command(&request.command)?;
+    if let Some(org) = command.org()
+        && !viewer.sees_org(org.as_str())
+    {
+        return Err(Error::org_not_found(org));
+    }
+    // Objects that the caller may not see are treated as absent.
+    let visible_state = reduced(state, &viewer);
+    Ok((snapshot.revision(), row_faults(visible_state.as_ref().unwrap_or(state), &command)))
+}
+
+/// The invalid rows of a command. `state` must contain only what the caller may see.
+pub fn row_faults(state: &State, command: &Command) -> Vec<RowFault> {
+    let to_wire = |fault: plan::RowFault| RowFault {
+        row: fault.row as u64,
+        column: fault.column.to_owned(),
+        code: fault.code.as_str().to_owned(),
+        cause: fault.cause,
+    };
+    plan::faults(state, command).into_iter().map(to_wire).collect()
+}
+
+fn preview(snapshot: &Snapshot, request: PreviewRequest) -> Result<PreviewReply, Error> {
+    let (state, viewer) = (snapshot.state(), &snapshot.viewer()?);
+    let (now, with_impact) = (snapshot.now, !request.without_impact);
+    let commands = request
+        .commands
+        .iter()
+        .map(|bytes| decode_command(bytes))
+        .collect::<Result<Vec<_>, _>>()?;
+    let actor = Actor::Credential(viewer.credential.clone());
+    let mut planned =
+        bailiwick_policy::preview::preview(state, &actor, &commands, now, with_impact);
+    let digest =
+        if with_impact { preview_digest(state, &commands, &planned) } else { String::new() };
+    redact::impact(viewer, state, &mut planned.impact);
+    let rejected = planned.rejected.as_ref().map(|(index, rejection)| {
+        let mut body = rejection_body(rejection);
+        redact::examples(viewer, state, &mut body.examples);
+        (*index, body)
+    });
+    // A new object comes from the caller's own command, so it needs no filtering.
+    let is_visible = |change: &Change| {
+        change.before.as_ref().is_none_or(|object| visible(viewer, state, &object.id()))
+    };
+    Ok(PreviewReply {
+        revision: snapshot.revision(),
+        rejected,
+        changes_total: planned.changes.len() as u64,
+        changes: planned
+            .changes
+            .into_iter()
+            .filter(is_visible)
+            .take(CHANGES_LISTED)
+            .map(redact::secrets)
+            .collect(),
+        impact: planned.impact,
+        digest,
+        // Planning treats hidden objects as absent, so listing them would reveal them.
+        reads: planned
+            .reads
+            .into_iter()
+            .filter(|(id, _)| state.get(id).is_none() || visible(viewer, state, id))
+            .collect(),
+        warnings: planned.warnings.iter().map(ToString::to_string).collect(),
+    })
+}
+
+/// The digest of some commands and their whole impact, including what the examples omit. A change
+/// has the same digest whether it is applied, proposed or approved.
+pub fn preview_digest(state: &State, commands: &[Command], preview: &Preview) -> String {
+    let commands: Vec<_> =
+        commands.iter().map(|command| effective_command(state, command)).collect();
+    // Encoding plain data cannot fail. If it did, the empty digest would conflict rather than
+    // match.
+    let Ok(bytes) = rmp_serde::to_vec_named(&(commands, &preview.impact)) else {
+        return String::new();
+    };
+    hex::encode(Sha256::new().chain_update(bytes).chain_update(preview.impact.omitted).finalize())
+}
+
+#[cfg(test)]
+mod tests {
+    use bailiwick_policy::impact::Impact;
+
+    use super::*;
+
+    #[test]
+    fn the_digest_covers_what_the_examples_omit() {
+        let digest = |omitted| {
+            let impact = Impact { omitted, ..Impact::default() };
+            preview_digest(&State::default(), &[], &Preview { impact, ..Preview::default() })
+        };
+        assert_ne!(digest([0; 32]), digest([1; 32]));
+    }
+
+    #[test]
+    fn the_digest_covers_the_command_but_not_whether_it_is_proposed() {
+        let org = || "acme".parse().unwrap();
+        let rename = |name: &str| Command::EditOrg { org: org(), name: name.parse().unwrap() };
+        let digest = |command| preview_digest(&State::default(), &[command], &Preview::default());
+        assert_ne!(digest(rename("Acme")), digest(rename("Acme Ltd")));
+        let proposed =
+            Command::Propose { org: org(), command: Box::new(rename("Acme")), lasts_ms: None };
+        assert_eq!(digest(proposed), digest(rename("Acme")));
+    }
+}

@@ -1,0 +1,89 @@
+//! The changes after a revision, as events. The host does the waiting.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::audit::who;
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::report::attachments::changed_objects;
+use bailiwick_policy::report::history::audit_part;
+use bailiwick_policy::state::State;
+use bailiwick_policy::view::Viewer;
+use bailiwick_rpc::api::*;
+
+use crate::Context;
+use crate::audit::{AuditLog, AuditPage, Order, restrict_to_org, subjects_of, weight};
+
+/// The most events in one reply, and the most audit entries, by weight, that are read for it.
+const EVENTS_MAX: usize = 1_000;
+/// The objects that an event names. Further ones are only counted.
+const EVENT_OBJECTS: usize = 20;
+
+/// Reads the events after a revision, up to the latest one.
+pub async fn read_events(
+    cx: Context,
+    org: Option<OrgCode>,
+    after: Revision,
+    max: usize,
+) -> Result<WatchReply, Error> {
+    let (view, viewer, max) = (cx.latest(), cx.viewer().clone(), max.clamp(1, EVENTS_MAX));
+    let org = org.or_else(|| viewer.org().cloned());
+    cx.read_audit(move |audit| scan_events(audit, &view, &viewer, org.as_ref(), after, max)).await
+}
+
+/// Returns the events after a revision that the viewer may see. The reply's `next` also skips the
+/// entries of other orgs.
+pub fn scan_events(
+    audit: &dyn AuditLog,
+    view: &PolicyView,
+    viewer: &Viewer,
+    org: Option<&OrgCode>,
+    after: Revision,
+    max: usize,
+) -> Result<WatchReply, Error> {
+    let from = Revision(after.0.saturating_add(1));
+    let (mut events, mut next, mut scanned) = (Vec::new(), view.revision, 0);
+    for row in
+        audit.about(&subjects_of(org), AuditPage { from, order: Order::Up, max: EVENTS_MAX })?
+    {
+        let row = row?;
+        let revision = row.revision;
+        if revision > view.revision {
+            break;
+        }
+        scanned += weight(&row);
+        let row = if let Some(org) = org { restrict_to_org(row, org) } else { Some(row) };
+        events.extend(
+            row.and_then(|row| audit_part(viewer, &view.state, row))
+                .map(|row| event(&row, &view.state)),
+        );
+        if events.len() >= max || scanned >= EVENTS_MAX {
+            next = revision;
+            break;
+        }
+    }
+    // The floor is read last, because a snapshot may have been installed in the meantime.
+    let floor = audit.floor()?;
+    if floor > from {
+        return Ok(WatchReply {
+            next: view.revision,
+            compacted: Some(floor),
+            ..WatchReply::default()
+        });
+    }
+    Ok(WatchReply { events, next, ..WatchReply::default() })
+}
+
+fn event(row: &AuditRow, state: &State) -> Event {
+    let objects = changed_objects(&row.changes);
+    Event {
+        revision: row.revision,
+        at: row.at,
+        org: row.org.clone(),
+        actor: who(state, &row.actor, &row.actor_label).name.to_string(),
+        command: row.command.to_string(),
+        reason: row.reason.as_deref().map(str::to_owned),
+        objects: objects.iter().take(EVENT_OBJECTS).map(ToString::to_string).collect(),
+        objects_total: objects.len() as u64,
+    }
+}
