@@ -5,24 +5,12 @@ use std::time::Duration;
 
 use bailiwick_client::health::ClusterHealth;
 use bailiwick_client::{Client, ClientError, Committed, WriteOutcome};
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::query::ListQuery;
+use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::{
-    AbilitiesReply, AbilitiesRequest, ApiError, AssumedChecksReply, AssumedChecksRequest, At,
-    AttachmentsReply, AttachmentsRequest, AuditEntry, AuditFeedReply, AuditFeedRequest, AuditQuery,
-    AuditReply, AuditVerification, BackupReply, BackupRequest, CheckReply, CheckRequest,
-    ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply, DenialsRequest,
-    DeniesReply, DeniesRequest, DiffReply, DirectoriesReply, DirectoriesRequest, ExplainReply,
-    GetReply, HistoryReply, HoldersReply, HoldersRequest, HoldingsReply, HoldingsRequest,
-    LintReply, ListReply, MatrixReply, MatrixRequest, MemberChangeReply, MemberChangeRequest,
-    MemberDetails, MemberRef, OutcomeReply, OverviewReply, OverviewRequest, PreviewReply,
-    PreviewRequest, ReviewReply, ReviewRequest, ReviewsReply, ReviewsRequest, RevisionAtReply,
-    RevisionAtRequest, RightsReply, RightsRequest, RowFault, SchedulesReply, SchedulesRequest,
-    ScopesReply, ScopesRequest, SubmitRequest, SuggestReply, SuggestRequest, UpgradeReply,
-    UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply, WatchRequest,
-    WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, decode_command,
+    BackupReply, BackupRequest, MemberChangeReply, MemberChangeRequest, SubmitRequest,
+    UpgradeReply, UpgradeRequest,
 };
+use bailiwick_rpc::call::Call;
 use tokio::sync::watch;
 
 use crate::api::{Api, CallError, Health, SubmitOutcome};
@@ -77,16 +65,12 @@ pub(crate) fn call_error(error: ClientError) -> CallError {
 }
 
 impl Api for Remote {
-    async fn check(&self, request: CheckRequest) -> Result<CheckReply, CallError> {
-        self.client.check(request).await.map_err(call_error)
+    async fn call<C: Call>(&self, request: C) -> Result<C::Reply, CallError> {
+        self.client.call(request).await.map_err(call_error)
     }
 
     fn is_stale(&self, staleness_ms: u64) -> bool {
         self.client.is_stale(staleness_ms)
-    }
-
-    async fn explain(&self, request: CheckRequest) -> Result<ExplainReply, CallError> {
-        self.client.explain(request).await.map_err(call_error)
     }
 
     async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
@@ -100,193 +84,11 @@ impl Api for Remote {
         }
     }
 
-    async fn preview(&self, request: PreviewRequest) -> Result<PreviewReply, CallError> {
-        self.client.preview(request).await.map_err(call_error)
-    }
-
-    async fn faults(&self, command: &Command) -> Result<(Revision, Vec<RowFault>), CallError> {
-        self.client.faults(command).await.map_err(call_error)
-    }
-
-    async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, CallError> {
-        self.client.outcome(id).await.map_err(call_error)
-    }
-
-    async fn whoami(&self) -> Result<WhoAmI, CallError> {
-        self.client.whoami().await.map_err(call_error)
-    }
-
-    async fn list(&self, query: ListQuery, at: At) -> Result<ListReply, CallError> {
-        self.client.list(query, at).await.map_err(call_error)
-    }
-
-    async fn get(&self, id: ObjectId, at: At) -> Result<GetReply, CallError> {
-        self.client.get(id, at).await.map_err(call_error)
-    }
-
-    async fn watch(&self, request: WatchRequest) -> Result<WatchReply, CallError> {
-        self.client.watch(request).await.map_err(call_error)
-    }
-
-    async fn inverse(&self, of: Revision) -> Result<Command, CallError> {
-        let older = |error| {
-            CallError::Api(ApiError::new(
-                ApiError::BAD_REQUEST,
-                format!(
-                    "cannot decode the command that undoes revision {of}: upgrade `bailiwick` \
-                     ({error})"
-                ),
-            ))
-        };
-        decode_command(&self.client.inverse(of).await.map_err(call_error)?).map_err(older)
-    }
-
-    async fn audit(&self, query: AuditQuery) -> Result<AuditReply, CallError> {
-        self.client.audit(query).await.map_err(call_error)
-    }
-
-    async fn verify_audit(&self) -> Result<AuditVerification, CallError> {
-        self.client.verify_audit().await.map_err(call_error)
-    }
-
-    async fn object_history(&self, query: AuditQuery) -> Result<HistoryReply, CallError> {
-        self.client.object_history(query).await.map_err(call_error)
-    }
-
-    async fn audit_feed(&self, request: AuditFeedRequest) -> Result<AuditFeedReply, CallError> {
-        self.client.audit_feed(request).await.map_err(call_error)
-    }
-
-    async fn audit_entry(&self, revision: Revision) -> Result<AuditEntry, CallError> {
-        self.client.audit_entry(revision).await.map_err(call_error)
-    }
-
-    async fn diff(
-        &self,
-        org: Option<OrgCode>,
-        from: Revision,
-        to: Revision,
-    ) -> Result<DiffReply, CallError> {
-        self.client.diff(org, from, to).await.map_err(call_error)
-    }
-
-    async fn denies(&self, request: DeniesRequest) -> Result<DeniesReply, CallError> {
-        self.client.denies(request).await.map_err(call_error)
-    }
-
-    async fn suggest(&self, request: SuggestRequest) -> Result<SuggestReply, CallError> {
-        self.client.suggest(request).await.map_err(call_error)
-    }
-
-    async fn usage(&self, request: UsageRequest) -> Result<UsageReply, CallError> {
-        self.client.usage(request).await.map_err(call_error)
-    }
-
-    async fn lint(&self, org: Option<OrgCode>) -> Result<LintReply, CallError> {
-        self.client.lint(org).await.map_err(call_error)
-    }
-
-    async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, CallError> {
-        self.client.who_can(request).await.map_err(call_error)
-    }
-
-    async fn what_can(&self, request: WhatCanRequest) -> Result<WhatCanReply, CallError> {
-        self.client.what_can(request).await.map_err(call_error)
-    }
-
-    async fn effective_scopes(&self, request: ScopesRequest) -> Result<ScopesReply, CallError> {
-        self.client.effective_scopes(request).await.map_err(call_error)
-    }
-
-    async fn matrix(&self, request: MatrixRequest) -> Result<MatrixReply, CallError> {
-        self.client.matrix(request).await.map_err(call_error)
-    }
-
-    async fn holders(&self, request: HoldersRequest) -> Result<HoldersReply, CallError> {
-        self.client.holders(request).await.map_err(call_error)
-    }
-
-    async fn reviews(&self, request: ReviewsRequest) -> Result<ReviewsReply, CallError> {
-        self.client.reviews(request).await.map_err(call_error)
-    }
-
-    async fn review(&self, request: ReviewRequest) -> Result<ReviewReply, CallError> {
-        self.client.review(request).await.map_err(call_error)
-    }
-
-    async fn revision_at(&self, request: RevisionAtRequest) -> Result<RevisionAtReply, CallError> {
-        self.client.revision_at(request).await.map_err(call_error)
-    }
-
-    async fn check_assuming(
-        &self,
-        request: AssumedChecksRequest,
-    ) -> Result<AssumedChecksReply, CallError> {
-        self.client.check_assuming(request).await.map_err(call_error)
-    }
-
-    async fn decision_history(
-        &self,
-        request: DecisionHistoryRequest,
-    ) -> Result<DecisionHistoryReply, CallError> {
-        self.client.decision_history(request).await.map_err(call_error)
-    }
-
-    async fn denials(&self, request: DenialsRequest) -> Result<DenialsReply, CallError> {
-        self.client.denials(request).await.map_err(call_error)
-    }
-
-    async fn rights(&self, request: RightsRequest) -> Result<RightsReply, CallError> {
-        self.client.rights(request).await.map_err(call_error)
-    }
-
-    async fn attachments(
-        &self,
-        request: AttachmentsRequest,
-    ) -> Result<AttachmentsReply, CallError> {
-        self.client.attachments(request).await.map_err(call_error)
-    }
-
-    async fn directories(
-        &self,
-        request: DirectoriesRequest,
-    ) -> Result<DirectoriesReply, CallError> {
-        self.client.directories(request).await.map_err(call_error)
-    }
-
-    async fn schedules(&self, request: SchedulesRequest) -> Result<SchedulesReply, CallError> {
-        self.client.schedules(request).await.map_err(call_error)
-    }
-
-    async fn abilities(&self, request: AbilitiesRequest) -> Result<AbilitiesReply, CallError> {
-        self.client.abilities(request).await.map_err(call_error)
-    }
-
-    async fn overview(&self, request: OverviewRequest) -> Result<OverviewReply, CallError> {
-        self.client.overview(request).await.map_err(call_error)
-    }
-
-    async fn holdings(&self, request: HoldingsRequest) -> Result<HoldingsReply, CallError> {
-        self.client.holdings(request).await.map_err(call_error)
-    }
-
-    async fn cluster_status(&self, hashes: bool) -> Result<ClusterStatus, CallError> {
-        self.client.status(hashes).await.map_err(call_error)
-    }
-
     async fn change_members(
         &self,
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, CallError> {
         self.client.change_members(request).await.map_err(call_error)
-    }
-
-    async fn member(&self, member: MemberRef) -> Result<MemberDetails, CallError> {
-        self.client.member(member).await.map_err(call_error)
-    }
-
-    async fn version_report(&self) -> Result<VersionReport, CallError> {
-        self.client.version_report().await.map_err(call_error)
     }
 
     async fn upgrade(&self, request: UpgradeRequest) -> Result<UpgradeReply, CallError> {

@@ -10,6 +10,7 @@ use bailiwick_admin::results::cluster::UpgradeOutcome;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_rpc::api::{At, MemberChange, MemberChangeRequest};
+use bailiwick_rpc::call::GetRequest;
 use bailiwick_rpc::token::Token;
 use futures::future::join_all;
 
@@ -218,7 +219,7 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
 async fn look_up_names<A: Api>(api: &A, commands: &[Command], at: &At) -> Names {
     let ids: BTreeSet<_> = commands.iter().flat_map(sentence::mentioned).collect();
     let look_up = async |id: ObjectId| {
-        let item = api.get(id.clone(), at.clone()).await.ok()?.item;
+        let item = api.call(GetRequest::new(id.clone(), at.clone())).await.ok()?.item;
         Some((id, show::item(&item).get("name")?.as_str()?.to_owned()))
     };
     join_all(ids.into_iter().take(NAMES_MAX).map(look_up)).await.into_iter().flatten().collect()

@@ -72,7 +72,7 @@ pub(crate) async fn pin<A: Api>(
     let time = as_of.time(context.now().await?);
     let time = time.map_err(|error| CliError::Usage(format!("--as-of: {error}")))?;
     let request = RevisionAtRequest { org: context.org.clone(), time };
-    let (revision, is_overdue) = match context.api.revision_at(request).await {
+    let (revision, is_overdue) = match context.api.call(request).await {
         Ok(reply) => (reply.revision, reply.has_overdue_limits),
         Err(error) if error.code() == ApiError::UNSUPPORTED => {
             (revision_in_audit_log(context, time).await?, false)
@@ -153,7 +153,7 @@ async fn revision_in_audit_log<A: Api>(
         at: At::Linearizable,
         ..AuditQuery::default()
     };
-    context.api.audit(query).await?.in_force.ok_or_else(|| {
+    context.api.call(query).await?.in_force.ok_or_else(|| {
         CliError::Local(format!(
             "no revision found for {}: specify a time within the retained history, or upgrade the \
              nodes",

@@ -25,7 +25,7 @@ pub(crate) async fn read_all<A: Api>(
 ) -> Result<Vec<Attachment>, CallError> {
     let mut all = Vec::new();
     loop {
-        let reply = match api.attachments(request.clone()).await {
+        let reply = match api.call(request.clone()).await {
             Err(error) if error.code() == ApiError::UNSUPPORTED && request.cursor.is_none() => {
                 return Ok(all);
             }

@@ -13,6 +13,10 @@ use bailiwick_policy::impact::counted;
 use bailiwick_policy::query::{Anchor, List, ListQuery};
 use bailiwick_rpc::api::{
     AUDIT_PAGE_MAX, ApiError, At, AuditFeedRequest, AuditQuery, AuditReply, FeedStart, Proposed,
+    decode_command,
+};
+use bailiwick_rpc::call::{
+    AuditEntryRequest, DiffRequest, InverseRequest, ListRequest, VerifyAuditRequest,
 };
 use serde::Serialize;
 
@@ -45,9 +49,13 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a AuditVer
             list(context, AuditQuery { text: text.clone(), ..query }, limit.unwrap_or(LISTED)).await
         }),
         AuditVerb::Show { revision } => Action::query(async {
-            Ok(AuditRecord::from(&context.api.audit_entry(Revision(*revision)).await?))
+            Ok(AuditRecord::from(
+                &context.api.call(AuditEntryRequest::new(Revision(*revision))).await?,
+            ))
         }),
-        AuditVerb::Verify => Action::query(async { Ok(context.api.verify_audit().await?) }),
+        AuditVerb::Verify => {
+            Action::query(async { Ok(context.api.call(VerifyAuditRequest::new()).await?) })
+        }
         AuditVerb::Export { file, filter } => Action::Download(Download::Audit { file, filter }),
     }
 }
@@ -57,7 +65,14 @@ pub(crate) async fn undo<A: Api>(
     context: &Context<'_, A>,
     revision: Revision,
 ) -> Result<Command, CliError> {
-    let inverse = context.api.inverse(revision).await?;
+    let encoded = context.api.call(InverseRequest::new(revision)).await?;
+    let inverse = decode_command(&encoded).map_err(|error| {
+        let message = format!(
+            "cannot decode the command that undoes revision {revision}: upgrade `bailiwick` \
+             ({error})"
+        );
+        CallError::new(ApiError::BAD_REQUEST, message)
+    })?;
     context.expect_org(&format!("audit log entry {revision}"), inverse.org())?;
     Ok(inverse)
 }
@@ -103,7 +118,7 @@ async fn ensure_org_exists<A: Api>(
         Err(CliError::Call(error)) if error.code() == ApiError::FORBIDDEN => {
             let query = AuditQuery { org: Some(org.clone()), max: 1, ..AuditQuery::default() };
             let request = AuditFeedRequest { query, start: FeedStart::Now, wait_ms: 0 };
-            match context.api.audit_feed(request).await {
+            match context.api.call(request).await {
                 Err(other) if other.code() == ApiError::UNSUPPORTED => Err(error.into()),
                 result => Ok(result.map(drop)?),
             }
@@ -327,9 +342,9 @@ async fn current_revision(api: &impl Api) -> Result<Revision, CallError> {
         anchor: Anchor::Start,
         limit: 1,
     };
-    match api.list(query.clone(), At::Linearizable).await {
+    match api.call(ListRequest::new(query.clone(), At::Linearizable)).await {
         Ok(reply) => Ok(reply.revision),
-        Err(_) => Ok(api.list(query, At::Local).await?.revision),
+        Err(_) => Ok(api.call(ListRequest::new(query, At::Local)).await?.revision),
     }
 }
 
@@ -343,7 +358,8 @@ pub(crate) async fn diff<A: Api>(
         Some(to) => Revision(to),
         None => current_revision(context.api).await?,
     };
-    let reply = context.api.diff(Some(context.org().await?), Revision(from), to).await?;
+    let reply =
+        context.api.call(DiffRequest::new(Some(context.org().await?), Revision(from), to)).await?;
     Ok((&reply).into())
 }
 

@@ -11,6 +11,7 @@ use bailiwick_rpc::api::{
     CheckReply, CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
     WhoCanReply, WhoCanRequest, encode_command,
 };
+use bailiwick_rpc::call::{DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest};
 
 use super::context::{Context, no_older};
 use super::exit::CliError;
@@ -39,8 +40,9 @@ impl<A: Api> Reader for Context<'_, A> {
     }
 
     async fn validate_rows(&self, command: &Command) -> Result<Vec<RowFault>, CallError> {
+        let encoded = encode_command(command).map_err(CallError::Api)?;
         // An earlier import may not have reached every node yet.
-        let request = async || Ok(self.api.faults(command).await?);
+        let request = async || Ok(self.api.call(FaultsRequest::new(encoded.clone())).await?);
         let reply = no_older(self.newest().await, request, |(revision, _)| *revision).await;
         Ok(reply.map_err(call_error)?.1)
     }
@@ -52,7 +54,7 @@ impl<A: Api> Writer for Context<'_, A> {
     }
 
     async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, CallError> {
-        self.api.outcome(id).await
+        self.api.call(OutcomeRequest::new(id)).await
     }
 
     async fn preview(
@@ -69,21 +71,21 @@ impl<A: Api> Writer for Context<'_, A> {
         from: Revision,
         to: Revision,
     ) -> Result<bool, CallError> {
-        let diff = self.api.diff(Some(org.clone()), from, to).await?;
+        let diff = self.api.call(DiffRequest::new(Some(org.clone()), from, to)).await?;
         Ok(diff.changes_total > 0 || !diff.impact.is_none())
     }
 }
 
 impl<A: Api> Checker for Context<'_, A> {
     async fn check(&self, request: CheckRequest) -> Result<CheckReply, CallError> {
-        self.api.check(request).await
+        self.api.call(request).await
     }
 
     async fn check_assuming(
         &self,
         request: AssumedChecksRequest,
     ) -> Result<AssumedChecksReply, CallError> {
-        match self.api.check_assuming(request.clone()).await {
+        match self.api.call(request.clone()).await {
             Err(error) if error.code() == ApiError::UNSUPPORTED => {}
             reply => return reply,
         }
@@ -101,14 +103,14 @@ impl<A: Api> Checker for Context<'_, A> {
                 given: given.clone(),
                 is_test: true,
             };
-            let reply = self.api.explain(request).await?.reply;
+            let reply = self.api.call(ExplainRequest::new(request)).await?.reply;
             answers.push(AssumedAnswer { reply, is_resource_unknown: false });
         }
         Ok(AssumedChecksReply { rejected: None, answers })
     }
 
     async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, CallError> {
-        self.api.who_can(request).await
+        self.api.call(request).await
     }
 
     async fn has_partial_view(&self) -> bool {
@@ -130,7 +132,7 @@ pub(super) async fn preview_at_least<A: Api>(
         _ => None,
     };
     let request = PreviewRequest { commands, without_impact: !with_impact, at_least };
-    let preview = async || Ok(context.api.preview(request.clone()).await?);
+    let preview = async || Ok(context.api.call(request.clone()).await?);
     no_older(revision, preview, |reply| reply.revision).await.map_err(call_error)
 }
 

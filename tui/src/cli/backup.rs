@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use bailiwick_admin::results::cluster::Backup;
 use bailiwick_encryption::Recipients;
 use bailiwick_rpc::api::{BackupReply, BackupRequest};
+use bailiwick_rpc::call::WhoAmIRequest;
 use sha2::{Digest, Sha256};
 
 use super::args::BackupArgs;
@@ -49,7 +50,7 @@ pub(crate) async fn backup<A: Api>(
         let backup = to_file(api, target, &recipients, out).await?;
         return out.report(&backup);
     }
-    let caller = api.whoami().await?;
+    let caller = api.call(WhoAmIRequest::new()).await?;
     let series = Series::new(target, &caller.cluster)?;
     let now = caller.now.unwrap_or_else(directory::local_time);
     let mut backup =

@@ -6,6 +6,7 @@ use bailiwick_admin::results::decision::{Decision, ExplanationRecord, NoDecision
 use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest};
+use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
 
 use super::args::{Asked, Question};
@@ -53,7 +54,7 @@ pub(crate) async fn check<A: Api>(
     if !question.given.is_empty() {
         return Err(CliError::Usage("--if is not supported by `check`: use `explain`".to_owned()));
     }
-    Ok(match context.api.check(request(context, question)?).await {
+    Ok(match context.api.call(request(context, question)?).await {
         Ok(reply) => {
             let is_decided = exit_code(&reply.decision) != Exit::Indeterminate;
             let stale = is_decided && context.api.is_stale(reply.staleness_ms);
@@ -73,7 +74,7 @@ pub(crate) async fn explain<A: Api>(
     question: &Question,
     request: CheckRequest,
 ) -> Result<CheckResult, CliError> {
-    let reply = match context.api.explain(request.clone()).await {
+    let reply = match context.api.call(ExplainRequest::new(request.clone())).await {
         Ok(reply) => reply,
         Err(error) => return Ok(CheckResult::Unavailable(error.try_into()?)),
     };
@@ -109,7 +110,7 @@ pub(crate) async fn current_decision<A: Api>(
         since,
         at: At::Local,
     };
-    let reply = context.api.decision_history(request).await?;
+    let reply = context.api.call(request).await?;
     // A node that lags behind knows nothing about the time since.
     Ok((reply.current.revision >= since).then(|| CurrentDecision::from(&reply)))
 }

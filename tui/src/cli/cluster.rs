@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_admin::results::cluster::NodeBuild;
 use bailiwick_rpc::api::{ClusterStatus, ClusterVersion, NodeStatus, VersionReport};
+use bailiwick_rpc::call::{StatusRequest, VersionsRequest};
 use futures::future::try_join;
 use indicatif::HumanCount;
 use serde::Serialize;
@@ -114,8 +115,8 @@ pub(crate) async fn status<A: Api>(
     context: &Context<'_, A>,
     hashes: bool,
 ) -> Result<StatusView, CliError> {
-    let versions = async { Ok(context.api.version_report().await) };
-    match try_join(context.api.cluster_status(hashes), versions).await {
+    let versions = async { Ok(context.api.call(VersionsRequest::new()).await) };
+    match try_join(context.api.call(StatusRequest::new(hashes)), versions).await {
         Ok((status, versions)) => Ok(StatusView { status, versions, show_hashes: hashes }),
         Err(error) if error.is_temporary() => Err(CliError::Local(format!(
             "{error}: check that the nodes are running and that the addresses in --nodes or the \

@@ -26,7 +26,7 @@ pub(crate) async fn compare<A: Api>(
         at: context.at(),
         ..WhatCanRequest::default()
     };
-    let page = |request| context.api.what_can(request);
+    let page = |request| context.api.call(request);
     Ok(rights::compare(&page, request, args.second.clone()).await?)
 }
 

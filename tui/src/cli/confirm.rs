@@ -4,6 +4,7 @@ use bailiwick_admin::submit::{SubmitError, TOO_LARGE, can_be_previewed, digest_c
 use bailiwick_policy::command::Command;
 use bailiwick_policy::impact::{Impact, counted};
 use bailiwick_rpc::api::PreviewReply;
+use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::context::{Context, ReadLine};
 use super::exit::CliError;
@@ -109,7 +110,7 @@ pub(crate) async fn ask<A: Api>(
         .find_map(Command::org)
         .map(|org| format!("organisation `{org}` on "))
         .unwrap_or_default();
-    let cluster = context.api.whoami().await?.cluster;
+    let cluster = context.api.call(WhoAmIRequest::new()).await?.cluster;
     let verb = if context.scheduling.is_some() {
         "schedule the change for"
     } else {

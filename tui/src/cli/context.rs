@@ -9,6 +9,7 @@ use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::query::{Anchor, Item, List, ListQuery};
 use bailiwick_rpc::api::{ApiError, At};
+use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
 use tokio::time::sleep;
 
 use super::args::{Common, When};
@@ -73,7 +74,7 @@ impl<A: Api> Context<'_, A> {
         if let Some(org) = &self.org {
             return Ok(org.clone());
         }
-        self.api.whoami().await?.org.ok_or_else(|| {
+        self.api.call(WhoAmIRequest::new()).await?.org.ok_or_else(|| {
             CliError::Usage(
                 "no organisation specified, and the credential does not belong to one: pass --org"
                     .to_owned(),
@@ -102,7 +103,7 @@ impl<A: Api> Context<'_, A> {
     /// nothing.
     pub async fn sees_org(&self, org: &OrgCode) -> Result<bool, CliError> {
         let there = self.get(ObjectId::Org(org.clone())).await;
-        if there.is_err() && self.api.whoami().await?.org.as_ref() == Some(org) {
+        if there.is_err() && self.api.call(WhoAmIRequest::new()).await?.org.as_ref() == Some(org) {
             return Ok(false);
         }
         there.map(|_| true)
@@ -110,7 +111,7 @@ impl<A: Api> Context<'_, A> {
 
     /// Whether there may be objects of the org that the caller doesn't see. False if no node says so.
     pub async fn sees_a_part(&self) -> bool {
-        self.api.whoami().await.is_ok_and(|who| who.sees_all == Some(false))
+        self.api.call(WhoAmIRequest::new()).await.is_ok_and(|who| who.sees_all == Some(false))
     }
 
     /// The remark for a list without rows.
@@ -132,7 +133,7 @@ impl<A: Api> Context<'_, A> {
                     .to_owned(),
             )
         };
-        self.api.whoami().await?.now.ok_or_else(untold)
+        self.api.call(WhoAmIRequest::new()).await?.now.ok_or_else(untold)
     }
 
     /// Converts moments to times. Asks the cluster for the time only if a moment depends on it.
@@ -169,7 +170,7 @@ impl<A: Api> Context<'_, A> {
     /// A new id.
     pub async fn new_id(&self) -> Result<RequestId, CliError> {
         let fresh = self.api.new_request_id();
-        Ok(self.api.whoami().await?.now.map_or(fresh, |now| fresh.remade_at(now)))
+        Ok(self.api.call(WhoAmIRequest::new()).await?.now.map_or(fresh, |now| fresh.remade_at(now)))
     }
 
     /// The state to read.
@@ -223,7 +224,7 @@ impl<A: Api> Context<'_, A> {
         } else {
             String::new()
         };
-        match self.api.get(id, at).await {
+        match self.api.call(GetRequest::new(id, at)).await {
             Ok(reply) => Ok((reply.item, reply.revision)),
             Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => Err(CallError::Api(
                 ApiError::new(ApiError::NOT_FOUND, format!("`{shown}` not found{remedy}")),
@@ -243,7 +244,10 @@ impl<A: Api> Context<'_, A> {
             anchor: Anchor::Start,
             limit: 1,
         };
-        self.api.list(query, At::Linearizable).await.map_or(Revision(0), |reply| reply.revision)
+        self.api
+            .call(ListRequest::new(query, At::Linearizable))
+            .await
+            .map_or(Revision(0), |reply| reply.revision)
     }
 
     /// A list, page by page at one revision, up to `limit` rows.
@@ -309,7 +313,7 @@ async fn pages<A: Api>(
         if query.limit == 0 {
             return Ok(listed);
         }
-        let reply = api.list(query.clone(), at).await?;
+        let reply = api.call(ListRequest::new(query.clone(), at)).await?;
         at = At::AtExactly(reply.revision);
         if listed.items.is_empty() {
             (listed.revision, listed.staleness_ms) = (reply.revision, reply.staleness_ms);

@@ -10,7 +10,9 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{
     ApiError, At, CheckContext, CheckRequest, DENIES_MAX, Denial, DenialsReply, DenialsRequest,
+    DeniesRequest,
 };
+use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
 use tokio::time::sleep;
 
@@ -102,9 +104,10 @@ pub(crate) async fn read<A: Api>(
     api: &A,
     request: DenialsRequest,
 ) -> Result<DenialsReply, CallError> {
-    match api.denials(request.clone()).await {
+    match api.call(request.clone()).await {
         Err(error) if error.code() == ApiError::UNSUPPORTED => {
-            let mut reply = DenialsReply::from(api.denies(request.clone().into()).await?);
+            let mut reply =
+                DenialsReply::from(api.call(DeniesRequest::from(request.clone())).await?);
             reply.rows.retain(|row| is_selected(&request, row));
             Ok(reply)
         }
@@ -125,7 +128,7 @@ async fn explain<A: Api>(context: &Context<'_, A>, row: &mut DeniedCall) -> Resu
         ..CheckRequest::default()
     };
     let answers = async {
-        let then = context.api.explain(request.clone()).await?.explanation;
+        let then = context.api.call(ExplainRequest::new(request.clone())).await?.explanation;
         // The recorded request lacks some details, such as an instance's owner, that may matter.
         let then =
             then.filter(|then| then.would_deny.unwrap_or(then.reason).as_str() == row.reason);

@@ -2,6 +2,7 @@
 
 use bailiwick_policy::command::{Command, Extended};
 use bailiwick_policy::ids::UserId;
+use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::context::Context;
 use super::exit::CliError;
@@ -42,7 +43,8 @@ pub(super) async fn confirm<A: Api>(
             write::rejection(rejection)
         )));
     }
-    let (org, cluster) = (context.org().await?, context.api.whoami().await?.cluster);
+    let (org, cluster) =
+        (context.org().await?, context.api.call(WhoAmIRequest::new()).await?.cluster);
     let mut lines =
         vec![format!("erase `user:{id}` from organisation `{org}` on cluster `{cluster}`")];
     lines.extend(preview.warnings.iter().map(|warning| format!("warning: {warning}")));

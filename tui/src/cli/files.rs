@@ -17,6 +17,7 @@ use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest, Receipt, RejectionBody};
+use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
 use serde::Serialize;
 
 use super::args::Apply;
@@ -42,7 +43,7 @@ pub(crate) async fn export<A: Api>(
     let file = new_file::named(file);
     let org = context.org().await?;
     let (state, revision) = read_state(context, &org).await?;
-    let who = context.api.whoami().await?;
+    let who = context.api.call(WhoAmIRequest::new()).await?;
     let text = policy_file::export((&who).into(), &state, &org).and_then(|policy| {
         Ok(match (json, file) {
             (false, _) => policy.to_yaml(revision)?,
@@ -261,7 +262,7 @@ async fn read_state<A: Api>(
         listed.items.into_iter().for_each(|item| put(&mut state, code, item));
     }
     for id in [ObjectId::Settings(code.clone()), ObjectId::Platform] {
-        match context.api.get(id, At::AtExactly(revision)).await {
+        match context.api.call(GetRequest::new(id, At::AtExactly(revision))).await {
             Ok(reply) => put(&mut state, code, reply.item),
             Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => {}
             Err(error) => return Err(error.into()),

@@ -36,7 +36,7 @@ pub(super) async fn inherited<A: Api>(
     revision: Revision,
 ) -> Result<Vec<GroupSet>, CallError> {
     let request = RightsRequest { org: Some(org), subject, at: At::AtExactly(revision) };
-    match api.rights(request).await {
+    match api.call(request).await {
         Ok(reply) => Ok(reply.rights.inherited_sets.into_iter().map(Into::into).collect()),
         Err(error) if [ApiError::UNSUPPORTED, ApiError::FORBIDDEN].contains(&error.code()) => {
             Ok(Vec::new())

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use bailiwick_admin::results::holders::{GrantRow, PermittedSubject, WhoCanReport};
 use bailiwick_policy::impact::counted;
-use bailiwick_rpc::api::{ApiError, CheckContext, HoldersReply, HoldersRequest};
+use bailiwick_rpc::api::{ApiError, CheckContext, HoldersReply, HoldersRequest, WhoCanRequest};
 use serde::Serialize;
 
 use super::args::{SubjectOf, WhoCan};
@@ -74,12 +74,12 @@ async fn read<A: Api>(context: &Context<'_, A>, args: &WhoCan) -> Result<WhoCanR
     };
     let mut caveats = Vec::new();
     let limit = args.limit.unwrap_or(usize::MAX);
-    let complete_page = async |request: HoldersRequest| context.api.holders(request).await;
+    let complete_page = async |request: HoldersRequest| context.api.call(request).await;
     let mut found = match read_pages(complete_page, request.clone(), limit).await {
         Err(error) if error.code() == ApiError::UNSUPPORTED => {
             caveats.extend(upgrade_caveat(args));
             let page = async |request: HoldersRequest| {
-                context.api.who_can(request.into()).await.map(HoldersReply::from)
+                context.api.call(WhoCanRequest::from(request)).await.map(HoldersReply::from)
             };
             let found = read_pages(page, request, limit).await?;
             HoldersReply { visible_only: context.sees_a_part().await, ..found }

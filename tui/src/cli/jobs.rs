@@ -1,5 +1,6 @@
 //! The `jobs` subcommand: lists the imports that were started on this machine.
 
+use bailiwick_rpc::call::WhoAmIRequest;
 use serde::Serialize;
 
 use super::context::Context;
@@ -22,7 +23,7 @@ pub(crate) async fn list<A: Api>(
     let directory = context.jobs.clone().map_or_else(jobs_directory, Ok)?;
     let mut jobs = Job::all(&directory);
     if this_cluster {
-        let cluster = context.api.whoami().await?.cluster;
+        let cluster = context.api.call(WhoAmIRequest::new()).await?.cluster;
         jobs.retain(|job| job.cluster.as_ref().is_none_or(|own| *own == cluster));
     }
     Ok(JobList { jobs })

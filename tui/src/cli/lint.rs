@@ -11,6 +11,7 @@ use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::catalogue::authored;
 use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::lint::{self, CatalogueRow};
+use bailiwick_rpc::call::LintRequest;
 use serde::Serialize;
 
 use super::args::{LayoutFlags, LintVerb};
@@ -36,7 +37,7 @@ pub(crate) struct LintView {
 
 /// Checks the organisation.
 pub(crate) async fn org<A: Api>(context: &Context<'_, A>, all: bool) -> Result<LintView, CliError> {
-    let reply = context.api.lint(Some(context.org().await?)).await?;
+    let reply = context.api.call(LintRequest::new(Some(context.org().await?))).await?;
     let source = LintSource::Org { revision: reply.revision };
     Ok(LintView { report: LintReport::new(source, reply.findings, reply.counts), all })
 }

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use bailiwick_client::profile::Profiles;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, OrgCode};
+use bailiwick_rpc::call::WhoAmIRequest;
 use bailiwick_rpc::token::Token;
 use serde::Serialize;
 use toml::Value;
@@ -70,7 +71,7 @@ pub(crate) async fn login<A: Api>(
 ) -> Result<LoginResult, CliError> {
     context.writable()?;
     free(place)?;
-    let who = context.api.whoami().await?;
+    let who = context.api.call(WhoAmIRequest::new()).await?;
     let place = &Place { org: who.org.clone(), ..place.clone() };
     let token = Token::generate();
     let id = secret::id(args.id.as_deref(), &place.profile, "login", &token)?;

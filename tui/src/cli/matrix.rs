@@ -116,7 +116,7 @@ async fn read<A: Api>(context: &Context<'_, A>, verb: &MatrixVerb) -> Result<Mat
     let (mut at, mut revision) = (context.at(), Revision::default());
     while let Some(query) = reader.next_query() {
         let request = MatrixRequest { org: Some(org.clone()), query, at, compare_with };
-        let reply = context.api.matrix(request).await?;
+        let reply = context.api.call(request).await?;
         revision = reply.revision;
         at = At::AtExactly(revision);
         reader.add(reply.window);

@@ -59,9 +59,9 @@ pub(super) async fn add<A: Api>(
                     .to_owned(),
             ));
         }
-        (_, None, None) => context.api.member(member.clone()).await?,
+        (_, None, None) => context.api.call(member.clone()).await?,
         (_, Some(peer), Some(client)) => {
-            let found = context.api.member(MemberRef::Peer(peer.to_owned())).await?;
+            let found = context.api.call(MemberRef::Peer(peer.to_owned())).await?;
             MemberDetails { client: client.to_owned(), ..found }
         }
     };
@@ -97,7 +97,7 @@ pub(super) async fn node_id<A: Api>(
     if let MemberRef::Id(id) = member {
         return Ok(*id);
     }
-    context.api.member(member.clone()).await?.id.ok_or_else(|| {
+    context.api.call(member.clone()).await?.id.ok_or_else(|| {
         let message = format!("`{member}` is not a member: it was removed, or has not been added");
         CallError::new(ApiError::NODE_UNKNOWN, message).into()
     })

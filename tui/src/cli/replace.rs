@@ -75,7 +75,7 @@ pub(crate) async fn plan<A: Api>(
     context: &Context<'_, A>,
     target: &MemberRef,
 ) -> Result<Replacement, CliError> {
-    let member = context.api.member(target.clone()).await?;
+    let member = context.api.call(target.clone()).await?;
     let old = id_to_remove(&member)?;
     let new = member.id.filter(|_| old.is_none()).unwrap_or(member.unused_id);
     let mut lines = Vec::new();
@@ -142,7 +142,7 @@ impl Replacement {
         }
         if let Some(name) = member.name.clone() {
             // Another operator may have used the planned ID since the preview.
-            member = context.api.member(MemberRef::Name(name)).await?;
+            member = context.api.call(MemberRef::Name(name)).await?;
         }
         let id = member.id.unwrap_or(member.unused_id);
         if member.id.is_none() {

@@ -70,7 +70,7 @@ pub(super) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ReviewVe
 
 async fn list<A: Api>(context: &Context<'_, A>) -> Result<ReviewList, CliError> {
     let request = ReviewsRequest { org: Some(context.org().await?), at: context.at() };
-    Ok(context.api.reviews(request).await?.into())
+    Ok(context.api.call(request).await?.into())
 }
 
 async fn show_review<A: Api>(
@@ -164,5 +164,5 @@ async fn read<A: Api>(
 ) -> Result<ReviewReply, CliError> {
     let first = ReviewRequest::new(Some(context.org().await?), id.clone(), at);
     let request = ReviewRequest { filter, ..first };
-    Ok(reviews::read(|request| context.api.review(request), request, limit).await?)
+    Ok(reviews::read(|request| context.api.call(request), request, limit).await?)
 }

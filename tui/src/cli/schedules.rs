@@ -64,7 +64,7 @@ async fn read<A: Api>(
     id: Option<ScheduleId>,
 ) -> Result<SchedulesReply, CliError> {
     let request = SchedulesRequest { org: Some(context.org().await?), id, at: context.at() };
-    Ok(context.api.schedules(request).await?)
+    Ok(context.api.call(request).await?)
 }
 
 /// The result of `schedule list`.

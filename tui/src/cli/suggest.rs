@@ -104,7 +104,7 @@ async fn ask_cluster<A: Api>(
         read_log(&read_table_file(log)?, &layout.into()).map_err(|error| csv_error(log, error))?;
     let reply = context
         .api
-        .suggest(SuggestRequest { org: Some(context.org().await?), calls, narrow: *narrow })
+        .call(SuggestRequest { org: Some(context.org().await?), calls, narrow: *narrow })
         .await?;
     Ok(Suggested { reply, different, unasked })
 }

@@ -36,7 +36,7 @@ pub(crate) async fn usage<A: Api>(
         if args.limit.is_some() && request.max == 0 {
             break;
         }
-        let reply = context.api.usage(request.clone()).await?;
+        let reply = context.api.call(request.clone()).await?;
         rows.extend(reply.rows.into_iter().map(GrantUsage::from));
         windows.extend(reply.windows.into_iter().map(|window| (window.node, window)));
         // A node that misses one page counts as silent for the whole report.

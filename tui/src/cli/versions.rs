@@ -5,6 +5,7 @@ use bailiwick_admin::results::cluster::{NodeBuild, Upgrade, UpgradeOutcome};
 use bailiwick_rpc::api::{
     ApiError, Build, ClusterVersion, UpgradeRequest, VersionRange, VersionReport,
 };
+use bailiwick_rpc::call::VersionsRequest;
 
 use super::args::Sure;
 use super::confirm::TypedConfirmation;
@@ -25,7 +26,7 @@ pub fn cluster_version(report: Result<&VersionReport, &CallError>) -> Option<Clu
 
 /// Whether the cluster can store attachments, and the lifetimes, names and roles of credentials.
 pub(super) async fn has_version_2<A: Api>(context: &Context<'_, A>) -> Result<bool, CliError> {
-    match context.api.version_report().await {
+    match context.api.call(VersionsRequest::new()).await {
         Ok(report) => Ok(report.cluster_version() >= Some(ClusterVersion::V2)),
         Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(false),
         // The change itself will be rejected, with the usual exit code.

@@ -51,7 +51,7 @@ pub(crate) async fn watch<A: Api>(
             left.map_or(EVENTS_MAX, |n| usize::try_from(n).unwrap_or(EVENTS_MAX).min(EVENTS_MAX));
         // Without a start, the first request only asks for the present revision.
         let wait_ms = if from.is_none() { 0 } else { WATCH_WAIT_MS_MAX };
-        let heard = while_read(context.api.watch(WatchRequest {
+        let heard = while_read(context.api.call(WatchRequest {
             org: context.org.clone(),
             from,
             receipt: receipt.clone(),

@@ -6,6 +6,7 @@ use bailiwick_admin::results::access::{EffectiveScopes, WhatCanReport};
 use bailiwick_admin::results::people::GroupSet;
 use bailiwick_admin::rights::read_rights;
 use bailiwick_rpc::api::{CheckContext, ScopesRequest, WhatCanRequest};
+use bailiwick_rpc::call::WhoAmIRequest;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -52,7 +53,7 @@ pub(crate) async fn what_can<A: Api>(
         at: context.at(),
         ..WhatCanRequest::default()
     };
-    let page = |request| context.api.what_can(request);
+    let page = |request| context.api.call(request);
     let report = WhatCanReport::from(read_rights(&page, request, args.limit).await?);
     let reason = report.closed.unwrap_or_default();
     let unknown_target = unknown_target(reason, &subject, args.place.as_deref(), None);
@@ -70,7 +71,9 @@ async fn inherited_sets<A: Api>(
         return Ok(Vec::new());
     }
     if subject.is_empty() {
-        let Some(user) = context.api.whoami().await?.user else { return Ok(Vec::new()) };
+        let Some(user) = context.api.call(WhoAmIRequest::new()).await?.user else {
+            return Ok(Vec::new());
+        };
         subject = format!("user:{user}");
     }
     let org = context.org().await?;
@@ -142,7 +145,7 @@ pub(crate) async fn scopes<A: Api>(
     };
     let mut scopes = Vec::new();
     loop {
-        let reply = context.api.effective_scopes(request.clone()).await?;
+        let reply = context.api.call(request.clone()).await?;
         scopes.extend(reply.scopes.iter().map(Into::into));
         request.cursor = reply.next;
         if request.cursor.is_none() {

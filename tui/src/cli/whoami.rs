@@ -7,6 +7,7 @@ use bailiwick_policy::object::UserType;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::whoami::{Who, WhoAmI as Holdings};
 use bailiwick_rpc::api::HoldingsRequest;
+use bailiwick_rpc::call::WhoAmIRequest;
 use serde::Serialize;
 
 use super::context::Context;
@@ -20,11 +21,11 @@ use crate::time::moment;
 
 /// Reads the caller's identity and, for a user or an application, its rights.
 pub(crate) async fn whoami<A: Api>(context: &Context<'_, A>) -> Result<Identity, CliError> {
-    let caller = context.api.whoami().await?;
+    let caller = context.api.call(WhoAmIRequest::new()).await?;
     let mut holds = None;
     if matches!(caller.kind.as_str(), "user" | "application") {
         let request = HoldingsRequest { at: context.at(), ..HoldingsRequest::default() };
-        holds = Some(context.api.holdings(request).await?.held);
+        holds = Some(context.api.call(request).await?.held);
     }
     let inherited_sets = match (&holds, &caller.user) {
         (Some(held), Some(user)) if !held.groups.is_empty() => {

@@ -14,6 +14,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_rpc::api::{At, OutcomeReply, PreviewReply, SubmitRequest};
+use bailiwick_rpc::call::OutcomeRequest;
 
 pub use self::outcome::{
     BatchProgress, ChangeResult, Refusal, Scheduled, WriteResult, exit_code, serialize_outcome,
@@ -102,7 +103,9 @@ pub(crate) async fn find_earlier<A: Api>(
         return Ok(None);
     };
     let id = request_id::derive(base, fingerprint.as_bytes());
-    let Ok(OutcomeReply::Known(reply)) = context.api.outcome(id).await else { return Ok(None) };
+    let Ok(OutcomeReply::Known(reply)) = context.api.call(OutcomeRequest::new(id)).await else {
+        return Ok(None);
+    };
     let outcome: SubmitOutcome = reply.into();
     let proposed = match proposing::created(context, &outcome, id) {
         Some(last) => proposing::parts(context, last).await?,

@@ -12,6 +12,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_rpc::api::{UsageReply, UsageRequest};
+use bailiwick_rpc::call::{
+    AuditEntryRequest, ExplainRequest, GetRequest, LintRequest, ListRequest, OutcomeRequest,
+    StatusRequest, VersionsRequest, WhoAmIRequest,
+};
 use crossterm::event::Event;
 use futures::{Stream, StreamExt};
 use ratatui::backend::Backend;
@@ -208,7 +212,7 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                 Effect::AskOutcome { id, delay_ms } => {
                     tokio::spawn(tell(answers, async move {
                         sleep(Duration::from_millis(delay_ms)).await;
-                        Msg::Outcome { id, result: api.outcome(id).await }
+                        Msg::Outcome { id, result: api.call(OutcomeRequest::new(id)).await }
                     }));
                 }
                 Effect::Run(asking) => {
@@ -309,59 +313,57 @@ pub fn text_of(buffer: &Buffer) -> String {
 /// Sends a read to the cluster.
 pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError> {
     match read {
-        Read::WhoAmI => api.whoami().await.map(Response::WhoAmI),
-        Read::List(query, at) => api.list(query, at).await.map(Response::List),
+        Read::WhoAmI => api.call(WhoAmIRequest::new()).await.map(Response::WhoAmI),
+        Read::List(query, at) => api.call(ListRequest::new(query, at)).await.map(Response::List),
         Read::ListAll(query, at, most) => list_all(api, &query, Some(most), &at)
             .await
             .map(|listed| Response::ListAll(listed.items, listed.more)),
-        Read::Get(id, at) => api.get(id, at).await.map(Response::Get),
-        Read::Watch(request) => api.watch(request).await.map(Response::Watch),
-        Read::Status => api.cluster_status(false).await.map(Response::Status),
-        Read::Versions => api.version_report().await.map(Response::Versions),
+        Read::Get(id, at) => api.call(GetRequest::new(id, at)).await.map(Response::Get),
+        Read::Watch(request) => api.call(request).await.map(Response::Watch),
+        Read::Status => api.call(StatusRequest::new(false)).await.map(Response::Status),
+        Read::Versions => api.call(VersionsRequest::new()).await.map(Response::Versions),
         Read::Preview(request) => {
-            api.preview(request).await.map(|reply| Response::Preview(api.new_request_id(), reply))
+            api.call(request).await.map(|reply| Response::Preview(api.new_request_id(), reply))
         }
-        Read::Explain(request) => api.explain(request).await.map(Response::Explain),
-        Read::WhoCan(request) => api.who_can(request).await.map(Response::WhoCan),
-        Read::Audit(query) => api.audit(query).await.map(Response::Audit),
+        Read::Explain(request) => {
+            api.call(ExplainRequest::new(request)).await.map(Response::Explain)
+        }
+        Read::WhoCan(request) => api.call(request).await.map(Response::WhoCan),
+        Read::Audit(query) => api.call(query).await.map(Response::Audit),
         Read::History(query) => {
             crate::cli::audit::history::read(api, query).await.map(Box::new).map(Response::History)
         }
-        Read::AuditEntry(revision) => {
-            api.audit_entry(revision).await.map(|entry| Response::AuditEntry(Box::new(entry)))
-        }
+        Read::AuditEntry(revision) => api
+            .call(AuditEntryRequest::new(revision))
+            .await
+            .map(|entry| Response::AuditEntry(Box::new(entry))),
 
-        Read::Matrix(request) => api.matrix(request).await.map(Box::new).map(Response::Matrix),
-        Read::Holders(request) => api.holders(request).await.map(Box::new).map(Response::Holders),
+        Read::Matrix(request) => api.call(request).await.map(Box::new).map(Response::Matrix),
+        Read::Holders(request) => api.call(request).await.map(Box::new).map(Response::Holders),
         Read::RevisionAt(request) => {
-            api.revision_at(request).await.map(Box::new).map(Response::RevisionAt)
+            api.call(request).await.map(Box::new).map(Response::RevisionAt)
         }
         Read::DecisionHistory(request) => {
-            api.decision_history(request).await.map(Box::new).map(Response::DecisionHistory)
+            api.call(request).await.map(Box::new).map(Response::DecisionHistory)
         }
         Read::Denials(request) => {
             denies::read(api, request).await.map(Box::new).map(Response::Denials)
         }
-        Read::Rights(request) => api.rights(request).await.map(Box::new).map(Response::Rights),
+        Read::Rights(request) => api.call(request).await.map(Box::new).map(Response::Rights),
         Read::Usage(request) => read_usage(api, request).await.map(Response::Usage),
         Read::Attachments(request) => {
             attachments::read_all(api, request).await.map(Response::Attachments)
         }
-        Read::Reviews(request) => api.reviews(request).await.map(Response::Reviews),
+        Read::Reviews(request) => api.call(request).await.map(Response::Reviews),
         Read::Review(request, limit) => {
-            let pages =
-                bailiwick_admin::reviews::read(|request| api.review(request), request, limit);
+            let pages = bailiwick_admin::reviews::read(|request| api.call(request), request, limit);
             pages.await.map(Box::new).map(Response::Review)
         }
-        Read::Directories(request) => api.directories(request).await.map(Response::Directories),
-        Read::Schedules(request) => api.schedules(request).await.map(Response::Schedules),
-        Read::Abilities(request) => {
-            api.abilities(request).await.map(Box::new).map(Response::Abilities)
-        }
-        Read::Overview(request) => {
-            api.overview(request).await.map(Box::new).map(Response::Overview)
-        }
-        Read::Lint(org) => api.lint(org).await.map(Response::Lint),
+        Read::Directories(request) => api.call(request).await.map(Response::Directories),
+        Read::Schedules(request) => api.call(request).await.map(Response::Schedules),
+        Read::Abilities(request) => api.call(request).await.map(Box::new).map(Response::Abilities),
+        Read::Overview(request) => api.call(request).await.map(Box::new).map(Response::Overview),
+        Read::Lint(org) => api.call(LintRequest::new(org)).await.map(Response::Lint),
         Read::Directory(path) => Ok(Response::Directory(list_directory(&path))),
         // Command lines are answered on a thread of their own.
         Read::Answer(_) => Err(CallError::Refused(
@@ -386,9 +388,9 @@ fn list_directory(path: &str) -> Vec<String> {
 
 /// Reads pages of usage until there are enough rows. A page can be empty and still have a successor.
 async fn read_usage<A: Api>(api: &A, request: UsageRequest) -> Result<UsageReply, CallError> {
-    let mut all = api.usage(request.clone()).await?;
+    let mut all = api.call(request.clone()).await?;
     while all.next.is_some() && all.rows.len() < PAGE_ROWS_MAX {
-        let page = api.usage(UsageRequest { cursor: all.next.take(), ..request.clone() }).await?;
+        let page = api.call(UsageRequest { cursor: all.next.take(), ..request.clone() }).await?;
         all.rows.extend(page.rows);
         all.windows.extend(page.windows);
         all.silent.extend(page.silent);

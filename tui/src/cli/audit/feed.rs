@@ -63,7 +63,7 @@ impl Feed {
             start: self.start.clone(),
             wait_ms: if should_wait { WATCH_WAIT_MS_MAX } else { 0 },
         };
-        match api.audit_feed(request).await {
+        match api.call(request).await {
             Ok(reply) => self.advance(reply),
             Err(error) if error.code() == ApiError::UNSUPPORTED => self.fall_back(),
             Err(error) => Err(error),

@@ -1,6 +1,7 @@
 //! Reads the history of an object, also from nodes that do not report its relations.
 
 use bailiwick_rpc::api::{ApiError, AuditQuery, HistoryReply};
+use bailiwick_rpc::call::HistoryRequest;
 
 use crate::api::{Api, CallError};
 
@@ -24,10 +25,10 @@ pub(crate) async fn read(api: &impl Api, query: AuditQuery) -> Result<HistoryRep
 
 async fn read_once(api: &impl Api, query: AuditQuery) -> Result<HistoryReply, CallError> {
     if query.object.is_some() {
-        match api.object_history(query.clone()).await {
+        match api.call(HistoryRequest::new(query.clone())).await {
             Err(error) if error.code() == ApiError::UNSUPPORTED => {}
             result => return result,
         }
     }
-    Ok(HistoryReply { page: api.audit(query).await?, ..HistoryReply::default() })
+    Ok(HistoryReply { page: api.call(query).await?, ..HistoryReply::default() })
 }

@@ -5,6 +5,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_rpc::api::{
     ApiError, AuditEntry, AuditQuery, Receipt, WATCH_WAIT_MS_MAX, WatchRequest,
 };
+use bailiwick_rpc::call::AuditEntryRequest;
 
 use super::feed::{Line, Page};
 use super::{current_revision, retention_note};
@@ -37,7 +38,7 @@ impl LegacyFeed {
         if self.starts_now && self.cursor.is_none() {
             self.cursor = Some(current_revision(api).await?);
         }
-        let reply = api.audit(AuditQuery { cursor: self.cursor, ..query.clone() }).await?;
+        let reply = api.call(AuditQuery { cursor: self.cursor, ..query.clone() }).await?;
         let mut page = Page { has_more: reply.next.is_some(), ..Page::default() };
         match self.cursor {
             None => page.notes.extend(retention_note(reply.floor)),
@@ -68,7 +69,7 @@ impl LegacyFeed {
             // The first watch returns at once, to obtain a receipt.
             wait_ms: if self.receipt.is_some() { WATCH_WAIT_MS_MAX } else { 0 },
         };
-        let reply = api.watch(request).await?;
+        let reply = api.call(request).await?;
         let mut page = Page { has_more: true, ..Page::default() };
         if let Some(floor) = reply.compacted {
             page.notes.push(format!(
@@ -91,7 +92,8 @@ async fn with_all_changes(
     entry: AuditEntry,
 ) -> Result<AuditEntry, CallError> {
     let is_whole = entry.changes.len() as u64 == entry.changes_total;
-    let mut entry = if is_whole { entry } else { api.audit_entry(entry.revision).await? };
+    let mut entry =
+        if is_whole { entry } else { api.call(AuditEntryRequest::new(entry.revision)).await? };
     if let (None, Some(org)) = (&entry.org, org) {
         // An expiry, for example, can change several organisations at once.
         let all = entry.changes.len();

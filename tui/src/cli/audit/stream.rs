@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bailiwick_admin::results::audit::{AuditLine, AuditRecord};
 use bailiwick_rpc::api::{AuditEntry, FeedStart};
+use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::feed::{Feed, Line};
 use super::{query, table_rows};
@@ -44,7 +45,7 @@ pub(crate) async fn stream<A: Api>(
              membership changes and restores: remove it to get the complete audit log"
         ))?;
     }
-    if let Ok(caller) = context.api.whoami().await
+    if let Ok(caller) = context.api.call(WhoAmIRequest::new()).await
         && let Some(org) = caller.org
     {
         out.note(&format!(

@@ -149,7 +149,7 @@ pub(crate) async fn default_role_note<A: Api>(
         at: At::Linearizable,
         ..WhatCanRequest::default()
     };
-    let page = |request| context.api.what_can(request);
+    let page = |request| context.api.call(request);
     let rights = read_rights(&page, request, None).await.ok()?;
     let endpoints = counted(rights.can.endpoints.len() as u64, "endpoint");
     Some(format!(
@@ -192,7 +192,7 @@ async fn show<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ItemView, Cl
     let subject = format!("application:{id}");
     let request = HoldingsRequest { org: Some(org.clone()), subject, at: context.at() };
     // An unknown application is reported when the object itself is read.
-    let keys = match context.api.holdings(request).await.map(|reply| reply.held.who) {
+    let keys = match context.api.call(request).await.map(|reply| reply.held.who) {
         Ok(Who::Application { keys, .. }) => keys,
         Ok(Who::User { .. }) | Err(_) => Vec::new(),
     };

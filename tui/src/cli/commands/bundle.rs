@@ -4,6 +4,7 @@ use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode};
 use bailiwick_policy::name::fold;
 use bailiwick_policy::query::{Item, List};
 use bailiwick_rpc::api::{ApiError, At};
+use bailiwick_rpc::call::GetRequest;
 
 use crate::api::{Api, CallError};
 use crate::cli::build::object_id;
@@ -62,7 +63,7 @@ pub(crate) async fn find<A: Api>(
 ) -> Result<ObjectId, CliError> {
     let (text, (word, list)) = (text.trim(), kind.listed());
     if let Ok(id) = object_id(org.clone(), word, text) {
-        match context.api.get(id.clone(), at.clone()).await {
+        match context.api.call(GetRequest::new(id.clone(), at.clone())).await {
             Ok(_) => return Ok(id),
             Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => {}
             Err(fault) => return Err(fault.into()),

@@ -123,7 +123,7 @@ async fn generate_key<A: Api>(
     let key = NewKey { id: key_id.clone(), secret: secret::hash(&token), lasts_ms };
     // The URL is only advice, so the change goes ahead without it.
     let request = DirectoriesRequest { org: Some(directory.org.clone()), ..Default::default() };
-    let scim_url = context.api.directories(request).await.ok().and_then(|reply| reply.scim_url);
+    let scim_url = context.api.call(request).await.ok().and_then(|reply| reply.scim_url);
     let purpose = Purpose::DirectoryKey { directory: directory.id.to_string(), key_id, scim_url };
     Ok((key, NewSecret { token, purpose, file: flags.token_out.clone() }))
 }

@@ -18,6 +18,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::PreviewReply;
+use bailiwick_rpc::call::WhoAmIRequest;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
@@ -243,7 +244,7 @@ async fn new_job<A: Api>(
     let absolute = fs::canonicalize(source.path).ok().filter(|_| !is_stdin(source.path));
     Ok(Job {
         job: context.new_id().await?,
-        cluster: Some(context.api.whoami().await?.cluster),
+        cluster: Some(context.api.call(WhoAmIRequest::new()).await?.cluster),
         flags: context.common.flags(),
         proposing: context.proposing.is_some(),
         due: context.scheduling.map(|due| due.at),

@@ -5,6 +5,7 @@ use bailiwick_admin::import::{self, Layout, OptionSyntax};
 use bailiwick_admin::parse::{ParseError, parse_default, parse_encoding, parse_map};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::limits::REQUEST_KEPT_MS;
+use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::job::Job;
 use super::result::ImportResult;
@@ -67,7 +68,7 @@ async fn check_resumable<A: Api>(
     if job.kind != kind {
         return Err(CliError::Usage(format!("job {id} imports {}, not {kind}", job.kind)));
     }
-    let who = context.api.whoami().await?;
+    let who = context.api.call(WhoAmIRequest::new()).await?;
     if let Some(cluster) = job.cluster.as_ref().filter(|cluster| **cluster != who.cluster) {
         return Err(CliError::Usage(format!(
             "job {id} was started on cluster `{cluster}`: select that cluster with `--profile` \

@@ -158,7 +158,7 @@ fn as_of_is_rejected_where_it_cannot_be_honoured() {
     let fake = staffed();
     for (line, exit, message) in [
         ("user list --as-of 2023-11-15", Exit::Usage, "is in the future"),
-        ("user list --as-of 2020-01-01", Exit::Failed, "before the retained history"),
+        ("user list --as-of 2020-01-01", Exit::Failed, "before the cluster was created"),
         ("user list --as-of soon", Exit::Usage, "expected a date"),
         ("--at local user list --as-of 0s", Exit::Usage, "cannot be used with"),
         ("audit list --as-of 0s", Exit::Usage, "use --since and --until"),
@@ -176,7 +176,7 @@ fn a_past_denial_is_explained_at_its_revision_followed_by_the_change_since() {
     let fake = Fake::acme();
     done(&fake, "--org acme default clear");
     let denied = fake.revision();
-    fake.call("acme", "north-7/t1", "POST", "/v2/customers", 3);
+    fake.call_endpoint("acme", "north-7/t1", "POST", "/v2/customers", 3);
     let unchanged = done(&fake, "--org acme denies --explain").stdout;
     assert!(unchanged.contains(&format!("still denied at r{denied}")), "{unchanged}");
 
@@ -203,7 +203,7 @@ fn a_past_denial_is_explained_at_its_revision_followed_by_the_change_since() {
 #[test]
 fn denials_name_their_revision_and_are_filtered_by_time() {
     let fake = Fake::acme();
-    fake.call("acme", "north-7/t1", "GET", "/v2/nothing", 3);
+    fake.call_endpoint("acme", "north-7/t1", "GET", "/v2/nothing", 3);
     let rows = |flags: &str| {
         done(&fake, &format!("--org acme denies --json {flags}")).json()["rows"].clone()
     };

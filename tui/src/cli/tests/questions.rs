@@ -301,7 +301,7 @@ fn a_watch_goes_on_over_a_failover_and_prints_nothing_that_acts_on_a_terminal() 
         receipt: receipt(revision),
         compacted: None,
     });
-    fake.told.borrow_mut().extend(told);
+    fake.watch_replies.borrow_mut().extend(told);
     let seen = bailiwick(&fake, "watch --from 20 --count 2");
     assert_eq!(
         seen.stdout,

@@ -76,7 +76,7 @@ fn following_the_audit_goes_on_after_a_restore() {
         WatchReply { next: fake.revision(), receipt: receipt.clone(), ..WatchReply::default() },
         WatchReply { next: restored, compacted: Some(restored), ..WatchReply::default() },
     ];
-    fake.told.borrow_mut().extend(told);
+    fake.watch_replies.borrow_mut().extend(told);
     let seen = done(&fake, "audit list --follow --limit 2");
     assert!(
         seen.stdout.lines().count() == 2 && seen.stderr.contains("continuing from that revision"),

@@ -13,6 +13,7 @@ use crate::testing::Fake;
 fn reviewing() -> Fake {
     let fake = Fake::acme();
     fake.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    fake.is_usage_complete.set(true);
     done(&fake, "permission-set create Care --grant 'Member Care/Customer Profile=VE'");
     done(&fake, "user create eve --type owner --place org");
     for user in ["bob", "cy"] {

@@ -140,5 +140,5 @@ fn an_entry_without_changes_reads_well() {
     assert!(list.contains("cluster upgrade to version 2") && list.contains("rolled"), "{list}");
     assert!(done(&fake, "audit show 2").stdout.ends_with("changes   0\n"));
     let event = done(&fake, "watch --from 1 --count 1").stdout;
-    assert_eq!(event, "2  operator  cluster upgrade to version 2\n");
+    assert_eq!(event, "2  operator  cluster upgrade to version 2  “rolled”\n");
 }

@@ -7,6 +7,7 @@ use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::rights::Rights;
 use bailiwick_rpc::api::{ApiError, RightsRequest};
+use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::driver::{Driver, event_of, now};
 use super::records::{id, staffed};
@@ -86,7 +87,7 @@ fn shows(driver: &Driver, text: &str) -> bool {
 fn rights_of(world: &Fake, subject: &str) -> Result<Rights, CallError> {
     let request =
         RightsRequest { org: Some(id(ORG)), subject: subject.to_owned(), ..Default::default() };
-    now(world.rights(request)).expect("it answers at once").map(|reply| reply.rights)
+    now(world.call(request)).expect("it answers at once").map(|reply| reply.rights)
 }
 
 #[test]
@@ -188,7 +189,10 @@ fn a_store_and_its_till_show_how_their_group_applies() {
     assert_shows(&driver, "Access group: POS · inherited");
     let (stores, group) = (vec![id("north-8")], "Pop-up".into());
     let command = Command::BreakGlass { org: id(ORG), stores, group, lasts_ms: 2 * 3_600_000 };
-    let operator = now(world.whoami()).expect("it answers at once").expect("a caller").credential;
+    let operator = now(world.call(WhoAmIRequest::new()))
+        .expect("it answers at once")
+        .expect("a caller")
+        .credential;
     let envelope = Envelope {
         request_id: world.new_request_id(),
         actor: Actor::Credential(id(&operator)),

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_rpc::api::{OutcomeReply, SubmitRequest, WhoAmI};
+use bailiwick_rpc::call::{OutcomeRequest, WhoAmIRequest};
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 use futures::FutureExt;
 use ratatui::Terminal;
@@ -163,7 +164,7 @@ impl Driver {
                 assert_shown_truthfully(&asking.command);
                 now(answer(&self.world, asking)).map(|answer| answer.map(Response::Answer))
             }
-            Read::WhoAmI => now(self.world.whoami()).map(|who| {
+            Read::WhoAmI => now(self.world.call(WhoAmIRequest::new())).map(|who| {
                 who.map(|who| Response::WhoAmI(WhoAmI { now: self.cluster_clock, ..who }))
             }),
             read => now(request(&self.world, read.clone())),
@@ -193,7 +194,8 @@ impl Driver {
                 self.wake();
             }
             Effect::AskOutcome { id, .. } => {
-                let result = now(self.world.outcome(id)).expect("it answers at once");
+                let result =
+                    now(self.world.call(OutcomeRequest::new(id))).expect("it answers at once");
                 self.send(Msg::Clock { mono_ms: self.now_ms, wall_ms: WALL_MS });
                 let known = matches!(result, Ok(OutcomeReply::Known(_)));
                 let effects = update(&mut self.model, Msg::Outcome { id, result });

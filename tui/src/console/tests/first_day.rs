@@ -593,7 +593,7 @@ fn a_faulty_filter_shows_nothing_and_marks_nothing() {
     driver.press("esc");
     assert!(!driver.model.rows(STORES).is_empty(), "{}", driver.screen());
     for view in ["7", "9", "2"] {
-        driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+        driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
         driver.press(view).press("/").type_text("status:nonsense colour:red").press("enter");
         let shown = denies::rows(&driver.model).len()
             + audit::rows(&driver.model).len()

@@ -60,7 +60,7 @@ fn busy() -> Fake {
     world.given(give("nell", "zone:north", 90));
     let proposed = Box::new(allocate(&["north-8"], Some("pop-up")));
     world.given(Command::Propose { org: org(), command: proposed, lasts_ms: None });
-    world.call(ORG, "north-4/t1", "POST", "/v2/customers", 12);
+    world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/customers", 12);
     world
 }
 
@@ -86,12 +86,12 @@ fn change_the_south(world: &Fake) {
             lasts_ms: Some(5 * DAY_MS),
         }),
     });
-    world.call(ORG, "south-2/t1", "POST", "/v2/customers", 40);
+    world.call_endpoint(ORG, "south-2/t1", "POST", "/v2/customers", 40);
 }
 
 fn overview(world: &Fake) -> OverviewReply {
     let request = OverviewRequest { org: Some(org()), ..OverviewRequest::default() };
-    now(world.overview(request)).expect("it answers at once").expect("an overview")
+    now(world.call(request)).expect("it answers at once").expect("an overview")
 }
 
 pub(super) fn console(world: Fake, (columns, rows): (u16, u16)) -> Driver {

@@ -275,7 +275,7 @@ fn why_a_question_has_no_answer_stands_in_its_place() {
 #[test]
 fn no_verdict_stands_under_another_question() {
     let mut driver = Driver::settled();
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.press("7 x");
     assert!(driver.screen().contains("DENY"), "{}", driver.screen());
     driver.press("3 /").type_text("east-1").press("enter");
@@ -602,8 +602,8 @@ fn keys_behind_an_undo_wait_for_what_it_stages() {
 #[test]
 fn keys_behind_the_filter_of_denies_wait_for_its_rows_and_for_the_explanation() {
     let mut driver = Driver::settled();
-    driver.world.call(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.press("7 /");
     quickly(&mut driver, "n o r t h enter x a");
     driver.settle();

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use bailiwick_policy::command::Command;
+use bailiwick_rpc::call::OutcomeRequest;
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 use proptest::prelude::*;
 use ratatui::Terminal;
@@ -149,7 +150,8 @@ fn carry(driver: &mut Driver, effect: Effect) {
             send(driver, Msg::Written { id, written });
         }
         Effect::AskOutcome { id, .. } => {
-            let result = now(driver.world.outcome(id)).expect("it answers at once");
+            let result =
+                now(driver.world.call(OutcomeRequest::new(id))).expect("it answers at once");
             send(driver, Msg::Outcome { id, result });
         }
         Effect::Run(_) => send(driver, Msg::Ended(Ok(Exit::Done))),

@@ -216,7 +216,7 @@ fn a_compacted_entry_is_said_to_be_so() {
     let screen = driver.screen();
     assert!(
         screen.contains(&format!("undo r{floor}: "))
-            && screen.contains(" rejected: compacted: entry"),
+            && screen.contains(" rejected: compacted: audit log entry"),
         "{screen}"
     );
     driver.world.floor.set(Revision(floor.0 - 1));
@@ -231,8 +231,8 @@ fn a_compacted_entry_is_said_to_be_so() {
 #[test]
 fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
     let mut driver = Driver::settled();
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
-    driver.world.call(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
     driver.press("7");
     assert!(
         driver.screen().contains("/v2/points/7/redeem") && driver.screen().contains("41"),
@@ -264,7 +264,7 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
 #[test]
 fn on_a_small_screen_the_chosen_remedy_is_in_view() {
     let mut driver = Driver::settled();
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.size(60, 15);
     driver.press("7 x");
     assert!(driver.screen().contains("more lines (pgdn to scroll)"), "{}", driver.screen());
@@ -277,7 +277,7 @@ fn on_a_small_screen_the_chosen_remedy_is_in_view() {
 #[test]
 fn a_remedy_is_seen_before_it_is_staged() {
     let mut driver = Driver::settled();
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.size(60, 15);
     for key in ["a", "enter"] {
         driver.press("7 x pgdn pgdn").press(key);
@@ -299,7 +299,7 @@ fn a_remedy_is_seen_before_it_is_staged() {
 #[test]
 fn questions_are_about_the_call_on_the_screen() {
     let mut driver = Driver::settled();
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     for place in ["7", "7 x"] {
         driver.press(place).press("W");
         assert!(
@@ -316,7 +316,7 @@ fn questions_are_about_the_call_on_the_screen() {
         assert_eq!(form.text(0), "till:north-4/t1");
         driver.press("esc");
     }
-    driver.world.call(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
+    driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
     driver.press("7 /").type_text("nothing").press("enter x");
     assert_eq!(driver.model.explain.question().resource, "/v2/nothing");
 }
@@ -324,7 +324,7 @@ fn questions_are_about_the_call_on_the_screen() {
 #[test]
 fn silent_nodes_are_named_in_the_denies() {
     let mut driver = Driver::settled();
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.world.dead.set(vec![3]);
     driver.press("7");
     assert!(driver.screen().contains("no response from node 3"), "{}", driver.screen());
@@ -343,7 +343,7 @@ fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
     driver.press("3");
     assert!(driver.screen().contains("observing"), "{}", driver.screen());
     let store = driver.model.rows(STORES).first().map(|row| row.key()).expect("a store");
-    driver.world.call(ORG, &format!("{store}/t1"), "POST", "/v2/customers", 3);
+    driver.world.call_endpoint(ORG, &format!("{store}/t1"), "POST", "/v2/customers", 3);
     driver.press("7 enter");
     let screen = driver.screen();
     assert!(

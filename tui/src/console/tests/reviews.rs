@@ -14,6 +14,7 @@ use super::world::{ORG, retailer};
 fn zone_admin() -> Driver {
     let world = retailer();
     world.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    world.is_usage_complete.set(true);
     let row = |user: &str, user_type| UserRow {
         name: Some(id(user)),
         user_type: Some(user_type),

@@ -105,10 +105,10 @@ const WAYS: [Way; 12] = [
 
 /// Tills have been calling.
 fn calls(driver: &mut Driver) {
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 1_204);
-    driver.world.call(ORG, "north-24/t2", "POST", "/v2/customers", 17);
-    driver.world.call(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
-    driver.world.call(ORG, "south-9/t9", "GET", "/v2/customers/42", 1);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 1_204);
+    driver.world.call_endpoint(ORG, "north-24/t2", "POST", "/v2/customers", 17);
+    driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
+    driver.world.call_endpoint(ORG, "south-9/t9", "GET", "/v2/customers/42", 1);
 }
 
 /// A cell of Coupon reaches one endpoint of two.

@@ -136,7 +136,7 @@ fn an_earlier_date_lists_a_grant_that_has_since_expired() {
     driver.press("down enter");
     assert_shows(&driver, &["✓ PERMIT at r", "✗ denied since r", "a time limit took effect"], &[]);
     driver.press("esc @").type_text("2020-01-01").press("enter");
-    assert_shows(&driver, &["before the retained history"], &["user:kit"]);
+    assert_shows(&driver, &["before the cluster was created"], &["user:kit"]);
 }
 
 #[test]
@@ -180,7 +180,7 @@ fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
     let denied = driver.world.revision();
-    driver.world.call(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.press("7");
     assert_shows(&driver, &[&format!("s r{denied} till:north-4/t1")], &[]);
     driver.press("enter");
@@ -202,8 +202,8 @@ fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
 #[test]
 fn a_zone_admin_sees_their_own_denials_holders_and_audit_entries() {
     let world = approvers();
-    world.call(ORG, "north-4/t1", "GET", "/v2/nothing", 1);
-    world.call(ORG, "south-2/t1", "GET", "/v2/nothing", 1);
+    world.call_endpoint(ORG, "north-4/t1", "GET", "/v2/nothing", 1);
+    world.call_endpoint(ORG, "south-2/t1", "GET", "/v2/nothing", 1);
     let mut driver = Driver::over(as_nora(world));
     driver.press("7");
     assert_shows(&driver, &["Denials in your scope", "till:north-4/t1"], &["south-2"]);

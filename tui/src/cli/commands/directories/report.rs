@@ -24,7 +24,7 @@ pub(super) struct DirectoryView {
 
 pub(super) async fn list<A: Api>(context: &Context<'_, A>) -> Result<DirectoryReport, CliError> {
     let request = DirectoriesRequest { org: Some(context.org().await?), at: context.at() };
-    let reply = context.api.directories(request).await;
+    let reply = context.api.call(request).await;
     let may_be_too_old = match &reply {
         Ok(reply) => reply.directories.is_empty(),
         Err(error) => error.code() == ApiError::UNSUPPORTED,

@@ -1,0 +1,199 @@
+//! Supplies the reads of `bailiwick_reads` with the in-memory cluster's state and observations.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bailiwick_pdp::Error;
+use bailiwick_pdp::consistency::{ReadError, ReadView};
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::decision::Reason;
+use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
+use bailiwick_policy::lint::Finding;
+use bailiwick_policy::query::Item;
+use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::usage::Used;
+use bailiwick_policy::view::Viewer;
+use bailiwick_reads::audit::MemoryLog;
+use bailiwick_reads::usage::MarksReply;
+use bailiwick_reads::{AuditJob, Context, Host, Job, NodeInfo};
+use bailiwick_rpc::api::*;
+
+use super::{CLUSTER, Fake};
+use crate::api::CallError;
+
+/// The staleness of every answer.
+const STALENESS: Duration = Duration::from_millis(40);
+
+/// The cluster as it was when a read arrived.
+struct FakeHost {
+    viewer: Viewer,
+    now: Tick,
+    latest: Arc<PolicyView>,
+    behind: Option<State>,
+    audit: MemoryLog,
+    refused: Vec<Denial>,
+    used: Vec<(String, Tick)>,
+    is_usage_complete: bool,
+    dead: Vec<u64>,
+}
+
+impl Fake {
+    /// Authenticates the caller, and captures the inputs of a read.
+    pub(super) fn context(&self) -> Result<Context, CallError> {
+        let latest = self.latest();
+        let viewer = Viewer::of_credential(&latest.state, &self.actor)
+            .ok_or_else(|| CallError::Refused("revoked".to_owned()))?;
+        Ok(Context::new(FakeHost {
+            viewer,
+            now: Tick(self.now),
+            latest,
+            behind: self.behind.borrow().clone(),
+            audit: MemoryLog { rows: self.rows.borrow().clone(), floor: self.floor.get() },
+            refused: self.refused.borrow().clone(),
+            used: self.used.borrow().clone(),
+            is_usage_complete: self.is_usage_complete.get(),
+            dead: self.dead.borrow().clone(),
+        }))
+    }
+
+    fn latest(&self) -> Arc<PolicyView> {
+        let version = self.state.version.load(Ordering::Relaxed);
+        let mut cached = self.view.borrow_mut();
+        cached.take_if(|(built_from, _)| *built_from != version);
+        let build = || (version, Arc::new(PolicyView::new(self.state.borrow().clone())));
+        cached.get_or_insert_with(build).1.clone()
+    }
+}
+
+impl FakeHost {
+    fn ago(&self, ms: u64) -> Tick {
+        Tick(self.now.0 - ms)
+    }
+}
+
+#[async_trait]
+impl Host for FakeHost {
+    fn viewer(&self) -> &Viewer {
+        &self.viewer
+    }
+
+    fn node(&self) -> NodeInfo<'_> {
+        NodeInfo { cluster: CLUSTER, id: 1, public_url: Some("https://bailiwick.example") }
+    }
+
+    fn now(&self) -> Tick {
+        self.now
+    }
+
+    async fn cluster_time(&self) -> Tick {
+        self.now
+    }
+
+    fn latest(&self) -> Arc<PolicyView> {
+        self.latest.clone()
+    }
+
+    async fn read(&self, at: &At) -> Result<ReadView, Error> {
+        let view = match (at, &self.behind) {
+            (At::Local, Some(behind)) => Arc::new(PolicyView::new(behind.clone())),
+            (At::AtExactly(revision), _) if *revision != self.latest.revision => {
+                Arc::new(PolicyView::new(self.state_at(*revision).await?))
+            }
+            _ => self.latest.clone(),
+        };
+        Ok(ReadView { view, staleness: STALENESS })
+    }
+
+    async fn state_at(&self, revision: Revision) -> Result<State, Error> {
+        if revision > self.latest.revision {
+            return Err(ReadError::Indeterminate(Reason::Behind).into());
+        }
+        if revision.0 + 1 < self.audit.floor.0 {
+            return Err(ReadError::Indeterminate(Reason::Compacted).into());
+        }
+        let mut state = self.latest.state.clone();
+        for row in self.audit.rows.iter().rev().take_while(|row| row.revision > revision) {
+            row.changes.iter().rev().for_each(|change| state.apply(&change.inverse()));
+        }
+        state.revision = revision;
+        Ok(state)
+    }
+
+    async fn run(&self, job: Job) -> Result<(), Error> {
+        job();
+        Ok(())
+    }
+
+    async fn run_with_audit(&self, job: AuditJob) -> Result<(), Error> {
+        job(&self.audit);
+        Ok(())
+    }
+
+    async fn denials(
+        &self,
+        request: DenialsRequest,
+        _: Option<CredentialId>,
+    ) -> Result<Vec<DenialsReply>, Error> {
+        let is_selected = |row: &&Denial| {
+            let fields = [&row.subject, &row.path, &row.reason, &row.method];
+            fields.iter().any(|field| field.contains(&request.text))
+                && request.observed.is_none_or(|observed| row.observed == observed)
+        };
+        Ok(vec![DenialsReply {
+            rows: self.refused.iter().filter(is_selected).cloned().collect(),
+            answered_by: (1..=3).filter(|id| !self.dead.contains(id)).collect(),
+            silent: self.dead.clone(),
+            since: self.ago(3_540_000),
+            ..DenialsReply::default()
+        }])
+    }
+
+    async fn marks(
+        &self,
+        org: &OrgCode,
+        grants: &[Used],
+    ) -> Result<(Vec<MarksReply>, Vec<u64>), Error> {
+        let mark = |(index, grant): (u64, &Used)| {
+            let (_, at) = self.used.iter().find(|(text, _)| *text == grant.to_string())?;
+            Some((index, *at, *at))
+        };
+        let window =
+            |node, ms, missed| UsageWindow { node, since: self.ago(ms), missed, pending: 0 };
+        let marks = (0..).zip(grants).filter_map(mark).collect();
+        if self.is_usage_complete {
+            let since = self.latest.state.orgs[org].org.meta.created_at;
+            let window = UsageWindow { since, ..window(1, 0, 0) };
+            return Ok((vec![MarksReply { window, marks }], Vec::new()));
+        }
+        let first = MarksReply { window: window(1, 1_000, 3), marks };
+        Ok((vec![first, MarksReply { window: window(2, 2_000, 0), marks: Vec::new() }], vec![3]))
+    }
+
+    /// Five minutes of traffic that rises and falls.
+    async fn traffic(&self, _: Option<OrgCode>) -> Result<(Traffic, Vec<u64>), Error> {
+        let wave = |n: u64| 900 + 60 * (n % 40).abs_diff(20) + 45 * (n * 7 % 5);
+        let (checks, denied) = (0..100).map(|n| (wave(n), n * n % 23)).unzip();
+        Ok((Traffic { interval_s: 3, checks, denied }, self.dead.clone()))
+    }
+
+    /// No directory sends requests to this cluster.
+    async fn add_last_requests(
+        &self,
+        _: OrgCode,
+        _: &mut [DirectoryRow],
+    ) -> Result<Vec<u64>, Error> {
+        Ok(self.dead.clone())
+    }
+
+    /// No caller presents a certificate to this cluster.
+    async fn add_certificate_expiries(&self, _: &mut [Item]) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// This cluster fetches no keys.
+    fn key_set_findings(&self, _: &State, _: &OrgState) -> Vec<Finding> {
+        Vec::new()
+    }
+}
