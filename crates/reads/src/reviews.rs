@@ -51,6 +51,10 @@ async fn page(cx: Context, request: ReviewRequest) -> Result<ReviewReply, Error>
         }
     };
     let mut page = cx.run_blocking(find).await?;
+    // At a past revision, which a cursor names too, the viewer may stand for another owner.
+    for item in &mut page.items {
+        item.is_own = cx.viewer().user() == Some(&item.user);
+    }
     let (grants, mut observed) = (page.grants(&org, &id), ObservedUsage::default());
     let (mut usage_since, mut has_usage_gaps) = (None, false);
     if !grants.is_empty() {
