@@ -41,9 +41,10 @@ async fn reason_of(caller: &Caller, subject: &str, resource: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_bounded_ends_by_itself_and_keys_open_only_their_own_door() {
-    let story =
-        Story::begin("moments::what_is_bounded_ends_by_itself_and_keys_open_only_their_own_door");
+async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
+    let story = Story::begin(
+        "moments::time_limits_expire_and_a_key_authenticates_only_its_own_application",
+    );
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 3).await;

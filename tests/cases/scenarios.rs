@@ -218,7 +218,7 @@ impl<'a> Scenario<'a> {
         if here != there {
             Err(format!("the model says `{here}`, the cluster `{there}`").into())
         } else {
-            Ok(self.shown(&there))
+            Ok(self.normalize(&there))
         }
     }
 
@@ -301,11 +301,11 @@ impl<'a> Scenario<'a> {
                 local.remedies.iter().map(|remedy| format!("suggested fix: {}", remedy.text)),
             );
         }
-        Ok(self.shown(&lines.join("\n")))
+        Ok(self.normalize(&lines.join("\n")))
     }
 
     /// Replaces the name of the org in the cluster by the one that scripts use.
-    fn shown(&self, text: &str) -> String {
+    fn normalize(&self, text: &str) -> String {
         text.replace(&self.org, ORG)
     }
 }

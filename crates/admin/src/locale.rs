@@ -60,7 +60,7 @@ impl Setting {
     }
 
     /// The setting's value in a store.
-    pub fn of(self, details: &StoreDetails) -> Option<&str> {
+    pub fn value_in(self, details: &StoreDetails) -> Option<&str> {
         match self {
             Self::TimeZone => details.time_zone.as_deref(),
             Self::Language => details.language.as_deref(),
@@ -75,7 +75,7 @@ pub fn normalize_store(row: &mut StoreRow, current: Option<&StoreDetails>) -> Ve
     let mut warnings = Vec::new();
     for setting in Setting::ALL {
         let Field::To(value) = setting.field(row) else { continue };
-        if current.and_then(|details| setting.of(details)) == Some(&**value) {
+        if current.and_then(|details| setting.value_in(details)) == Some(&**value) {
             continue;
         }
         match setting.normalize(value) {

@@ -152,7 +152,7 @@ pub struct TimeLimits {
 
 impl TimeLimits {
     /// The same limit for one node and for all, whatever arrives. The time that the call takes isn't measured.
-    fn of(time: Duration) -> Self {
+    fn uniform(time: Duration) -> Self {
         Self { whole: time, attempt: time, measures: false }
     }
 
@@ -512,7 +512,7 @@ impl Client {
             let request = request.clone();
             async move { stub.submit(context, request).await }
         };
-        match self.inner.call::<Changes, _, _, _>(place, TimeLimits::of(time), call).await {
+        match self.inner.call::<Changes, _, _, _>(place, TimeLimits::uniform(time), call).await {
             Ok(Ok(reply)) => Heard::Answer(reply),
             Ok(Err(no)) => Heard::Error(no),
             Err(fault) => heard(fault, &self.inner, place),
@@ -527,7 +527,7 @@ impl Client {
             .inner
             .call::<Changes, _, _, _>(
                 place,
-                TimeLimits::of(self.inner.config.attempt_timeout.min(left)),
+                TimeLimits::uniform(self.inner.config.attempt_timeout.min(left)),
                 call,
             )
             .await
@@ -940,7 +940,7 @@ impl Inner {
         let asked = self
             .ask::<crate::pool::Members, _, _, _>(
                 place,
-                TimeLimits { measures: true, ..TimeLimits::of(self.config.attempt_timeout) },
+                TimeLimits { measures: true, ..TimeLimits::uniform(self.config.attempt_timeout) },
                 call,
             )
             .await;

@@ -228,7 +228,7 @@ impl Pdp {
         } else {
             self.authenticate_gateway(&call.gateway)?
         };
-        let tenant = Tenant::of(&principal);
+        let tenant = Tenant::from_viewer(&principal);
         self.admission().admit_connection(tenant, connection).map_err(Error::from)?;
         self.admission().admit_checks(tenant, 1)?;
 

@@ -193,5 +193,5 @@ fn visible_entry(
 ) -> Option<AuditEntry> {
     let row = audit_part(viewer, state, restrict_to_org(row, org)?)?;
     let changes = row.changes.iter().take(LISTED_CHANGES).cloned().map(redact::secrets).collect();
-    Some(AuditEntry { changes, ..AuditEntry::of(&row, state) })
+    Some(AuditEntry { changes, ..AuditEntry::from_row(&row, state) })
 }

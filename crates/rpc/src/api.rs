@@ -2,7 +2,7 @@
 //!
 //! The wire is lenient: fields have defaults, unknown ones are ignored, reasons and codes are open strings, so that
 //! a newer node and an older console understand each other. A command is the exception: it travels as bytes that the
-//! door decodes strictly, because half-understood it would mean something else.
+//! node decodes strictly, because half-understood it would mean something else.
 
 use std::fmt;
 use std::marker::PhantomData;

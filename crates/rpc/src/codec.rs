@@ -61,8 +61,8 @@ pub enum CodecError {
 }
 
 impl CodecError {
-    /// The error as clients are told it.
-    pub(crate) fn told(&self) -> ServerError {
+    /// Converts the error to the form that is sent to clients.
+    pub(crate) fn to_server_error(&self) -> ServerError {
         let kind = if *self == Self::NoRoom { NO_ROOM } else { io::ErrorKind::InvalidData };
         ServerError::new(kind, self.to_string())
     }
@@ -191,7 +191,7 @@ pub(crate) fn encode_response<Resp: Serialize>(
 
 /// The answer to a request that could not be served for how it was written.
 pub(crate) fn refusal(request_id: u64, error: &CodecError) -> Response<()> {
-    Response { request_id, message: Err(error.told()) }
+    Response { request_id, message: Err(error.to_server_error()) }
 }
 
 /// tarpc's messages as it would write them, but for the deadline, which is still a duration.

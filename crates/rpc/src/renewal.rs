@@ -25,7 +25,7 @@ use crate::tls::{
 /// How long before its end a certificate is spoken of.
 pub const NOTICE: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// The certificate of a running node, on both its doors and towards other nodes.
+/// The certificate of a running node, on both its listeners and towards other nodes.
 pub struct NodeTls {
     settings: NodeSettings,
     peers: Arc<PeerTls>,
@@ -46,7 +46,7 @@ impl InUse {
     fn read(settings: &NodeSettings) -> Result<Self, TlsError> {
         let peers = Material::read(&settings.peers)?;
         let callers = Material::read(&settings.callers)?;
-        let own_expiry = |of: &Material| Expiry::of(&of.files.own.certificate, &of.chain);
+        let own_expiry = |of: &Material| Expiry::earliest(&of.files.own.certificate, &of.chain);
         let (of_peers, of_callers) = (own_expiry(&peers)?, own_expiry(&callers)?);
         let authorities =
             [authority_expiry(&peers, &of_peers), authority_expiry(&callers, &of_callers)];
@@ -78,7 +78,7 @@ fn authority_expiry(material: &Material, own: &Expiry) -> Option<Expiry> {
     let signers = material.ca.iter().filter(has_signed);
     // The file may have both certificates of a renewed CA, and then the later expiry counts.
     signers
-        .filter_map(|ca| Expiry::of(file, slice::from_ref(ca)).ok())
+        .filter_map(|ca| Expiry::earliest(file, slice::from_ref(ca)).ok())
         .max_by_key(|expiry| expiry.at_s)
 }
 
@@ -100,12 +100,12 @@ impl NodeTls {
         let settings = settings.into();
         let names = PeerNames::new(cluster, settings.peer_name.as_deref())?;
         let in_use = InUse::read(&settings)?;
-        let peers = Arc::new(PeerTls::of(&in_use.peers, names, node)?);
+        let peers = Arc::new(PeerTls::from_material(&in_use.peers, names, node)?);
         match in_use.judge(UnixTime::now()) {
             Err(Unfit::Time(_)) | Ok(()) => {}
             Err(Unfit::Always(error)) => return Err(error),
         }
-        let callers = Arc::new(CallerTls::of(&in_use.callers)?);
+        let callers = Arc::new(CallerTls::from_material(&in_use.callers)?);
         let in_use = ArcSwap::from_pointee(in_use);
         Ok(Self { settings, peers, callers, in_use, fault: ArcSwapOption::empty() })
     }
@@ -115,7 +115,7 @@ impl NodeTls {
         &self.peers
     }
 
-    /// TLS of the door for callers.
+    /// TLS of the listener for callers.
     pub fn callers(&self) -> &Arc<CallerTls> {
         &self.callers
     }
@@ -264,10 +264,10 @@ pub struct Expiry {
 impl Expiry {
     /// When the first certificate of a file ends that does.
     pub fn of_file(file: &Path) -> Result<Self, TlsError> {
-        Self::of(file, &read_certificates(file)?)
+        Self::earliest(file, &read_certificates(file)?)
     }
 
-    fn of(file: &Path, certificates: &[CertificateDer<'_>]) -> Result<Self, TlsError> {
+    fn earliest(file: &Path, certificates: &[CertificateDer<'_>]) -> Result<Self, TlsError> {
         let first = certificates.iter().map(|der| term(der)).min().flatten();
         let (at_s, from_s) = first.ok_or_else(|| TlsError::File {
             path: file.to_owned(),

@@ -103,8 +103,13 @@ pub struct AuditEntry {
 }
 
 impl AuditEntry {
-    /// An entry as people read it, without its changes. Who did it is told from a state: people are named as they are now.
+    #[doc(hidden)]
     pub fn of(row: &AuditRow, state: &State) -> Self {
+        Self::from_row(row, state)
+    }
+
+    /// Builds an entry without its changes. The actor is named as in `state`.
+    pub fn from_row(row: &AuditRow, state: &State) -> Self {
         let by = who(state, &row.actor, &row.actor_label);
         Self {
             revision: row.revision,
@@ -122,7 +127,7 @@ impl AuditEntry {
             command: row.command.to_string(),
             changes: Vec::new(),
             changes_total: row.changes.len() as u64,
-            proposed: Proposed::of(row, state),
+            proposed: Proposed::settled_by(row, state),
             undone_by: None,
         }
     }
@@ -158,8 +163,13 @@ pub struct Proposed {
 }
 
 impl Proposed {
-    /// The proposal that an entry by somebody settles. Time ends several at once, and approves none.
+    #[doc(hidden)]
     pub fn of(row: &AuditRow, state: &State) -> Option<Self> {
+        Self::settled_by(row, state)
+    }
+
+    /// The proposal that an entry settles. The cluster's own entries only expire proposals, and have none.
+    pub fn settled_by(row: &AuditRow, state: &State) -> Option<Self> {
         if row.actor == Actor::System {
             return None;
         }

@@ -1,4 +1,4 @@
-//! TLS on both doors: between nodes mutual and 1.3 only, for callers with a certificate or without.
+//! TLS on both listeners: between nodes mutual and 1.3 only, for callers with a certificate or without.
 //!
 //! A running node replaces what it read by `renewal::NodeTls`; connections that stand keep what they were made with.
 //! Sessions are never resumed: a resumed one would keep the word of a CA that is gone.
@@ -24,7 +24,7 @@ use crate::preface::{ClientHello, Refusal};
 /// Nodes are upgraded together, so they need nothing older.
 const PEER_VERSIONS: &[&SupportedProtocolVersion] = &[&rustls::version::TLS13];
 
-/// Gateways in front of the callers' doors may be older.
+/// Gateways in front of the callers' listeners may be older.
 const CALLER_VERSIONS: &[&SupportedProtocolVersion] =
     &[&rustls::version::TLS13, &rustls::version::TLS12];
 
@@ -85,7 +85,7 @@ impl From<rustls::Error> for TlsError {
     }
 }
 
-/// The accepting side of a door: its present configuration, and whom it takes the other end for.
+/// The accepting side of a listener: its present configuration, and whom it takes the other end for.
 pub trait ServerTls: Send + Sync + 'static {
     /// What it finds out about the other end.
     type Identity: Clone + fmt::Debug + Send + Sync + 'static;
@@ -124,10 +124,14 @@ impl PeerTls {
     /// Reads the files. The certificate must be valid for this node of this cluster, so that a
     /// mistake shows here rather than in the refusals of all others.
     pub fn load(files: &NodeFiles, cluster: &str, node: u64) -> Result<Self, TlsError> {
-        Self::of(&Material::read(files)?, PeerNames::new(cluster, None)?, node)
+        Self::from_material(&Material::read(files)?, PeerNames::new(cluster, None)?, node)
     }
 
-    pub(crate) fn of(material: &Material, names: PeerNames, node: u64) -> Result<Self, TlsError> {
+    pub(crate) fn from_material(
+        material: &Material,
+        names: PeerNames,
+        node: u64,
+    ) -> Result<Self, TlsError> {
         let now = ArcSwap::from_pointee(peer_configs(material, &names, node)?);
         Ok(Self { names, node, now })
     }
@@ -233,7 +237,7 @@ fn peer_configs(
     })
 }
 
-/// TLS of the doors for callers: the node proves itself, the caller may.
+/// TLS of the listeners for callers: the node proves itself, the caller may.
 pub struct CallerTls {
     now: ArcSwap<ServerConfig>,
 }
@@ -247,10 +251,10 @@ impl fmt::Debug for CallerTls {
 impl CallerTls {
     /// Reads the files.
     pub fn load(files: &NodeFiles) -> Result<Self, TlsError> {
-        Self::of(&Material::read(files)?)
+        Self::from_material(&Material::read(files)?)
     }
 
-    pub(crate) fn of(material: &Material) -> Result<Self, TlsError> {
+    pub(crate) fn from_material(material: &Material) -> Result<Self, TlsError> {
         Ok(Self { now: ArcSwap::new(caller_config(material)?) })
     }
 

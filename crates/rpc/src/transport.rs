@@ -91,7 +91,7 @@ impl AnswerWriter {
                 .map_or_else(|| Ok(Reservation::new()), |memory| memory.reserve(bytes.len()))?;
             Ok(Answer { bytes, memory })
         });
-        written.map_err(|error| error.told())
+        written.map_err(|error| error.to_server_error())
     }
 }
 

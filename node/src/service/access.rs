@@ -123,7 +123,7 @@ impl Service {
     ) -> Result<Context, Error> {
         let pdp = &self.0.pdp;
         let principal = pdp.authenticate(caller)?;
-        let memory = pdp.admission().admit_request(Tenant::of(&principal), bytes)?;
+        let memory = pdp.admission().admit_request(Tenant::from_viewer(&principal), bytes)?;
         access.authorize(&principal.kind)?;
         if !access.tolerates_staleness(&principal.kind) {
             pdp.read_as(&principal, &At::Local, None).await?;
@@ -151,7 +151,7 @@ impl Context {
     }
 
     pub fn tenant(&self) -> Tenant<'_> {
-        Tenant::of(&self.principal)
+        Tenant::from_viewer(&self.principal)
     }
 
     /// Runs a slow read on the background pool, within the tenant's limit on concurrent queries.
@@ -222,7 +222,7 @@ pub struct Session {
 impl Session {
     pub(super) fn open(pdp: &Pdp, caller: &CallerIdentity) -> Result<Self, Error> {
         let principal = pdp.authenticate(caller)?;
-        let quota = pdp.admission().acquire_connection(Tenant::of(&principal))?;
+        let quota = pdp.admission().acquire_connection(Tenant::from_viewer(&principal))?;
         Ok(Self { pdp: pdp.clone(), principal, _quota: quota })
     }
 

@@ -90,7 +90,7 @@ impl Service {
             return codec::decode(&body).map_err(invalid_message);
         }
         let (principal, admission) = (self.0.pdp.authenticate(caller)?, self.0.pdp.admission());
-        let memory = admission.reserve_memory(Tenant::of(&principal), body.len())?;
+        let memory = admission.reserve_memory(Tenant::from_viewer(&principal), body.len())?;
         let decode = move || {
             let _memory = memory;
             codec::decode(&body).map_err(invalid_message)

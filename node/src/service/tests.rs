@@ -430,7 +430,8 @@ async fn a_credential_that_is_revoked_while_its_query_is_queued_gets_no_answer()
     let fixture = Fixture::new(Quotas { queries: 2, ..QUOTAS }).await;
     let key = fixture.owner("ann").await;
     let principal = fixture.pdp.authenticate(&key.identity).unwrap();
-    let running = fixture.pdp.acquire(Tenant::of(&principal), Work::Query, Duration::ZERO).await;
+    let running =
+        fixture.pdp.acquire(Tenant::from_viewer(&principal), Work::Query, Duration::ZERO).await;
     let revoke = async {
         fixture.commit(Command::RevokeCredential { id: key.id.clone() }).await;
         drop(running);
@@ -446,7 +447,8 @@ async fn a_credential_that_is_revoked_while_its_query_is_queued_gets_no_answer()
 async fn only_a_tenants_own_load_raises_the_quota_alarm() {
     let fixture = Fixture::new(Quotas { queries: 2, ..QUOTAS }).await;
     let principal = fixture.pdp.authenticate(&fixture.owner("ann").await.identity).unwrap();
-    let acquire = || fixture.pdp.acquire(Tenant::of(&principal), Work::Query, Duration::ZERO);
+    let acquire =
+        || fixture.pdp.acquire(Tenant::from_viewer(&principal), Work::Query, Duration::ZERO);
     let _running = acquire().await.unwrap();
     fixture.cluster.partition();
     assert!(matches!(acquire().await, Err(Error::Unavailable(_))));

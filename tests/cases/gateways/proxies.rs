@@ -179,7 +179,7 @@ const ELSEWHERE: &str = "192.0.2.7";
 
 /// What the API is told about the caller: the headers that it may take for Bailiwick's, those that change what was called, and those
 /// that have the address [`ELSEWHERE`].
-fn told(body: &str) -> Vec<String> {
+fn forwarded_headers(body: &str) -> Vec<String> {
     let headers = body
         .lines()
         .skip(1)
@@ -296,7 +296,7 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
         let (status, body) =
             gateway.call("GET", CUSTOMER, &[token, header]).await.expect("an answer");
         assert!(
-            status == 400 || (status == 200 && told(&body) == truth),
+            status == 400 || (status == 200 && forwarded_headers(&body) == truth),
             "{header:?}: {status} {body}"
         );
         let (status, body) =
@@ -315,7 +315,10 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
         .call("GET", CUSTOMER, &[token, ("Connection", "Upgrade"), ("Upgrade", "h2c")])
         .await
         .expect("an answer");
-    assert!(tunnel.0 == 400 || (tunnel.0 == 200 && told(&tunnel.1) == truth), "{tunnel:?}");
+    assert!(
+        tunnel.0 == 400 || (tunnel.0 == 200 && forwarded_headers(&tunnel.1) == truth),
+        "{tunnel:?}"
+    );
     let forged = Identity::new("https://login.example/", "k1").bearer(600, till("t1"));
     Proxy::seen(
         gateway.call("GET", CUSTOMER, &[("Authorization", &forged)]).await,

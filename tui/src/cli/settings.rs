@@ -202,7 +202,7 @@ mod tests {
         None
     }
 
-    fn told(common: Common) -> String {
+    fn resolve_error(common: Common) -> String {
         resolve(&common, &nowhere).err().map(|trouble| trouble.to_string()).unwrap_or_default()
     }
 
@@ -235,13 +235,13 @@ mod tests {
     #[test]
     fn without_a_cluster_the_remedy_is_named() {
         assert_eq!(
-            told(Common::default()),
+            resolve_error(Common::default()),
             "no cluster specified: pass --dev, --profile NAME, or --nodes and --ca with a \
              credential such as --token-file"
         );
         let nodes = Common { nodes: vec!["n1:7001".to_owned()], ..Common::default() };
         assert_eq!(
-            told(nodes.clone()),
+            resolve_error(nodes.clone()),
             "no CA certificate specified: pass --ca FILE, or set BAILIWICK_CA"
         );
         let stranger = resolve(&Common { ca: Some("ca.pem".into()), ..nodes.clone() }, &nowhere)
@@ -253,9 +253,9 @@ mod tests {
         );
         let half =
             Common { ca: Some("ca.pem".into()), certificate: Some("me.pem".into()), ..nodes };
-        assert_eq!(told(half), "--certificate requires --key");
+        assert_eq!(resolve_error(half), "--certificate requires --key");
         assert!(
-            told(Common { dev: true, ..Common::default() })
+            resolve_error(Common { dev: true, ..Common::default() })
                 .contains("cannot locate the development cluster")
         );
     }

@@ -108,7 +108,7 @@ fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
         (View::ControlMatrix, _) => &[EditControl, AssignControls],
         (View::RoleMatrix, _) => &[EditRole, EditApplication],
         (View::Explain, _) => &[],
-        (View::Matrix, _) => match &model.matrix.open {
+        (View::Grants, _) => match &model.grants.open {
             Some(ObjectId::Set(..)) => &[EditSet],
             Some(ObjectId::Control(..)) => &[EditControl, CreateControl],
             Some(ObjectId::Role(..)) => &[EditRole, CreateRole],

@@ -13,7 +13,7 @@ use super::navigation::*;
 use super::query::QueryKey;
 use super::screen::{View, go, open_section, travel};
 use super::screens::records::{has_record, keys_of};
-use super::screens::{answers, audit, explain, matrix, rights, who_can};
+use super::screens::{answers, audit, explain, grants, rights, who_can};
 use super::stage::pipeline::preview_again;
 use super::widgets::dialog::{Overlay, ask_to_quit};
 
@@ -254,12 +254,13 @@ pub static EVERYWHERE: &[Binding] = &[
         back,
     )
     .when(|model| {
-        if model.view == View::Pulse && !is_waiting(model) {
+        if model.view == View::Home && !is_waiting(model) {
             Err("already on the home screen")
         } else {
             Ok(())
         }
     }),
+    // Released profiles bind this action by its old name.
     Binding::lead("go-pulse", "1", "", "Home", |model, _| open_section(model, "1")),
     Binding::lead("go-groups", "2", "", "Groups: access groups, places, resources", |model, _| {
         open_section(model, "2")
@@ -312,7 +313,7 @@ pub static EVERYWHERE: &[Binding] = &[
         "g",
         "",
         "Open the grants of the selection's effective access group",
-        |model, _| matrix::open_in_force(model),
+        |model, _| grants::open_in_force(model),
     ),
     Binding::new("explain", "x", "", "Explain why a request is permitted or denied", |model, _| {
         explain::open(model, View::Explain)

@@ -124,7 +124,7 @@ pub struct Model {
     pub marks: BTreeMap<View, marks::Marks>,
     /// The query for all stores that are to be marked, while it is under way.
     pub marking: Option<ListQuery>,
-    pub matrix: matrix::Matrix,
+    pub grants: grants::Grants,
     pub matrices: matrices::Matrices,
     pub who_can: who_can::WhoCan,
     pub rights: rights::RightsGrid,
@@ -170,7 +170,7 @@ impl Model {
             environment,
             read_only,
             org,
-            history: vec![View::Pulse],
+            history: vec![View::Home],
             ..Self::default()
         }
     }

@@ -13,7 +13,7 @@ use super::effect::{Effect, Effects, Read, Response};
 use super::listing::{Listing, PAGE_ROWS};
 use super::model::Model;
 use super::screen::View;
-use super::screens::pulse::CHANGES_MAX;
+use super::screens::home::CHANGES_MAX;
 use super::screens::{matrices, records};
 use super::widgets::table::{Cell, first_shown, natural};
 use super::widgets::{dialog, picker};
@@ -366,7 +366,7 @@ fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
     };
     let Some(sent) = sent else { return };
     let is_detail =
-        matches!(key, QueryKey::Rows(_, 1..) | QueryKey::Data(_, 1..)) && model.view != View::Pulse;
+        matches!(key, QueryKey::Rows(_, 1..) | QueryKey::Data(_, 1..)) && model.view != View::Home;
     let delay_ms =
         if is_detail || model.overlay.is_some() || model.is_filtering { REST_MS } else { 0 };
     // The delay doesn't count as waiting: the time starts when the read is sent.

@@ -178,7 +178,7 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
             let (api, answers) = (self.api.clone(), self.answers.clone());
             match effect {
                 Effect::Read { ticket, read, delay_ms } => {
-                    let task = tokio::spawn(tell(answers, async move {
+                    let task = tokio::spawn(send_result(answers, async move {
                         sleep(Duration::from_millis(delay_ms)).await;
                         let result = match read {
                             Read::Answer(asking) => {
@@ -205,12 +205,12 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                     }
                 }
                 Effect::Write(request) => {
-                    self.writes.spawn(tell(answers, async move {
+                    self.writes.spawn(send_result(answers, async move {
                         Msg::Written { id: request.request_id, written: api.submit(request).await }
                     }));
                 }
                 Effect::AskOutcome { id, delay_ms } => {
-                    tokio::spawn(tell(answers, async move {
+                    tokio::spawn(send_result(answers, async move {
                         sleep(Duration::from_millis(delay_ms)).await;
                         Msg::Outcome { id, result: api.call(OutcomeRequest::new(id)).await }
                     }));
@@ -228,7 +228,7 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                             }
                         })
                     });
-                    self.writes.spawn(tell(answers, async move {
+                    self.writes.spawn(send_result(answers, async move {
                         let ended = running
                             .await
                             .unwrap_or_else(|lost| Err(CliError::Local(lost.to_string())));
@@ -294,7 +294,7 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
 }
 
 /// Sends the message that a task ends with. The console may have ended by then: nobody wants the message any more.
-async fn tell(answers: UnboundedSender<Msg>, task: impl Future<Output = Msg>) {
+async fn send_result(answers: UnboundedSender<Msg>, task: impl Future<Output = Msg>) {
     let _unheard = answers.send(task.await);
 }
 

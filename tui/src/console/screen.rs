@@ -51,7 +51,7 @@ macro_rules! views {
 }
 
 views! {
-    "1" "Home": #[default] Pulse => pulse::SCREEN;
+    "1" "Home": #[default] Home => home::SCREEN;
     "2" "Groups":
         Groups => access_groups::SCREEN, Tree => tree::SCREEN, Resources => catalogue::RESOURCES;
     "3" "Stores":
@@ -73,7 +73,7 @@ views! {
     "9" "Audit": Audit => audit::SCREEN;
     "0" "Tasks": Proposals => proposals::SCREEN, Jobs => answers::JOBS,
         Schedules => schedules::SCREEN, Reviews => reviews::SCREEN;
-    none: Matrix => matrix::SCREEN, Endpoints => endpoints::SCREEN, Pending => pending::SCREEN,
+    none: Grants => grants::SCREEN, Endpoints => endpoints::SCREEN, Pending => pending::SCREEN,
         Rights => rights::SCREEN, Review => reviews::rights::SCREEN;
 }
 
@@ -168,7 +168,7 @@ pub struct Screen {
 /// A screen that shows nothing and does nothing.
 pub const BLANK: Screen = Screen {
     title: "",
-    parent: |_| Some(View::Pulse),
+    parent: |_| Some(View::Home),
     needs_org: true,
     keys: &[],
     filter: None,

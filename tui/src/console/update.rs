@@ -14,7 +14,7 @@ use super::model::{Model, SMALLEST, Tone};
 use super::navigation::{awaited, is_expected, is_late, list_with_keys};
 use super::query::{Load, QueryKey, on_list, sync};
 use super::screen::{BLANK, Focus, View};
-use super::screens::pulse::{is_operator, on_watch};
+use super::screens::home::{is_operator, on_watch};
 use super::screens::{answers, cluster, matrices, rights};
 use super::stage::pipeline;
 use super::text_input::LINE_CHARS_MAX;
@@ -157,7 +157,7 @@ pub fn on_response(
             // A user who sees no org is shown their own rights instead.
             if !std::mem::replace(&mut model.no_org, true)
                 && model.who.as_ref().is_some_and(|who| who.kind == "user")
-                && model.view == View::Pulse
+                && model.view == View::Home
             {
                 rights::show_own(model);
             }

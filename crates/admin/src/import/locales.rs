@@ -61,7 +61,7 @@ pub(super) async fn normalize(
                     stores = Some(details_by_store(reader, org).await?);
                 }
                 let current = stores.as_ref().and_then(|stores| stores.get(&row.code));
-                if current.and_then(|details| setting.of(details)) == Some(&*value) {
+                if current.and_then(|details| setting.value_in(details)) == Some(&*value) {
                     continue;
                 }
                 *setting.field(row) = Field::To(standard.into());

@@ -84,7 +84,7 @@ pub struct Tenant<'a> {
 
 impl<'a> Tenant<'a> {
     /// The tenant of an authenticated caller.
-    pub fn of(viewer: &'a Viewer) -> Self {
+    pub fn from_viewer(viewer: &'a Viewer) -> Self {
         Self { org: viewer.org(), credential: &viewer.credential }
     }
 }
@@ -429,13 +429,13 @@ impl Pdp {
 
     /// The memory that the messages on a caller's RPC connections share.
     pub fn message_memory(&self, viewer: &Viewer) -> MessageMemory {
-        let accounts = self.admission().accounts(Tenant::of(viewer));
+        let accounts = self.admission().accounts(Tenant::from_viewer(viewer));
         let (pdp, viewer) = (self.clone(), viewer.clone());
         MessageMemory {
             budgets: accounts.map(|account| account.messages_kib.clone()).collect(),
             decoder: self.admission().pool.runtime().clone(),
             on_exceeded: Arc::new(move || {
-                pdp.admission().reject(Tenant::of(&viewer), Limit::Memory, QUEUE_WAIT_MAX);
+                pdp.admission().reject(Tenant::from_viewer(&viewer), Limit::Memory, QUEUE_WAIT_MAX);
             }),
         }
     }

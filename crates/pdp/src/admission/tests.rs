@@ -28,7 +28,7 @@ fn operator() -> Viewer {
 #[tokio::test]
 async fn each_org_has_its_own_memory_and_a_credential_half_of_it() {
     let admission = admission(QUOTAS);
-    let reserve = |viewer: Viewer| admission.reserve_memory(Tenant::of(&viewer), 8 << 20);
+    let reserve = |viewer: Viewer| admission.reserve_memory(Tenant::from_viewer(&viewer), 8 << 20);
     let first = reserve(viewer("acme", "a")).expect("8 of 16 MiB");
     assert!(admission.alarm().is_none());
     assert_eq!(
@@ -49,7 +49,8 @@ async fn each_org_has_its_own_memory_and_a_credential_half_of_it() {
 #[tokio::test]
 async fn a_credential_leaves_its_org_half_of_the_connections() {
     let admission = admission(QUOTAS);
-    let connect = |org, id| admission.acquire_connection(Tenant::of(&viewer(org, id))).ok();
+    let connect =
+        |org, id| admission.acquire_connection(Tenant::from_viewer(&viewer(org, id))).ok();
     let mut held: Vec<Permit> = std::iter::from_fn(|| connect("acme", "leaked")).collect();
     assert_eq!(held.len(), CONNECTIONS_MAX / 4);
     held.extend(std::iter::from_fn(|| connect("acme", "owner")));
@@ -65,18 +66,23 @@ async fn a_shared_connection_is_charged_to_the_credential_of_each_request() {
     let admission = admission(QUOTAS);
     let (full, first, second) = (viewer("acme", "full"), viewer("beta", "a"), viewer("gamma", "b"));
     let _held: Vec<Permit> =
-        std::iter::from_fn(|| admission.acquire_connection(Tenant::of(&full)).ok()).collect();
+        std::iter::from_fn(|| admission.acquire_connection(Tenant::from_viewer(&full)).ok())
+            .collect();
     let listener = Arc::new(Semaphore::new(1));
     let slot = ConnectionSlot::new(listener.clone(), None);
-    admission.admit_connection(Tenant::of(&first), &slot).unwrap();
-    admission.admit_connection(Tenant::of(&full), &slot).expect_err("its own quota applies");
-    admission.admit_connection(Tenant::of(&second), &slot).unwrap();
+    admission.admit_connection(Tenant::from_viewer(&first), &slot).unwrap();
+    admission
+        .admit_connection(Tenant::from_viewer(&full), &slot)
+        .expect_err("its own quota applies");
+    admission.admit_connection(Tenant::from_viewer(&second), &slot).unwrap();
     assert_eq!(slot.credential(), Some(second.credential.clone()));
 
     let another = ConnectionSlot::new(listener, None);
-    admission.admit_connection(Tenant::of(&first), &another).expect_err("the listener is full");
+    admission
+        .admit_connection(Tenant::from_viewer(&first), &another)
+        .expect_err("the listener is full");
     drop(slot);
-    admission.admit_connection(Tenant::of(&first), &another).unwrap();
+    admission.admit_connection(Tenant::from_viewer(&first), &another).unwrap();
 }
 
 /// Repeats a request until it is rejected. Returns how many were admitted, and the rejection.
@@ -88,8 +94,9 @@ fn exhaust<E>(mut request: impl FnMut() -> Result<(), E>) -> (usize, E) {
 #[tokio::test]
 async fn requests_are_rate_limited_per_credential_and_per_org() {
     let admission = admission(Quotas { requests_per_s: 10, ..QUOTAS });
-    let request =
-        |viewer: Viewer, bytes| admission.admit_request(Tenant::of(&viewer), bytes).map(drop);
+    let request = |viewer: Viewer, bytes| {
+        admission.admit_request(Tenant::from_viewer(&viewer), bytes).map(drop)
+    };
     let (admitted, rejection) = exhaust(|| request(viewer("acme", "a"), 0));
     assert!(admitted >= 5, "{admitted}");
     assert_eq!((rejection.limit, rejection.retry_after_s()), (Limit::Rate, 1));
@@ -107,7 +114,9 @@ async fn requests_are_rate_limited_per_credential_and_per_org() {
 #[tokio::test]
 async fn checks_have_no_limit_and_no_account_by_default() {
     let (admission, gateway) = (admission(QUOTAS), viewer("acme", "a"));
-    assert!((0..1_000).all(|_| admission.admit_checks(Tenant::of(&gateway), 10_000).is_ok()));
+    assert!(
+        (0..1_000).all(|_| admission.admit_checks(Tenant::from_viewer(&gateway), 10_000).is_ok())
+    );
     assert!(admission.accounts.is_empty());
 }
 
@@ -115,9 +124,10 @@ async fn checks_have_no_limit_and_no_account_by_default() {
 async fn a_batch_counts_its_checks() {
     let admission = admission(Quotas { checks_per_s: Some(20_000), ..QUOTAS });
     let gateway = viewer("acme", "a");
-    let (admitted, error) = exhaust(|| admission.admit_checks(Tenant::of(&gateway), 10_000));
+    let (admitted, error) =
+        exhaust(|| admission.admit_checks(Tenant::from_viewer(&gateway), 10_000));
     assert!(admitted >= 1 && matches!(error, Error::Overloaded(_)), "{error:?}");
-    let too_large = admission.admit_checks(Tenant::of(&gateway), 10_001);
+    let too_large = admission.admit_checks(Tenant::from_viewer(&gateway), 10_001);
     assert!(matches!(too_large, Err(Error::BadRequest(_))), "{too_large:?}");
 }
 
@@ -125,7 +135,7 @@ async fn a_batch_counts_its_checks() {
 async fn concurrency_permits_are_awaited_until_the_deadline() {
     let admission = admission(QUOTAS);
     let (mine, other) = (viewer("acme", "a"), viewer("acme", "b"));
-    let acquire = |viewer, wait| admission.acquire(Tenant::of(viewer), Work::Query, wait);
+    let acquire = |viewer, wait| admission.acquire(Tenant::from_viewer(viewer), Work::Query, wait);
     let first = acquire(&mine, QUEUE_WAIT_MAX).await.unwrap();
     for (wait, waited) in [(200, 200), (60_000, 1_000)] {
         let start = Instant::now();
@@ -141,8 +151,9 @@ async fn concurrency_permits_are_awaited_until_the_deadline() {
 async fn a_large_write_takes_all_permits_of_its_credential() {
     let admission = admission(QUOTAS);
     let (mine, other) = (viewer("acme", "a"), viewer("acme", "b"));
-    let write =
-        |viewer, bytes| admission.acquire(Tenant::of(viewer), Work::Write(bytes), QUEUE_WAIT_MAX);
+    let write = |viewer, bytes| {
+        admission.acquire(Tenant::from_viewer(viewer), Work::Write(bytes), QUEUE_WAIT_MAX)
+    };
     let small = futures::future::join_all((0..WRITES_MAX / 2).map(|_| write(&mine, 100))).await;
     assert!(small.iter().all(Option::is_some));
     assert!(write(&mine, 100).await.is_none(), "one too many");
@@ -168,20 +179,20 @@ async fn writes_are_paced_after_a_burst_of_one_second() {
 async fn a_write_that_grows_in_the_log_delays_the_next_one() {
     let admission = admission(QUOTAS);
     let (mine, other) = (viewer("acme", "a"), viewer("beta", "b"));
-    admission.pace_write(Tenant::of(&mine), 0).await.unwrap();
-    admission.charge_write(Tenant::of(&mine), 200 * BYTES_PER_TOKEN);
-    let rejection = admission.pace_write(Tenant::of(&mine), 0).await.unwrap_err();
+    admission.pace_write(Tenant::from_viewer(&mine), 0).await.unwrap();
+    admission.charge_write(Tenant::from_viewer(&mine), 200 * BYTES_PER_TOKEN);
+    let rejection = admission.pace_write(Tenant::from_viewer(&mine), 0).await.unwrap_err();
     assert_eq!((rejection.limit, rejection.retry_after_s()), (Limit::Rate, 4));
-    admission.pace_write(Tenant::of(&other), 0).await.expect("another org");
+    admission.pace_write(Tenant::from_viewer(&other), 0).await.expect("another org");
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_idle_accounts_are_evicted() {
     let admission = admission(QUOTAS);
     let (idle, busy, indebted) = (viewer("idle", "a"), viewer("busy", "b"), viewer("debt", "c"));
-    drop(admission.reserve_memory(Tenant::of(&idle), 0));
-    let _held = admission.reserve_memory(Tenant::of(&busy), 0).unwrap();
-    admission.charge_write(Tenant::of(&indebted), 100_000 * BYTES_PER_TOKEN);
+    drop(admission.reserve_memory(Tenant::from_viewer(&idle), 0));
+    let _held = admission.reserve_memory(Tenant::from_viewer(&busy), 0).unwrap();
+    admission.charge_write(Tenant::from_viewer(&indebted), 100_000 * BYTES_PER_TOKEN);
     tokio::time::timeout(3 * EVICTION_INTERVAL, admission.evict_idle_accounts()).await.unwrap_err();
     let mut orgs: Vec<String> =
         admission.accounts.iter().map(|account| account.key().0.to_string()).collect();

@@ -70,7 +70,7 @@ impl Pdp {
             Verification::UnknownKey { url, .. } => url,
         };
         // Anyone can name an unknown key, so waiting for it counts against the gateway's quota.
-        let tenant = Tenant::of(gateway);
+        let tenant = Tenant::from_viewer(gateway);
         let _memory = self.admission().reserve_memory(tenant, token.len()).map_err(Error::from)?;
         let _permit = self.acquire(tenant, Work::Remote, time_left(deadline)).await?;
         self.verify_after_fetch(&url, deadline, verify).await

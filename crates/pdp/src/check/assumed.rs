@@ -33,7 +33,7 @@ impl Pdp {
         deadline: Instant,
     ) -> Result<AssumedChecksReply, Error> {
         let principal = self.authenticate(caller)?;
-        let tenant = Tenant::of(&principal);
+        let tenant = Tenant::from_viewer(&principal);
         let memory = self.admission().admit_request(tenant, request_size(&request))?;
         authorize_check(&principal)?;
         if request.given.len() > PREVIEW_COMMANDS_MAX || request.checks.len() > CHECKS_MAX {

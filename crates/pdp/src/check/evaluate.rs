@@ -33,9 +33,9 @@ impl Pdp {
         self.admit_checks_as(&principal, request.items.len())?;
         // A batch yields to other requests, so it needs memory even if it waits for nothing.
         let _memory = match request.batch {
-            Some(_) => {
-                Some(self.admission().reserve_memory(Tenant::of(&principal), request.bytes)?)
-            }
+            Some(_) => Some(
+                self.admission().reserve_memory(Tenant::from_viewer(&principal), request.bytes)?,
+            ),
             None => None,
         };
         let permit = self.admit_read(&principal, &selection.at, request.bytes, deadline).await?;

@@ -32,7 +32,7 @@ impl Pdp {
         deadline: Instant,
     ) -> Result<ExplainReply, Error> {
         let principal = self.authenticate(caller)?;
-        let tenant = Tenant::of(&principal);
+        let tenant = Tenant::from_viewer(&principal);
         let memory = self.admission().admit_request(tenant, request_size(&request))?;
         authorize_check(&principal)?;
         let permit = memory.and(self.acquire(tenant, Work::Query, QUEUE_WAIT_MAX).await?);

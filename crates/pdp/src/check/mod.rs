@@ -86,7 +86,7 @@ impl Pdp {
             At::MaxStaleness(_) | At::Linearizable => Some(Work::Remote),
             At::AtExactly(_) => Some(Work::Query),
         };
-        let tenant = Tenant::of(viewer);
+        let tenant = Tenant::from_viewer(viewer);
         let memory = self.admission().reserve_memory(tenant, bytes)?;
         match work {
             Some(work) => Ok(memory.and(self.acquire(tenant, work, time_left(deadline)).await?)),
@@ -170,7 +170,7 @@ impl Pdp {
     }
 
     fn admit_checks_as(&self, principal: &Principal, count: usize) -> Result<(), Error> {
-        self.admission().admit_checks(Tenant::of(principal), count)?;
+        self.admission().admit_checks(Tenant::from_viewer(principal), count)?;
         authorize_check(principal)
     }
 

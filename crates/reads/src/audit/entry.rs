@@ -45,7 +45,7 @@ pub async fn entry(
 ) -> Result<AuditEntry, Error> {
     let (row, _is_complete) = visible_row(&cx, org.as_ref(), revision).await?;
     let changes = take_fitting(row.changes.iter().cloned());
-    let entry = AuditEntry::of(&row, &cx.latest().state);
+    let entry = AuditEntry::from_row(&row, &cx.latest().state);
     let (undone_by, _weight) = cx.read_audit(move |audit| find_undo(audit, &row)).await?;
     Ok(AuditEntry { changes, undone_by, ..entry })
 }

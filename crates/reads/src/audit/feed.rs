@@ -201,7 +201,8 @@ mod tests {
         let mut memory = Memory::new();
         let revision = memory.stores("acme", PutMode::Create, 0..1, "Store");
         let (view, audit) = (memory.view(), &memory.audit);
-        let entry = AuditEntry::of(&audit.first_from(revision).unwrap().unwrap(), &view.state);
+        let entry =
+            AuditEntry::from_row(&audit.first_from(revision).unwrap().unwrap(), &view.state);
         let has_hash = |viewer: &Viewer| {
             let feed = Feed { audit, cluster: "c", viewer, view: &view, latest: &view };
             feed.hash_of(&entry).unwrap().is_some()

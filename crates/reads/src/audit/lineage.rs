@@ -17,7 +17,7 @@ struct Restore {
 }
 
 impl Restore {
-    fn of(row: &AuditRow) -> Option<Self> {
+    fn find_in(row: &AuditRow) -> Option<Self> {
         row.changes.iter().find_map(|change| match (&change.before, &change.after) {
             (Some(Object::Cluster(before)), Some(Object::Cluster(after)))
                 if before.incarnation != after.incarnation =>
@@ -65,7 +65,7 @@ impl Lineage {
         let mut restores = Vec::new();
         if from <= head {
             for row in audit.about(&[AuditSubject::Object(ObjectId::Cluster)], page)? {
-                restores.extend(Restore::of(&row?).filter(|restore| restore.revision <= head));
+                restores.extend(Restore::find_in(&row?).filter(|restore| restore.revision <= head));
             }
         }
         Ok(Self { restores, incarnation, head })

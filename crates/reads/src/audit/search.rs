@@ -140,7 +140,7 @@ impl Search {
         let is_match = self.actors.as_ref().is_none_or(|actors| actors.contains(&row.actor))
             && (self.objects.is_none() || !listed.is_empty() || !events.is_empty())
             && (self.text.is_empty()
-                || AuditEntry::of(&row, state).mentions(&row.changes, &self.text)
+                || AuditEntry::from_row(&row, state).mentions(&row.changes, &self.text)
                 || events.iter().any(|event| fold(&event.text).contains(&self.text)));
         truncate_events(&mut events, row.revision);
         is_match.then_some(Found { row, listed, events })
@@ -264,7 +264,7 @@ impl Search {
         } else {
             listed.into_iter().map(redact::secrets).collect()
         };
-        AuditEntry { changes, ..AuditEntry::of(row, state) }
+        AuditEntry { changes, ..AuditEntry::from_row(row, state) }
     }
 }
 

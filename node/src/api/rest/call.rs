@@ -232,7 +232,7 @@ impl Backend {
             return Err(Error::Forbidden(detail.to_owned()).into());
         }
         let principal = self.pdp.authenticate(&caller)?;
-        let (tenant, admission) = (Tenant::of(&principal), self.pdp.admission());
+        let (tenant, admission) = (Tenant::from_viewer(&principal), self.pdp.admission());
         admission.admit_connection(tenant, &connection.slot).map_err(Error::from)?;
 
         let path = path.map_err(|error| Problem::bad_request(error.body_text()))?;

@@ -149,7 +149,7 @@ impl Reading {
         let known = self.call.header("If-None-Match")?;
         let is_known = known.is_some_and(|tags| matches_etag(&tags.replace("W/", ""), &etag));
         let status = if is_known { StatusCode::NOT_MODIFIED } else { StatusCode::OK };
-        Ok(Tagged::new(Reply::of(&self.call, snapshot, body), status, &etag))
+        Ok(Tagged::new(Reply::from_snapshot(&self.call, snapshot, body), status, &etag))
     }
 }
 
@@ -219,7 +219,7 @@ impl Paging {
         let last = entries.last().filter(|_| has_more);
         let next_cursor = last.map(|entry| Self::cursor(&entry.item.key()));
         let items = entries.iter().filter_map(view).collect();
-        Ok(Reply::of(call, snapshot, Page { items, next_cursor }))
+        Ok(Reply::from_snapshot(call, snapshot, Page { items, next_cursor }))
     }
 }
 

@@ -49,7 +49,7 @@ impl<T: Serialize> Reply<T> {
         Self(response, PhantomData)
     }
 
-    pub fn of(call: &Call, snapshot: &Snapshot, body: T) -> Self {
+    pub fn from_snapshot(call: &Call, snapshot: &Snapshot, body: T) -> Self {
         Self::new(call, snapshot.revision(), Some(snapshot.staleness_ms()), body)
     }
 }

@@ -49,7 +49,7 @@ impl<Body: DeserializeOwned + JsonSchema, View: JsonSchema> Input for Creation<B
     }
 
     fn extract(call: &Call) -> Result<Self, Problem> {
-        let members = Fields::of::<Body, View>().writable_members(call)?;
+        let members = Fields::from_schemas::<Body, View>().writable_members(call)?;
         Ok(Self(from_object(members)?, PhantomData))
     }
 }
@@ -60,7 +60,7 @@ impl<Body: DeserializeOwned + JsonSchema, View: JsonSchema> Input for Replacemen
     }
 
     fn extract(call: &Call) -> Result<Self, Problem> {
-        let members = Fields::of::<Body, View>().writable_members(call)?;
+        let members = Fields::from_schemas::<Body, View>().writable_members(call)?;
         Ok(Self(from_object(members)?, PhantomData))
     }
 }
@@ -71,7 +71,7 @@ impl<Body: JsonSchema, View: JsonSchema> Input for MergePatch<Body, View> {
     }
 
     fn extract(call: &Call) -> Result<Self, Problem> {
-        let fields = Fields::of::<Body, View>();
+        let fields = Fields::from_schemas::<Body, View>();
         Ok(Self { patch: fields.writable_members(call)?, fields, types: PhantomData })
     }
 }
@@ -91,7 +91,7 @@ struct Fields {
 }
 
 impl Fields {
-    fn of<Body: JsonSchema, View: JsonSchema>() -> Self {
+    fn from_schemas<Body: JsonSchema, View: JsonSchema>() -> Self {
         Self::new(&inline_schema::<Body>(), &inline_schema::<View>())
     }
 
@@ -164,7 +164,7 @@ enum Purpose {
 fn describe<Body: JsonSchema, View: JsonSchema>(operation: &mut Describe<'_>, purpose: Purpose) {
     let schema = operation.schemas.unnamed_input::<Body>();
     let name = format!("{}{purpose:?}", View::schema_name());
-    define(operation, &name, schema, &Fields::of::<Body, View>().read_only, purpose);
+    define(operation, &name, schema, &Fields::from_schemas::<Body, View>().read_only, purpose);
 }
 
 fn define(

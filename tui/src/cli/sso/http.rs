@@ -33,7 +33,7 @@ impl fmt::Display for HttpError {
 impl Error for HttpError {}
 
 impl HttpError {
-    fn of(error: impl Error) -> Self {
+    fn from_cause(error: impl Error) -> Self {
         Self(with_causes(&error))
     }
 }
@@ -43,8 +43,8 @@ impl Http {
     pub fn new(ca_file: Option<&Path>) -> Result<Self, HttpError> {
         let mut roots = RootCertStore::empty();
         if let Some(file) = ca_file {
-            for certificate in read_certificates(file).map_err(HttpError::of)? {
-                roots.add(certificate).map_err(HttpError::of)?;
+            for certificate in read_certificates(file).map_err(HttpError::from_cause)? {
+                roots.add(certificate).map_err(HttpError::from_cause)?;
             }
         } else {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
@@ -52,7 +52,7 @@ impl Http {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let tls = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
-            .map_err(HttpError::of)?
+            .map_err(HttpError::from_cause)?
             .with_root_certificates(roots)
             .with_no_client_auth();
         let builder = reqwest::Client::builder()
@@ -61,16 +61,16 @@ impl Http {
             .redirect(redirect::Policy::none())
             .timeout(TIMEOUT)
             .user_agent("bailiwick");
-        builder.build().map(Self).map_err(HttpError::of)
+        builder.build().map(Self).map_err(HttpError::from_cause)
     }
 
     async fn send(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let request = reqwest::Request::try_from(request).map_err(HttpError::of)?;
-        let mut response = self.0.execute(request).await.map_err(HttpError::of)?;
+        let request = reqwest::Request::try_from(request).map_err(HttpError::from_cause)?;
+        let mut response = self.0.execute(request).await.map_err(HttpError::from_cause)?;
         let mut whole = HttpResponse::new(Vec::new());
         *whole.status_mut() = response.status();
         *whole.headers_mut() = response.headers().clone();
-        while let Some(chunk) = response.chunk().await.map_err(HttpError::of)? {
+        while let Some(chunk) = response.chunk().await.map_err(HttpError::from_cause)? {
             whole.body_mut().extend_from_slice(&chunk);
             if whole.body().len() > RESPONSE_BYTES_LIMIT {
                 let message = format!("the response is larger than {RESPONSE_BYTES_LIMIT} bytes");

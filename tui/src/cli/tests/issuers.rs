@@ -24,7 +24,7 @@ fn expect(fake: &Fake, exit: Exit, line: &str) -> Seen {
     seen
 }
 
-fn shown(fake: &Fake, names: &[&str]) -> Value {
+fn show_fields(fake: &Fake, names: &[&str]) -> Value {
     let issuer = expect(fake, Exit::Done, "issuer show login --json").json();
     names.iter().map(|name| issuer[*name].clone()).collect()
 }
@@ -34,9 +34,9 @@ fn options_are_set_kept_and_cleared() {
     let fake = acme(ClusterVersion::V2);
     let options = ["email_verification", "audience_claim", "sign_in_client", "sign_in_scopes"];
     expect(&fake, Exit::Done, &format!("{SET} --audience api"));
-    assert_eq!(shown(&fake, &options), json!(["required", "aud", null, []]));
+    assert_eq!(show_fields(&fake, &options), json!(["required", "aud", null, []]));
     let url = "https://login.example.com/.well-known/openid-configuration";
-    assert_eq!(shown(&fake, &["keys"]), json!([url]));
+    assert_eq!(show_fields(&fake, &["keys"]), json!([url]));
 
     let all = "--email-verification vouched --audience-claim cid --sign-in-client cli \
                --sign-in-scope email";
@@ -44,11 +44,11 @@ fn options_are_set_kept_and_cleared() {
     assert!(preview.contains("issuer login email_verification: required → vouched"), "{preview}");
     expect(&fake, Exit::Done, &format!("{SET} --audience api {all}"));
     expect(&fake, Exit::Done, &format!("{SET} --audience web"));
-    assert_eq!(shown(&fake, &options), json!(["vouched", "cid", "cli", ["email", "openid"]]));
+    assert_eq!(show_fields(&fake, &options), json!(["vouched", "cid", "cli", ["email", "openid"]]));
 
     let cleared = "--audience api --audience-claim aud --sign-in-client ''";
     expect(&fake, Exit::Done, &format!("{SET} {cleared}"));
-    assert_eq!(shown(&fake, &options), json!(["vouched", "aud", null, []]));
+    assert_eq!(show_fields(&fake, &options), json!(["vouched", "aud", null, []]));
     assert!(expect(&fake, Exit::Failed, "issuer show other").stderr.contains("not found"));
 }
 
@@ -59,7 +59,7 @@ fn only_an_issuer_for_sign_in_needs_no_audience() {
         expect(&fake, Exit::Usage, &format!("{SET} {wrong}"));
     }
     expect(&fake, Exit::Done, &format!("{SET} --sign-in-client cli"));
-    assert_eq!(shown(&fake, &["audiences"]), json!([["urn:bailiwick:sign-in-only:login"]]));
+    assert_eq!(show_fields(&fake, &["audiences"]), json!([["urn:bailiwick:sign-in-only:login"]]));
 }
 
 #[test]
@@ -70,6 +70,6 @@ fn version_1_keeps_the_released_flags_and_names_what_needs_version_2() {
         assert!(expect(&fake, Exit::Failed, &line).stderr.contains("requires cluster version 2"));
     }
     expect(&fake, Exit::Done, &released);
-    assert_eq!(shown(&fake, &["email_verification"]), json!(["assumed"]));
+    assert_eq!(show_fields(&fake, &["email_verification"]), json!(["assumed"]));
     assert!(expect(&fake, Exit::Done, "issuer list").stderr.contains("not marked as verified"));
 }

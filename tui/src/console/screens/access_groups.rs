@@ -10,7 +10,7 @@ use bailiwick_policy::object::{Group, GroupKind, Meta, Object};
 use bailiwick_policy::query::GroupFilter;
 
 use super::allocate::group_cells;
-use super::matrix::{self, EDIT, NEW, NEW_LIKE, Sheet};
+use super::grants::{self, EDIT, NEW, NEW_LIKE, Sheet};
 use super::prelude::*;
 use super::stores::TILLS;
 use crate::cli::args::GroupVerb;
@@ -78,7 +78,9 @@ pub static SCREEN: Screen = Screen {
         own(figure("explicit", 8, 7), |_, item| count(store_counts(item)[0]).into()),
         own(figure("inherited", 9, 7), |_, item| count(store_counts(item)[1]).into()),
         own(text("updated", 10, 12, 8), |model, item| {
-            of(item).map(|group| Cell::age(model, group.meta.updated_at.0)).unwrap_or_default()
+            as_group(item)
+                .map(|group| Cell::age(model, group.meta.updated_at.0))
+                .unwrap_or_default()
         }),
         named("created by", "created_by", 10, 20, 9),
     ],
@@ -88,7 +90,7 @@ pub static SCREEN: Screen = Screen {
             name: "Stores",
             // Those that have the group, explicitly or by default.
             list: |chosen| {
-                let group = Some(GroupFilter::Effective(of(chosen.first()?)?.id.clone()));
+                let group = Some(GroupFilter::Effective(as_group(chosen.first()?)?.id.clone()));
                 Some(List::Stores { zone: None, concept: None, group, active: None, below: false })
             },
             fields: &[
@@ -146,7 +148,7 @@ pub const OBSERVE: Binding = Binding::change(
     (_, Some(_)) => Err("observe mode is for the default group or an allocation"),
 });
 
-pub fn of(item: &Item) -> Option<&Arc<Group>> {
+pub fn as_group(item: &Item) -> Option<&Arc<Group>> {
     if let Item::Group { group, .. } = item { Some(group) } else { None }
 }
 
@@ -154,7 +156,7 @@ fn open(model: &mut Model, _: &mut Effects) {
     if let Some(Item::Store { .. }) = model.item() {
         *pane_mut(model) += 1;
     } else if let Some(group) = record(model).cloned() {
-        matrix::open_item(model, &group);
+        grants::open_item(model, &group);
     }
 }
 
@@ -171,12 +173,15 @@ fn cycle_status_filter(model: &mut Model, _: &mut Effects) {
 }
 
 fn kind_cell(model: &Model, item: &Item) -> Cell {
-    Cell::new(of(item).map(|group| group.kind.to_string()).unwrap_or_default(), model.theme.dim)
+    Cell::new(
+        as_group(item).map(|group| group.kind.to_string()).unwrap_or_default(),
+        model.theme.dim,
+    )
 }
 
 /// The numbers of cells with Read and with Write, and of those limited to some endpoints.
 fn grants_cell(model: &Model, item: &Item) -> Cell {
-    let Some(group) = of(item) else { return Cell::default() };
+    let Some(group) = as_group(item) else { return Cell::default() };
     if group.wildcard {
         return Cell::new("everything", model.theme.write);
     }
@@ -211,7 +216,7 @@ fn share_cell(model: &Model, item: &Item) -> Cell {
 
 /// The access group that the cursor is on, or that the tabs are about.
 fn group(model: &Model) -> Option<&Arc<Group>> {
-    record(model).and_then(of).or_else(|| of(model.item()?))
+    record(model).and_then(as_group).or_else(|| as_group(model.item()?))
 }
 
 /// The cell that marks the default group: whether it only observes, and whether a change of the default is staged.
@@ -262,7 +267,7 @@ fn stage_default(model: &mut Model, group: Option<Arc<Group>>, observe: bool) {
 pub static SHEET: Sheet = Sheet {
     view: View::Groups,
     blank: |org, name| {
-        let (id, kind) = (matrix::staged_id(&name)?, GroupKind::Custom);
+        let (id, kind) = (grants::staged_id(&name)?, GroupKind::Custom);
         let group = Group {
             org,
             id,
@@ -281,7 +286,7 @@ pub static SHEET: Sheet = Sheet {
     columns: &["Data", "Config"],
     values: &["None", "Read", "Write", "Read+Write"],
     value: |item, resource, column| {
-        of(item)
+        as_group(item)
             .zip(resource.parse().ok())
             .map_or(0, |(group, resource)| group.levels(&resource, class_of(column)).bits())
     },
@@ -296,7 +301,7 @@ pub static SHEET: Sheet = Sheet {
         }),
     ],
     command: |cells, org, name, description| {
-        let (group, is_new) = (of(&cells.bundle.item)?, cells.bundle.is_new);
+        let (group, is_new) = (as_group(&cells.bundle.item)?, cells.bundle.is_new);
         let (mut grants, mut widen) = (Vec::new(), Vec::new());
         for ((resource, column), cell) in &cells.cells {
             let (resource, class): (ResourceId, Class) =
@@ -342,7 +347,7 @@ pub static SHEET: Sheet = Sheet {
 
 /// What a cell of a group is narrowed to (AG-6).
 pub fn narrowed(item: &Item, resource: &str, column: u8) -> Option<Narrow> {
-    of(item)?.cell(&resource.parse().ok()?, class_of(column))?.narrow.clone()
+    as_group(item)?.cell(&resource.parse().ok()?, class_of(column))?.narrow.clone()
 }
 
 fn class_of(column: u8) -> Class {
@@ -357,11 +362,11 @@ fn endpoints_of(item: &Item, column: u8) -> u64 {
 /// Notes below the sheet of a group; none for other bundles.
 pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
     let theme = &model.theme;
-    let Some(group) = of(&bundle.item) else { return Vec::new() };
+    let Some(group) = as_group(&bundle.item) else { return Vec::new() };
     let mut notes = Vec::new();
-    let column = model.matrix.column;
+    let column = model.grants.column;
     if let Some(item) = model.item()
-        && let (levels, Some(narrow), _) = matrix::shown(model, bundle, &item.key(), column)
+        && let (levels, Some(narrow), _) = grants::cell_state(model, bundle, &item.key(), column)
     {
         let names: Vec<&str> =
             narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
@@ -377,7 +382,7 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
             theme.accent,
         ));
     }
-    if let Err(why) = matrix::can_edit(model) {
+    if let Err(why) = grants::can_edit(model) {
         let more = if group.wildcard {
             "this group grants all current and future resources"
         } else {
@@ -386,7 +391,7 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
         notes.push((format!("{why}; {more}"), theme.dim));
     }
     // Of the resources whose names the filter lets through, the list has all that the catalogue has.
-    if let Some(list) = model.lists.get(&matrix::ROWS).filter(|list| list.is_whole()) {
+    if let Some(list) = model.lists.get(&grants::ROWS).filter(|list| list.is_whole()) {
         let (text, known): (String, BTreeSet<String>) =
             (search_form(&list.query.text), list.rows.iter().map(Item::key).collect());
         let absent = |grant: &&Grant| {

@@ -14,7 +14,7 @@ use bailiwick_policy::state::Via;
 use super::access_groups::{MAKE_DEFAULT, OBSERVE, default_word};
 use super::marks::{self, MARK, RANGE, UNMARK, chosen, in_reach, staged};
 use super::prelude::*;
-use super::{Draw, access_groups, labels, matrix, panes, stores};
+use super::{Draw, access_groups, grants, labels, panes, stores};
 use crate::console::effect::Effects;
 use crate::console::filter::{self, STORE_COLUMNS, parse_stores, with_column};
 use crate::console::mouse::Target;
@@ -39,11 +39,11 @@ pub static SCREEN: Screen = Screen {
     fields: &[
         own(text("store", 12, 20, 0), |_, item| item.key().into()),
         own(text("name", 16, 32, 3), |_, item| {
-            stores::of(item).map_or("", |store| store.name.as_str()).into()
+            stores::as_store(item).map_or("", |store| store.name.as_str()).into()
         }),
         own(text("zone", 7, 14, 2), zone),
         own(text("concept", 11, 14, 5), |_, item| {
-            stores::of(item)
+            stores::as_store(item)
                 .and_then(|store| store.concept.as_ref())
                 .map_or("", |concept| concept.as_str())
                 .into()
@@ -65,7 +65,7 @@ pub static SCREEN: Screen = Screen {
         list: |_| Some(List::Groups { active: Some(true) }),
         fields: &[
             own(text("group", 10, 26, 0), |_, item| {
-                access_groups::of(item).map_or("", |group| group.name.as_str()).into()
+                access_groups::as_group(item).map_or("", |group| group.name.as_str()).into()
             }),
             own(figure("stores", 6, 1), |_, item| {
                 if let Item::Group { explicit, inherited, .. } = item {
@@ -153,7 +153,7 @@ pub const SUSPEND: Binding = Binding::change(
     |model, _| {
         let marks = model.marks(model.view);
         if !marks.is_empty() {
-            let active = marks.values().filter_map(stores::of).all(|store| !store.active);
+            let active = marks.values().filter_map(stores::as_store).all(|store| !store.active);
             let title = if active { "resume {}" } else { "suspend {}" };
             stage_chosen(model, title, |org, stores| Command::SetStoresActive {
                 org,
@@ -288,7 +288,7 @@ fn open(model: &mut Model, _: &mut Effects) {
             show_filtered(model, View::Stores, store.code.as_str());
             *pane_mut(model) = 1;
         }
-        _ => matrix::open_in_force(model),
+        _ => grants::open_in_force(model),
     }
 }
 
@@ -324,12 +324,12 @@ fn marks_not_selected(model: &Model) -> Option<usize> {
     };
     let marks = model.marks(View::Allocate);
     let is_marked =
-        |row: &&Item| stores::of(row).is_some_and(|it| marks.contains_key(it.code.as_str()));
+        |row: &&Item| stores::as_store(row).is_some_and(|it| marks.contains_key(it.code.as_str()));
     Some(marks.len().saturating_sub(matching.iter().filter(is_marked).count()))
 }
 
 fn codes(model: &Model) -> Vec<StoreCode> {
-    chosen(model).filter_map(|row| Some(stores::of(row)?.code.clone())).collect()
+    chosen(model).filter_map(|row| Some(stores::as_store(row)?.code.clone())).collect()
 }
 
 fn allocate_group(model: &mut Model, item: &Item) {
@@ -466,7 +466,7 @@ pub fn stage_opposite(model: &mut Model, target: ObjectId, active: bool) {
 
 /// The zone of a store, or the one that it is to be moved to.
 fn zone(model: &Model, item: &Item) -> Cell {
-    let Some(store) = stores::of(item) else { return Cell::default() };
+    let Some(store) = stores::as_store(item) else { return Cell::default() };
     match model.stage.zone(&store.code) {
         Some(to) => {
             Cell::new(format!("→ {}", to.map_or("no zone", |to| to.as_str())), model.theme.changed)

@@ -8,7 +8,7 @@ use bailiwick_rpc::api::{AuditEntry, AuditQuery, AuditReply, HistoryEvent};
 
 use super::answers::sheet::{Sheet, output_style, padded};
 use super::prelude::*;
-use super::{panes, pulse};
+use super::{home, panes};
 use crate::cli::audit::proposed;
 use crate::console::effect::Effects;
 use crate::console::filter::split;
@@ -90,7 +90,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     }
     let (query, AuditReply { entries, next, .. }) = (filter(model)?, &model.audit.loaded);
     let mut queries = vec![Query::read(ENTRIES, read_of(query.clone()), Fresh::OnChange)];
-    queries.extend(pulse::summary_query(model));
+    queries.extend(home::summary_query(model));
     let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
     if next.is_some()
         && is_near_end
@@ -345,7 +345,7 @@ fn describe(model: &Model, entry: &AuditEntry) -> String {
         }
         Some([]) | None => {}
     }
-    let mut latest = pulse::summary(model).into_iter().flat_map(|reply| &reply.changes);
+    let mut latest = home::summary(model).into_iter().flat_map(|reply| &reply.changes);
     if let Some(change) = latest.find(|change| change.revision == entry.revision) {
         return change.action.clone();
     }

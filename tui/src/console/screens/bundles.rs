@@ -7,7 +7,7 @@ use bailiwick_policy::object::{Control, Meta, Object, PermissionSet, Role};
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::platform::PrivilegeKind;
 
-use super::matrix::{EDIT, NEW, NEW_LIKE, OPEN, Sheet, TICKS, staged_id};
+use super::grants::{EDIT, NEW, NEW_LIKE, OPEN, Sheet, TICKS, staged_id};
 use super::prelude::*;
 use crate::parse::id_text;
 

@@ -10,8 +10,8 @@ use bailiwick_rpc::api::{
 };
 
 use super::answers::none_runs;
+use super::home::is_operator;
 use super::prelude::*;
-use super::pulse::is_operator;
 use crate::cli::args::{ClusterVerb, Sure};
 use crate::cli::cluster::{LAG_MANY, lag, quorum};
 use crate::cli::versions;

@@ -3,8 +3,8 @@
 use bailiwick_policy::object::{Credential, CredentialKind};
 use bailiwick_policy::report::abilities::Ability;
 
+use super::home::is_operator;
 use super::prelude::*;
-use super::pulse::is_operator;
 use crate::cli::args::{CredentialOf, CredentialVerb, NewCredential};
 use crate::console::abilities;
 use crate::parse::{parse_lifetime, parse_switch};
@@ -40,7 +40,7 @@ pub static SCREEN: Screen = Screen {
             |model, _| revoke(model),
         )
         // One's own needs no right to change anything.
-        .when(|model| match record(model).and_then(of) {
+        .when(|model| match record(model).and_then(as_credential) {
             _ if model.read_only => Err("read-only"),
             Some(credential) if credential.revoked => Err("the credential is already revoked"),
             Some(credential) if !may_revoke(model, &credential.kind) => {
@@ -67,21 +67,28 @@ pub static SCREEN: Screen = Screen {
             Cell::from(if you { format!("{id} (you)") } else { id })
         }),
         own(text("kind", 17, 17, 1), |_, item| {
-            of(item).map(|credential| kind_words(&credential.kind).0.into()).unwrap_or_default()
+            as_credential(item)
+                .map(|credential| kind_words(&credential.kind).0.into())
+                .unwrap_or_default()
         }),
         own(text("principal", 14, 34, 2), |model, item| {
             Cell::new(
-                of(item).map(|credential| kind_words(&credential.kind).1).unwrap_or_default(),
+                as_credential(item)
+                    .map(|credential| kind_words(&credential.kind).1)
+                    .unwrap_or_default(),
                 model.theme.dim,
             )
         }),
         own(text("status", 9, 9, 0), |model, item| {
             let theme = &model.theme;
-            match (of(item).is_some_and(|credential| credential.revoked), is_staged(model, item)) {
+            match (
+                as_credential(item).is_some_and(|credential| credential.revoked),
+                is_staged(model, item),
+            ) {
                 (true, _) => Cell::new("revoked", theme.disabled),
                 (false, true) => Cell::new("→ revoke", theme.changed),
                 (false, false)
-                    if of(item)
+                    if as_credential(item)
                         .and_then(|credential| credential.bounds.not_after)
                         .is_some_and(|end| end.0 <= model.wall_ms) =>
                 {
@@ -98,7 +105,7 @@ pub static SCREEN: Screen = Screen {
 };
 
 fn expiry(model: &Model, item: &Item) -> Cell {
-    match of(item).and_then(|credential| credential.bounds.not_after) {
+    match as_credential(item).and_then(|credential| credential.bounds.not_after) {
         Some(end) => Cell::sorted_by(styled::date(model.wall_ms, end), end.0),
         None => Cell::new("·", model.theme.dim),
     }
@@ -113,7 +120,7 @@ fn may_revoke(model: &Model, kind: &CredentialKind) -> bool {
     }
 }
 
-fn of(item: &Item) -> Option<&Arc<Credential>> {
+fn as_credential(item: &Item) -> Option<&Arc<Credential>> {
     if let Item::Credential { credential } = item { Some(credential) } else { None }
 }
 
@@ -154,7 +161,7 @@ fn edit_enforcement_point(model: &mut Model) {
 }
 
 fn can_edit(model: &Model) -> Result<(), &'static str> {
-    match record(model).and_then(of) {
+    match record(model).and_then(as_credential) {
         None => Err("no credential selected"),
         Some(credential) if credential.revoked => Err("the credential is revoked"),
         Some(credential) if !matches!(credential.kind, CredentialKind::EnforcementPoint { .. }) => {

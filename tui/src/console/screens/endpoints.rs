@@ -7,15 +7,15 @@ use bailiwick_policy::name::{has_words, search_form};
 use bailiwick_policy::object::Endpoint;
 
 use super::access_groups;
+use super::grants::{cell_state, editing};
 use super::marks::{MARK, UNMARK, chosen, staged};
-use super::matrix::{editing, shown};
 use super::prelude::*;
 use crate::cli::args::{EndpointFields, EndpointVerb};
 use crate::console::stage::CellEdit;
 
 pub static SCREEN: Screen = Screen {
     title: "Endpoints",
-    parent: |model| Some(if model.matrix.open.is_some() { View::Matrix } else { View::Resources }),
+    parent: |model| Some(if model.grants.open.is_some() { View::Grants } else { View::Resources }),
     keys: KEYS,
     filter: Some("text in the endpoint's path"),
     noun: "endpoint",
@@ -25,13 +25,13 @@ pub static SCREEN: Screen = Screen {
         field("path", 20, 70, 0),
         field("class", 6, 6, 3),
         own(text("requires", 10, 10, 2), |_, item| {
-            match of(item).map(|endpoint| endpoint.needed()) {
+            match as_endpoint(item).map(|endpoint| endpoint.needed()) {
                 Some(needed) if needed != Levels::all() => needed.to_string().into(),
                 _ => "any".into(),
             }
         }),
         own(text("this group", 10, 12, 1), |model, item| {
-            of(item).map(|endpoint| verdict(model, endpoint)).unwrap_or_default()
+            as_endpoint(item).map(|endpoint| verdict(model, endpoint)).unwrap_or_default()
         }),
         field("name", 10, 40, 4),
     ],
@@ -48,7 +48,7 @@ pub static SCREEN: Screen = Screen {
     close: |model| model.marks.remove(&View::Endpoints).is_some_and(|marks| !marks.rows.is_empty()),
     trail: |model| {
         let resource = model.resource.as_ref().map(ToString::to_string);
-        (View::Matrix.screen().trail)(model).into_iter().chain(resource).collect()
+        (View::Grants.screen().trail)(model).into_iter().chain(resource).collect()
     },
     draw: |model, canvas, area| {
         let notes = notes(model);
@@ -114,7 +114,7 @@ const KEYS: &[Binding] = &[
     REMOVE,
 ];
 
-fn of(item: &Item) -> Option<&Arc<Endpoint>> {
+fn as_endpoint(item: &Item) -> Option<&Arc<Endpoint>> {
     if let Item::Endpoint { endpoint } = item { Some(endpoint) } else { None }
 }
 
@@ -122,12 +122,12 @@ fn of(item: &Item) -> Option<&Arc<Endpoint>> {
 /// resource.
 pub fn open(model: &mut Model) {
     let Some(Item::Resource { resource, .. }) = model.item().cloned() else { return };
-    if model.view != View::Matrix {
+    if model.view != View::Grants {
         // The sheet that was open last has nothing to do with them.
-        model.matrix = Default::default();
-        model.filters.remove(&View::Matrix);
+        model.grants = Default::default();
+        model.filters.remove(&View::Grants);
     }
-    let text = model.filter_text(View::Matrix).to_owned();
+    let text = model.filter_text(View::Grants).to_owned();
     let by_name = has_words(resource.id.as_str(), &search_form(&text));
     model.set_filter(View::Endpoints, if by_name { "" } else { &text });
     model.resource = Some(resource.id.clone());
@@ -137,21 +137,21 @@ pub fn open(model: &mut Model) {
 
 /// Narrows the cells by the marked endpoints, or by the one under the cursor if none is marked.
 fn narrow(model: &mut Model, how: fn(Vec<EndpointId>) -> Option<Narrow>) {
-    let (Some(bundle), Some(resource)) = (model.matrix.bundle.clone(), model.resource.clone())
+    let (Some(bundle), Some(resource)) = (model.grants.bundle.clone(), model.resource.clone())
     else {
         return;
     };
     let mut wanted = Vec::new();
     for class in Class::ALL {
         let endpoints: Vec<EndpointId> = chosen(model)
-            .filter_map(of)
+            .filter_map(as_endpoint)
             .filter(|endpoint| endpoint.class == class)
             .map(|endpoint| endpoint.id.clone())
             .collect();
         if endpoints.is_empty() {
             continue;
         }
-        let (to, before, _) = shown(model, &bundle, resource.as_str(), class as u8);
+        let (to, before, _) = cell_state(model, &bundle, resource.as_str(), class as u8);
         if to == 0 {
             return model.notify(
                 Tone::Warn,
@@ -185,11 +185,12 @@ fn narrow(model: &mut Model, how: fn(Vec<EndpointId>) -> Option<Narrow>) {
 /// Whether the group permits an endpoint, or will after the staged edits.
 fn verdict(model: &Model, endpoint: &Endpoint) -> Cell {
     let (theme, needed) = (&model.theme, endpoint.needed());
-    let (Some(bundle), Some(resource)) = (&model.matrix.bundle, &endpoint.resource) else {
+    let (Some(bundle), Some(resource)) = (&model.grants.bundle, &endpoint.resource) else {
         return Cell::default();
     };
-    let Some(group) = access_groups::of(&bundle.item) else { return Cell::default() };
-    let (value, narrow, staged) = shown(model, bundle, resource.as_str(), endpoint.class as u8);
+    let Some(group) = access_groups::as_group(&bundle.item) else { return Cell::default() };
+    let (value, narrow, staged) =
+        cell_state(model, bundle, resource.as_str(), endpoint.class as u8);
     let cell = Grant {
         resource: resource.clone(),
         class: endpoint.class,
@@ -219,10 +220,10 @@ fn notes(model: &Model) -> Vec<TextLine> {
     if marks > 0 {
         notes.push((format!("● {} marked", count(marks)), theme.marked));
     }
-    if let (Some(bundle), Some(resource)) = (&model.matrix.bundle, &model.resource) {
+    if let (Some(bundle), Some(resource)) = (&model.grants.bundle, &model.resource) {
         for class in Class::ALL {
             if let (value, Some(narrow), staged) =
-                shown(model, bundle, resource.as_str(), class as u8)
+                cell_state(model, bundle, resource.as_str(), class as u8)
             {
                 let (mark, style) =
                     if staged { ("±", theme.changed) } else { ("◑", theme.accent) };
@@ -257,7 +258,7 @@ fn new_endpoint(model: &mut Model) {
 }
 
 fn edit_endpoint(model: &mut Model) {
-    let Some(endpoint) = record(model).and_then(of).cloned() else { return };
+    let Some(endpoint) = record(model).and_then(as_endpoint).cloned() else { return };
     let (method, path) = (endpoint.method.to_string(), endpoint.template.to_string());
     let note = "Class: data or config. Scopes (comma-separated) also grant access to the endpoint.";
     let words = ["endpoint", "edit", &endpoint.method, &endpoint.template];

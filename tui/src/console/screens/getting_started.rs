@@ -1,7 +1,7 @@
 //! What the console shows if there is no org, or an org without stores: the first steps.
 
+use super::home::NEW_ORG;
 use super::prelude::*;
-use super::pulse::NEW_ORG;
 
 const FIRST_STEPS: &str = "
 Or on the command line:
@@ -46,7 +46,7 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let why = model.org.as_ref().map_or(none, |org| {
                 format!("Organisation `{org}` does not exist or is not visible to you.")
             });
-            let key = model.keymap.key(Some(View::Pulse), "new-org");
+            let key = model.keymap.key(Some(View::Home), "new-org");
             let but = NEW_ORG
                 .availability(model)
                 .err()

@@ -41,7 +41,7 @@ pub fn queries(model: &Model) -> Result<Vec<Query>, String> {
 }
 
 fn target(item: &Item) -> Option<ObjectId> {
-    stores::of(item).map(|store| ObjectId::Store(store.org.clone(), store.code.clone()))
+    stores::as_store(item).map(|store| ObjectId::Store(store.org.clone(), store.code.clone()))
 }
 
 /// The labels of a listed store, if it has any and they have been read.

@@ -5,8 +5,8 @@ use std::time::Duration;
 use bailiwick_policy::issuer::{Algorithm, EmailVerification};
 
 use super::answers::none_runs;
+use super::home::NEW_ORG;
 use super::prelude::*;
-use super::pulse::NEW_ORG;
 use crate::cli::args::{
     IssuerFlags, IssuerVerb, OrgVerb, SubjectClaims, parse_approval, parse_till_claims,
 };

@@ -6,7 +6,7 @@ use bailiwick_policy::report::overview::PendingProposal;
 use bailiwick_rpc::api::{PreviewReply, PreviewRequest};
 
 use super::prelude::*;
-use super::{pending, pulse};
+use super::{home, pending};
 use crate::cli::args::Approve;
 use crate::console::stage::summary;
 
@@ -68,7 +68,7 @@ fn at(item: &Item, moment: impl FnOnce(&Proposal) -> Cell) -> Cell {
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
-    queries.extend(pulse::summary_query(model));
+    queries.extend(home::summary_query(model));
     Ok(queries)
 }
 
@@ -82,7 +82,7 @@ fn trail(model: &Model) -> Vec<String> {
 
 /// A proposal in words, if it is among those that the overview lists.
 fn described(model: &Model, id: RequestId) -> Option<&PendingProposal> {
-    let overview = pulse::summary(model)?.summary.as_ref()?;
+    let overview = home::summary(model)?.summary.as_ref()?;
     overview.proposals.items.iter().find(|proposal| proposal.id == id)
 }
 

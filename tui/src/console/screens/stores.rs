@@ -71,7 +71,7 @@ pub const TILLS: Tab = Tab::Rows {
     list: |chosen| {
         chosen
             .iter()
-            .find_map(|row| of(row))
+            .find_map(|row| as_store(row))
             .map(|store| List::Tills { store: Some(store.code.clone()) })
     },
     fields: &[
@@ -83,7 +83,7 @@ pub const TILLS: Tab = Tab::Rows {
 };
 
 /// The store in a row of a list.
-pub fn of(item: &Item) -> Option<&Arc<Store>> {
+pub fn as_store(item: &Item) -> Option<&Arc<Store>> {
     if let Item::Store { store, .. } = item { Some(store) } else { None }
 }
 

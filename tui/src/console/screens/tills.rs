@@ -64,7 +64,7 @@ pub fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Res
         known.insert(first, (reply.revision, None));
     }
     for item in &reply.window.items {
-        if let Some(store) = stores::of(item) {
+        if let Some(store) = stores::as_store(item) {
             known.insert(store.code.clone(), (reply.revision, Some(item.clone())));
         }
     }

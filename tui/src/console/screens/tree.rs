@@ -136,7 +136,9 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     if let Some(root) = &root {
         lists.push((root, parse_stores(&model.tree.filter)?));
     }
-    for branch in shown(model).into_iter().filter(|branch| Some(*branch) != root.as_ref()) {
+    for branch in
+        visible_branches(model).into_iter().filter(|branch| Some(*branch) != root.as_ref())
+    {
         lists.push((branch, (list(model, branch), String::new())));
     }
     for (branch, (list, text)) in lists {
@@ -202,7 +204,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         let inner = canvas.titled(area, title, "", true);
         return absent(canvas, inner, &load, true, ("", ""));
     }
-    let branches = shown(model).into_iter().map(|branch| key(model, branch));
+    let branches = visible_branches(model).into_iter().map(|branch| key(model, branch));
     let error =
         std::iter::once(QueryKey::Zones).chain(branches).find_map(|key| model.requests.error(key));
     let table = Table {
@@ -364,7 +366,7 @@ fn current(model: &Model) -> Option<&TreeRow> {
 }
 
 /// The branches whose children are on the screen. Only these are loaded, and read again.
-fn shown(model: &Model) -> BTreeSet<&ObjectId> {
+fn visible_branches(model: &Model) -> BTreeSet<&ObjectId> {
     let rows = model.tree.rows.iter().skip(model.cursor(View::Tree).top);
     rows.take(model.list_rows() + MARGIN_ROWS).filter_map(|row| row.of.as_ref()).collect()
 }

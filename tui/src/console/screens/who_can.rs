@@ -174,7 +174,7 @@ fn selected(model: &Model) -> Option<&Line> {
     if model.who_can.chooser.is_some() {
         return None;
     }
-    found(model)?.shown(model.cursor(View::WhoCan).at)
+    found(model)?.line_in_row(model.cursor(View::WhoCan).at)
 }
 
 /// The query whose reply is needed next for the current question.

@@ -17,7 +17,7 @@ use serde_bytes::ByteBuf;
 use super::schedule::Timing;
 use super::{Baseline, Phase, Secret, StagedId};
 use crate::cli::{quoted, to_words};
-use crate::console::screens::matrix::{Sheet, bundle_of, item_of};
+use crate::console::screens::grants::{Sheet, bundle_of, item_of};
 use crate::console::screens::{access_groups, bundles};
 use crate::sentence::{self, Names};
 use crate::show::{fields, object_of};

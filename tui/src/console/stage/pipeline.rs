@@ -229,7 +229,7 @@ pub fn confirm(model: &mut Model) {
     match &staged.phase {
         Phase::Previewed(previewed) => {
             let text = confirmation(model, staged, &previewed.reply);
-            let risk = Risk::of(&staged.command, &previewed.reply);
+            let risk = Risk::assess(&staged.command, &previewed.reply);
             Confirm::open_styled(model, text, risk, Act::Send(id));
         }
         Phase::Staged => model.confirming = Some(id),
@@ -291,15 +291,15 @@ fn write(sent: &Previewed, reason: Option<String>) -> Effect {
 fn remove(model: &mut Model, id: StagedId) {
     let cells = model.stage.get_mut(id).and_then(|staged| staged.cells.as_ref());
     if let Some(cells) = cells
-        .filter(|cells| cells.bundle.is_new && model.matrix.open.as_ref() == Some(&cells.bundle.id))
+        .filter(|cells| cells.bundle.is_new && model.grants.open.as_ref() == Some(&cells.bundle.id))
     {
         // The new bundle is discarded or has another id now, so its sheet is closed and Esc leads to the list.
         let list = cells.bundle.sheet().view;
-        model.matrix = Default::default();
+        model.grants = Default::default();
         model
             .history
             .iter_mut()
-            .filter(|view| **view == View::Matrix)
+            .filter(|view| **view == View::Grants)
             .for_each(|view| *view = list);
     }
     keeping_cursor(model, |stage| stage.remove(id));

@@ -23,7 +23,7 @@ pub enum Risk {
 }
 
 impl Risk {
-    pub fn of(command: &Command, reply: &PreviewReply) -> Self {
+    pub fn assess(command: &Command, reply: &PreviewReply) -> Self {
         let suspends_org = matches!(command, Command::Suspend { target: ObjectId::Org(_) });
         if suspends_org || is_large(&reply.impact) || is_irreversible(command, reply) {
             Self::Typed(name_to_type(command, reply))
@@ -94,7 +94,7 @@ mod tests {
     fn the_risk_grows_with_the_loss_and_never_with_the_gain() {
         let org = "acme".parse().expect("a code");
         let command = Command::SetDefault { org, group: None, observe: false };
-        let risk = |impact| Risk::of(&command, &PreviewReply { impact, ..Default::default() });
+        let risk = |impact| Risk::assess(&command, &PreviewReply { impact, ..Default::default() });
         let people = |subjects, lost| {
             let row = PeopleRow {
                 subjects,

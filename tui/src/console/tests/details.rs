@@ -282,7 +282,7 @@ fn a_permission_set_opens_on_its_grants() {
 fn only_the_cells_on_the_screen_are_edited_in_a_tree() {
     let mut driver = at(world(), View::Sets, "store desk");
     let staged = |driver: &Driver| -> Vec<(String, u8)> {
-        let open = driver.model.matrix.open.as_ref().expect("a set");
+        let open = driver.model.grants.open.as_ref().expect("a set");
         driver.model.stage.cells(open).iter().flat_map(|set| set.cells.keys().cloned()).collect()
     };
     driver.press("enter home space");

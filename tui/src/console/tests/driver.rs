@@ -30,8 +30,8 @@ use crate::testing::Fake;
 pub const GROUPS: QueryKey = QueryKey::Rows(View::Groups, 0);
 pub const STORES: QueryKey = QueryKey::Rows(View::Allocate, 0);
 pub const TARGETS: QueryKey = QueryKey::Rows(View::Allocate, 1);
-pub const SHEET: QueryKey = QueryKey::Data(View::Matrix, 0);
-pub const RESOURCES: QueryKey = QueryKey::Rows(View::Matrix, 0);
+pub const SHEET: QueryKey = QueryKey::Data(View::Grants, 0);
+pub const RESOURCES: QueryKey = QueryKey::Rows(View::Grants, 0);
 pub const ENDPOINTS: QueryKey = QueryKey::Rows(View::Endpoints, 0);
 
 /// A console and its cluster. The driver carries all messages between them.
@@ -255,7 +255,7 @@ impl Driver {
 
     /// The group whose matrix is open.
     pub fn sheet(&self) -> Option<String> {
-        match &self.model.matrix.open {
+        match &self.model.grants.open {
             Some(ObjectId::Group(_, group)) => Some(group.to_string()),
             _ => None,
         }

@@ -637,9 +637,9 @@ fn the_matrix_is_of_the_group_in_force_at_the_store() {
 fn esc_leads_from_pending_to_where_one_came_from() {
     let mut driver = Driver::settled();
     driver.press("2 end enter down b p esc");
-    assert_eq!(driver.model.view, View::Matrix);
+    assert_eq!(driver.model.view, View::Grants);
     driver.press("esc esc");
-    assert_eq!(driver.model.view, View::Pulse);
+    assert_eq!(driver.model.view, View::Home);
 }
 
 #[test]

@@ -14,7 +14,7 @@ mod jobs;
 mod labels;
 mod looped;
 mod matrices;
-mod meanwhile;
+mod races;
 mod random;
 mod records;
 mod reports;

@@ -254,7 +254,7 @@ fn run(steps: Vec<Step>, read_only: bool) {
     for _ in 0..12 {
         send(&mut driver, Msg::Input(event_of("esc")));
     }
-    assert_eq!(driver.model.view, View::Pulse);
+    assert_eq!(driver.model.view, View::Home);
     assert!(driver.model.overlay.is_none());
     if read_only {
         assert!(driver.world.arrived.borrow().is_empty());

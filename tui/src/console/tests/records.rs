@@ -163,7 +163,7 @@ const RECORDS: [View; 19] = [
     View::Jobs,
 ];
 
-fn shown(world: Fake, view: View, columns: u16, rows: u16) -> String {
+fn render(world: Fake, view: View, columns: u16, rows: u16) -> String {
     let mut driver = Driver::over(world);
     driver.size(columns, rows);
     driver.seconds(1);
@@ -179,7 +179,7 @@ fn with_data_at_four_sizes() {
         for (columns, rows) in SIZES {
             insta::assert_snapshot!(
                 format!("{view:?}-{columns}x{rows}").to_lowercase(),
-                shown(world.copy(), view, columns, rows)
+                render(world.copy(), view, columns, rows)
             );
         }
     }
@@ -189,7 +189,7 @@ fn with_data_at_four_sizes() {
 fn who_may_see_little_is_told_so() {
     let world = staffed();
     for view in View::ALL {
-        let screen = shown(world.copy().acting_as(id("tess-1")), *view, 80, 24);
+        let screen = render(world.copy().acting_as(id("tess-1")), *view, 80, 24);
         assert!(!screen.contains("to create one"), "{view:?}: {screen}");
         insta::assert_snapshot!(format!("not-yours-{view:?}").to_lowercase(), screen);
     }

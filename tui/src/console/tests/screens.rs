@@ -17,7 +17,7 @@ struct Way {
 
 const WAYS: [Way; 12] = [
     Way {
-        name: "pulse",
+        name: "home",
         go: |d| {
             d.seconds(24);
         },

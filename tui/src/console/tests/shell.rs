@@ -107,7 +107,7 @@ fn the_palette_finds_the_actions_of_other_screens() {
 #[test]
 fn the_palette_finds_objects_of_every_kind() {
     for (text, view) in
-        [("north-4/t1", View::Tills), ("flagship", View::Concepts), ("POS", View::Matrix)]
+        [("north-4/t1", View::Tills), ("flagship", View::Concepts), ("POS", View::Grants)]
     {
         let mut driver = Driver::settled();
         driver.press("8 :").type_text(text).press("enter");
@@ -141,7 +141,7 @@ fn the_mouse_selects_scrolls_and_opens_rows() {
     assert_eq!(records::pane(&driver.model), 1, "the click moves the focus to the groups");
     assert_eq!(driver.model.item().map(records::name_of).as_deref(), Some("Instore"));
     click(&mut driver, "Instore");
-    assert_eq!(driver.model.view, View::Matrix, "a second click opens the row");
+    assert_eq!(driver.model.view, View::Grants, "a second click opens the row");
 }
 
 #[test]

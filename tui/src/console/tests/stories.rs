@@ -14,7 +14,7 @@ use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::query::{QueryKey, REST_MS};
 use crate::console::screen::View;
 use crate::console::screens::allocate::marks_hidden;
-use crate::console::screens::pulse;
+use crate::console::screens::home;
 use crate::console::stage::Phase;
 use crate::console::update::update;
 use crate::console::widgets::dialog::Overlay;
@@ -41,7 +41,7 @@ fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
     driver.press("enter");
     assert_eq!(
         (driver.model.view, driver.sheet()),
-        (View::Matrix, Some("self-checkout".to_owned()))
+        (View::Grants, Some("self-checkout".to_owned()))
     );
     driver.press("/").type_text("points").press("enter b");
     assert!(driver.screen().contains("±Read+Write"), "{}", driver.screen());
@@ -502,13 +502,13 @@ fn somebody_elses_change_is_seen_and_freeze_holds_it_off() {
     assert!(driver.screen().contains("Weekend stalls"), "{}", driver.screen());
     driver.press("F").seconds(1);
     let latest =
-        |driver: &Driver| pulse::changes(&driver.model).first().map(|change| change.revision);
+        |driver: &Driver| home::changes(&driver.model).first().map(|change| change.revision);
     let frozen = latest(&driver);
     driver.world.given(rename("Market stalls"));
     driver.wake();
     driver.seconds(3);
     assert!(!driver.screen().contains("Market stalls") && driver.screen().contains("FROZEN"));
-    assert_eq!(latest(&driver), frozen, "nor does it come into Pulse");
+    assert_eq!(latest(&driver), frozen, "nor does it come into Home");
     driver.press("F");
     assert!(driver.screen().contains("Market stalls"));
     assert_eq!(latest(&driver), Some(driver.world.revision()));

@@ -125,7 +125,7 @@ impl Form {
     }
 
     pub fn field(&self, at: usize) -> Field {
-        Field::of(&self.words, self.lines.get(at).map_or("", |(flag, _)| flag))
+        Field::from_flag(&self.words, self.lines.get(at).map_or("", |(flag, _)| flag))
     }
 
     /// The focused field's text, split before its last value. A selected text is about to be

@@ -9,7 +9,7 @@ use super::canvas::{Canvas, tone, width};
 use super::figures::span_of;
 use crate::console::model::{Model, WAIT_CANCEL_MS, WAIT_MARK_MS};
 use crate::console::query::QueryKey;
-use crate::console::screens::pulse::is_operator;
+use crate::console::screens::home::is_operator;
 use crate::console::signed_out;
 
 /// Draws the header: the org, the environment, the node that answers, and the age of the data.

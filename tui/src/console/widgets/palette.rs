@@ -15,7 +15,7 @@ use crate::console::model::{Model, Tone};
 use crate::console::mouse::Target;
 use crate::console::query::{Query, QueryKey};
 use crate::console::screen::{View, open_tab};
-use crate::console::screens::matrix;
+use crate::console::screens::grants;
 use crate::console::screens::records::{name_of, show_filtered};
 use crate::console::text_input::TextInput;
 
@@ -182,7 +182,7 @@ fn objects(model: &Model, text: &str) -> Vec<Entry> {
             let is_exact = id.eq_ignore_ascii_case(text) || name.eq_ignore_ascii_case(text);
             let entry = if let Item::Group { .. } = item {
                 let item = item.clone();
-                Entry::new(name, kind, move |model, _| matrix::open_item(model, &item))
+                Entry::new(name, kind, move |model, _| grants::open_item(model, &item))
             } else {
                 let label = if name == id { name } else { format!("{id} {name}") };
                 Entry::new(label, kind, move |model, _| show_filtered(model, view, &id))

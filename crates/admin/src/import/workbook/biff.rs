@@ -47,7 +47,7 @@ pub(super) struct Formats {
 
 impl Formats {
     /// The custom number format of a cell, in the sheet with this index.
-    pub fn of(&self, sheet: usize, line: u64, column: usize) -> Option<&str> {
+    pub fn get(&self, sheet: usize, line: u64, column: usize) -> Option<&str> {
         let id = self.of_cell.get(&(*self.sheet_offsets.get(sheet)?, line, column))?;
         self.texts.get(id).map(String::as_str)
     }

@@ -44,7 +44,7 @@ impl Cell {
     }
 
     /// Converts one of calamine's values. `format` is the cell's number format.
-    pub(super) fn of(data: &Data, format: Option<&str>) -> Option<Self> {
+    pub(super) fn from_data(data: &Data, format: Option<&str>) -> Option<Self> {
         match data {
             Data::Empty => None,
             Data::String(text) => Self::new(text, CellType::Text),

@@ -32,7 +32,7 @@ pub(super) fn read(
             let (top, left) = position(range.start().unwrap_or_default());
             for (row, column, data) in range.used_cells() {
                 let (line, column) = (top + row as u64, left + column);
-                if let Some(cell) = Cell::of(data, formats.of(index, line, column)) {
+                if let Some(cell) = Cell::from_data(data, formats.get(index, line, column)) {
                     sheet.insert(line, column, cell, budget)?;
                 }
             }

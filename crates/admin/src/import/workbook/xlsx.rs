@@ -50,7 +50,7 @@ fn read_values(
         let data = Data::from(cell.get_value().clone());
         has_empty |= data == Data::Empty;
         let (line, column) = position(cell.get_position());
-        match (Cell::of(&data, format.map(|it| it.format_code.as_str())), &data) {
+        match (Cell::from_data(&data, format.map(|it| it.format_code.as_str())), &data) {
             (Some(cell), _) => sheet.insert(line, column, cell, budget)?,
             // Many cells can share one long blank string, and copying it takes time.
             (None, Data::String(blank)) => budget.spend(blank.len())?,

@@ -106,7 +106,7 @@ impl Backend {
             return Err(Failure::Method("POST"));
         }
         let (caller, principal) = self.authenticate(connection, &head.headers)?;
-        let tenant = Tenant::of(&principal);
+        let tenant = Tenant::from_viewer(&principal);
         let admission = self.pdp.admission();
         admission.admit_connection(tenant, &connection.slot).map_err(Error::from)?;
         let selection = selection::parse(&head.headers)?;

@@ -96,7 +96,7 @@ async fn list<K: Kind>(
     let entries: Vec<Entry> = later.by_ref().take(paging.limit).collect();
     let next_cursor = later.next().and(entries.last()).map(|last| Paging::cursor(&last.item.key()));
     let items = entries.iter().filter_map(K::view).collect();
-    Ok(Reply::of(&call, &snapshot, Page { items, next_cursor }))
+    Ok(Reply::from_snapshot(&call, &snapshot, Page { items, next_cursor }))
 }
 
 async fn link(

@@ -266,7 +266,7 @@ fn existing(snapshot: &Snapshot, org: &OrgCode, id: &IssuerId) -> Result<Issuer,
     find(snapshot, org, id).ok_or_else(|| Problem::not_found(format!("issuer:{id}")))
 }
 
-fn shown(applied: &Applied, org: &OrgCode, id: &IssuerId) -> Shown<Issuer> {
+fn represent(applied: &Applied, org: &OrgCode, id: &IssuerId) -> Shown<Issuer> {
     let tagged = Some(ObjectId::Settings(org.clone()));
     Shown { body: find(&applied.snapshot, org, id), tagged, location: None }
 }
@@ -285,7 +285,7 @@ async fn list(
     let items: Vec<Issuer> =
         later.by_ref().take(paging.limit).map(|it| Issuer::new(&snapshot, &org, it)).collect();
     let next_cursor = later.next().and(items.last()).map(|last| Paging::cursor(last.id.0.as_str()));
-    Ok(Reply::of(&call, &snapshot, Page { items, next_cursor }))
+    Ok(Reply::from_snapshot(&call, &snapshot, Page { items, next_cursor }))
 }
 
 async fn get(
@@ -327,7 +327,7 @@ async fn create(
 
 fn created(submitted: Submitted, org: &OrgCode, id: &IssuerId) -> Created<Issuer> {
     let location = Some(format!("/v1/orgs/{org}/issuers/{id}"));
-    submitted.created_with(|applied| Shown { location, ..shown(applied, org, id) })
+    submitted.created_with(|applied| Shown { location, ..represent(applied, org, id) })
 }
 
 async fn put(
@@ -352,7 +352,7 @@ async fn put(
     if creates {
         return Ok(created(submitted, &org, &id).or_written());
     }
-    Ok(submitted.written(|applied| shown(applied, &org, &id)))
+    Ok(submitted.written(|applied| represent(applied, &org, &id)))
 }
 
 async fn patch(
@@ -368,7 +368,7 @@ async fn patch(
         update.check(&ObjectId::Settings(org.clone()), true).await?;
         patch.apply(&current)?.into_command(snapshot, &org)
     };
-    Ok(update.submit_with(derive).await?.written(|applied| shown(applied, &org, &id)))
+    Ok(update.submit_with(derive).await?.written(|applied| represent(applied, &org, &id)))
 }
 
 async fn delete(

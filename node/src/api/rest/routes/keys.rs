@@ -107,7 +107,7 @@ async fn list<K: Kind>(
     let (mut entries, next_cursor) = page_of(&snapshot, &holder.id, &paging);
     snapshot.complete(&mut entries).await?;
     let items = entries.iter().filter_map(Credentials::view).collect();
-    Ok(Reply::of(&call, &snapshot, Page { items, next_cursor }))
+    Ok(Reply::from_snapshot(&call, &snapshot, Page { items, next_cursor }))
 }
 
 fn page_of(snapshot: &Snapshot, holder: &ObjectId, page: &Paging) -> (Vec<Entry>, Option<String>) {

@@ -110,7 +110,7 @@ impl Found {
     }
 
     /// The line in a row of the table.
-    pub fn shown(&self, row: usize) -> Option<&Line> {
+    pub fn line_in_row(&self, row: usize) -> Option<&Line> {
         self.line(*self.shown.get(row)?)
     }
 

@@ -106,7 +106,7 @@ pub struct Field {
 
 impl Field {
     /// The field for a flag or an argument of the command that starts with `words`.
-    pub fn of(words: &[String], flag: &str) -> Self {
+    pub fn from_flag(words: &[String], flag: &str) -> Self {
         let name = flag.trim_start_matches('-').replace('-', " ").to_lowercase();
         let noun = words.first().map_or("", String::as_str);
         let removes = words.get(2).is_some_and(|verb| verb == "remove");

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
-use super::{ROWS, last, outline, sheet, shown};
+use super::{ROWS, cell_state, last, outline, sheet};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::console::stage::CellEdit;
@@ -19,13 +19,13 @@ pub enum Selection {
 
 /// Selects cells, or ends a selection of the same kind.
 pub fn select(model: &mut Model, cells: Selection) {
-    let is_same = model.matrix.selection.as_ref().map(discriminant) == Some(discriminant(&cells));
-    model.matrix.selection = if is_same { None } else { Some(cells) };
+    let is_same = model.grants.selection.as_ref().map(discriminant) == Some(discriminant(&cells));
+    model.grants.selection = if is_same { None } else { Some(cells) };
 }
 
 pub fn select_range(model: &mut Model, _: &mut Effects) {
     if let Some(row) = model.item().map(Item::key) {
-        select(model, Selection::Range(row, model.matrix.column));
+        select(model, Selection::Range(row, model.grants.column));
     }
 }
 
@@ -35,8 +35,8 @@ pub fn selected(model: &Model) -> Result<BTreeSet<(String, u8)>, &'static str> {
     let (Some(list), Some(here)) = (model.lists.get(&ROWS), model.item()) else {
         return Ok(BTreeSet::new());
     };
-    let column = model.matrix.column;
-    let (rows, columns) = match &model.matrix.selection {
+    let column = model.grants.column;
+    let (rows, columns) = match &model.grants.selection {
         None => (vec![here.key()], column..=column),
         Some(Selection::Row) => (vec![here.key()], 0..=last(sheet(model).columns)),
         Some(Selection::Column) if list.is_whole() => {
@@ -54,15 +54,15 @@ pub fn selected(model: &Model) -> Result<BTreeSet<(String, u8)>, &'static str> {
 }
 
 pub fn cycle(model: &mut Model, _: &mut Effects) {
-    if let (Some(bundle), Some(row)) = (&model.matrix.bundle, model.item()) {
-        let (value, ..) = shown(model, bundle, &row.key(), model.matrix.column);
+    if let (Some(bundle), Some(row)) = (&model.grants.bundle, model.item()) {
+        let (value, ..) = cell_state(model, bundle, &row.key(), model.grants.column);
         set(model, Some((value + 1) % (last(sheet(model).values) + 1)));
     }
 }
 
 /// Stages a value for the selected cells; `None` discards what is staged for them.
 pub fn set(model: &mut Model, to: Option<u8>) {
-    let Some(bundle) = model.matrix.bundle.clone() else { return };
+    let Some(bundle) = model.grants.bundle.clone() else { return };
     let cells = match selected(model) {
         Ok(cells) => cells,
         Err(why) => return model.notify(Tone::Warn, why),

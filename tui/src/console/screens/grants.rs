@@ -28,9 +28,9 @@ use crate::console::effect::Effects;
 use crate::console::keys::Run;
 use crate::console::stage::{Bundle, CellEdit, Cells};
 
-pub const ROWS: QueryKey = QueryKey::Rows(View::Matrix, 0);
-const BUNDLE: QueryKey = QueryKey::Data(View::Matrix, 0);
-const BEFORE: QueryKey = QueryKey::Data(View::Matrix, 1);
+pub const ROWS: QueryKey = QueryKey::Rows(View::Grants, 0);
+const BUNDLE: QueryKey = QueryKey::Data(View::Grants, 0);
+const BEFORE: QueryKey = QueryKey::Data(View::Grants, 1);
 pub const TICKS: &[&str] = &["", "✓"];
 
 /// The properties of a kind of bundle.
@@ -78,7 +78,7 @@ fn last(texts: &[&str]) -> u8 {
 
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
-pub struct Matrix {
+pub struct Grants {
     /// The bundle that is open; a store until it is known which group is in force there.
     pub open: Option<ObjectId>,
     /// The open bundle, as it was read last.
@@ -110,7 +110,7 @@ pub static SCREEN: Screen = Screen {
     item: outline::selected_row,
     open: |model, _| open_in_force(model),
     pane: column,
-    close: |model| model.matrix.selection.take().is_some() || model.matrix.beside.take().is_some(),
+    close: |model| model.grants.selection.take().is_some() || model.grants.beside.take().is_some(),
     trail,
     draw: draw::draw,
     command_line: equivalent_command,
@@ -254,7 +254,7 @@ pub const EDIT: Binding =
 /// The open bundle, or the one under the cursor.
 pub fn bundle(model: &Model) -> Option<Bundle> {
     match model.view {
-        View::Matrix | View::Endpoints => model.matrix.bundle.clone(),
+        View::Grants | View::Endpoints => model.grants.bundle.clone(),
         _ => bundle_of(model.item()?),
     }
 }
@@ -273,7 +273,7 @@ pub fn can_edit(model: &Model) -> Result<(), &'static str> {
 
 /// The sheet of the open bundle, or else that of access groups.
 fn sheet(model: &Model) -> &'static Sheet {
-    model.matrix.bundle.as_ref().map_or(&access_groups::SHEET, Bundle::sheet)
+    model.grants.bundle.as_ref().map_or(&access_groups::SHEET, Bundle::sheet)
 }
 
 /// The bundle in a row of a list; none if no sheet can edit the row's object.
@@ -310,29 +310,29 @@ pub fn open_item(model: &mut Model, item: &Item) {
 
 pub fn open_bundle(model: &mut Model, bundle: Bundle) {
     open_id(model, bundle.id.clone());
-    model.matrix.bundle = Some(bundle);
+    model.grants.bundle = Some(bundle);
 }
 
 fn open_id(model: &mut Model, id: ObjectId) {
-    if model.matrix.open.as_ref() != Some(&id) {
+    if model.grants.open.as_ref() != Some(&id) {
         [BUNDLE, BEFORE].into_iter().for_each(|key| model.requests.forget(key));
         // Another kind of bundle has other rows.
         let alike =
-            model.matrix.open.as_ref().is_some_and(|open| discriminant(open) == discriminant(&id));
+            model.grants.open.as_ref().is_some_and(|open| discriminant(open) == discriminant(&id));
         if !alike {
             model.lists.remove(&ROWS);
             model.requests.forget(ROWS);
-            model.filters.remove(&View::Matrix);
+            model.filters.remove(&View::Grants);
         }
-        model.cursors.remove(&View::Matrix);
-        model.matrix = Matrix {
+        model.cursors.remove(&View::Grants);
+        model.grants = Grants {
             open: Some(id),
-            column: if alike { model.matrix.column } else { 0 },
-            granted_only: alike && model.matrix.granted_only,
-            ..Matrix::default()
+            column: if alike { model.grants.column } else { 0 },
+            granted_only: alike && model.grants.granted_only,
+            ..Grants::default()
         };
     }
-    go(model, View::Matrix);
+    go(model, View::Grants);
 }
 
 /// Opens the sheet of the bundle under the cursor, or of the group in force for what the cursor is on. If that can't have a
@@ -345,8 +345,8 @@ pub fn open_in_force(model: &mut Model) {
         }
         Some(item) if bundle_of(&item).is_some() => open_item(model, &item),
         _ => {
-            go(model, View::Matrix);
-            if model.matrix.open.is_none() {
+            go(model, View::Grants);
+            if model.grants.open.is_none() {
                 pick(model, "Open the grants of", open_item);
             }
         }
@@ -367,7 +367,12 @@ fn pick(model: &mut Model, title: &'static str, picked: fn(&mut Model, &Item)) {
 }
 
 /// The value of a cell and what it is narrowed to (AG-6), as staged or else as committed, and whether it is staged.
-pub fn shown(model: &Model, bundle: &Bundle, row: &str, column: u8) -> (u8, Option<Narrow>, bool) {
+pub fn cell_state(
+    model: &Model,
+    bundle: &Bundle,
+    row: &str,
+    column: u8,
+) -> (u8, Option<Narrow>, bool) {
     let kept = || access_groups::narrowed(&bundle.item, row, column);
     match model.stage.cells(&bundle.id).and_then(|cells| cells.cells.get(&(row.to_owned(), column)))
     {
@@ -378,26 +383,26 @@ pub fn shown(model: &Model, bundle: &Bundle, row: &str, column: u8) -> (u8, Opti
 }
 
 fn awaits(model: &Model) -> Option<QueryKey> {
-    (model.matrix.open.is_some() && model.matrix.bundle.is_none()).then_some(BUNDLE)
+    (model.grants.open.is_some() && model.grants.bundle.is_none()).then_some(BUNDLE)
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    let Some(id) = &model.matrix.open else { return Ok(Vec::new()) };
+    let Some(id) = &model.grants.open else { return Ok(Vec::new()) };
     let mut queries = Vec::new();
-    if !model.matrix.bundle.as_ref().is_some_and(|bundle| bundle.is_new) {
+    if !model.grants.bundle.as_ref().is_some_and(|bundle| bundle.is_new) {
         queries.push(Query::read(BUNDLE, Read::Get(id.clone(), model.at()), Fresh::OnChange));
     }
     if matches!(id, ObjectId::Store(..)) {
         return Ok(queries);
     }
     let rows = sheet(model).rows.clone();
-    queries.push(Query::rows(model, ROWS, rows, model.filter_text(View::Matrix)));
-    if model.matrix.is_going_back {
+    queries.push(Query::rows(model, ROWS, rows, model.filter_text(View::Grants)));
+    if model.grants.is_going_back {
         let query = AuditQuery {
             org: model.org.clone(),
             object: Some(id.clone()),
             max: 1,
-            cursor: model.matrix.beside.as_ref().and_then(|(_, before)| *before),
+            cursor: model.grants.beside.as_ref().and_then(|(_, before)| *before),
             at: model.at(),
             ..AuditQuery::default()
         };
@@ -409,24 +414,24 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 fn respond(model: &mut Model, _: QueryKey, _: &Read, result: Result<Response, CallError>) {
     match result {
         Ok(Response::Audit(reply)) => {
-            model.matrix.is_going_back = false;
+            model.grants.is_going_back = false;
             match reply.entries.first().and_then(|entry| version_before(model, entry)) {
                 None => model.notify(Tone::Warn, "no earlier version is available"),
-                before => model.matrix.beside = before,
+                before => model.grants.beside = before,
             }
         }
         Ok(Response::Get(GetReply { item: Item::Store { group, .. }, .. })) => {
-            let awaited = model.matrix.open.take_if(|id| matches!(id, ObjectId::Store(..)));
+            let awaited = model.grants.open.take_if(|id| matches!(id, ObjectId::Store(..)));
             // The operator may have gone elsewhere.
-            if awaited.is_some() && model.view == View::Matrix {
+            if awaited.is_some() && model.view == View::Grants {
                 open_group(model, group.map(|(id, _)| id));
             }
         }
         Ok(Response::Get(reply)) => {
             if let Some(bundle) = bundle_of(&reply.item)
-                && Some(&bundle.id) == model.matrix.open.as_ref()
+                && Some(&bundle.id) == model.grants.open.as_ref()
             {
-                model.matrix.bundle = Some(bundle);
+                model.grants.bundle = Some(bundle);
             }
         }
         _ => {}
@@ -435,24 +440,24 @@ fn respond(model: &mut Model, _: QueryKey, _: &Read, result: Result<Response, Ca
 
 /// The open bundle as it was before an audit entry, with the entry's revision.
 fn version_before(model: &Model, entry: &AuditEntry) -> Option<(Bundle, Option<Revision>)> {
-    let change = entry.changes.iter().find(|change| change.id() == model.matrix.open)?;
+    let change = entry.changes.iter().find(|change| change.id() == model.grants.open)?;
     Some((bundle_of(&item_of(change.before.clone()?)?)?, Some(entry.revision)))
 }
 
 fn column(model: &mut Model) -> (&mut u8, u8) {
     let last = last(sheet(model).columns);
-    (&mut model.matrix.column, last)
+    (&mut model.grants.column, last)
 }
 
 fn trail(model: &Model) -> Vec<String> {
     let mut trail = vec![sheet(model).view.title().to_owned()];
-    trail.extend(model.matrix.bundle.as_ref().map(|bundle| bundle.name.to_string()));
-    trail.push(View::Matrix.title().to_owned());
+    trail.extend(model.grants.bundle.as_ref().map(|bundle| bundle.name.to_string()));
+    trail.push(View::Grants.title().to_owned());
     trail
 }
 
 fn equivalent_command(model: &Model) -> Option<Vec<String>> {
-    let open = model.matrix.open.as_ref()?.to_string();
+    let open = model.grants.open.as_ref()?.to_string();
     let (kind, id) = open.split_once(':')?;
     Some(of_org(model.org.as_ref(), &[kind, "show", id]))
 }
@@ -470,11 +475,11 @@ fn open_row(model: &mut Model, _: &mut Effects) {
 }
 
 fn compare_with(model: &mut Model, item: &Item) {
-    model.matrix.beside = bundle_of(item).map(|bundle| (bundle, None));
+    model.grants.beside = bundle_of(item).map(|bundle| (bundle, None));
 }
 
 fn has_earlier_version(model: &Model) -> Result<(), &'static str> {
-    match &model.matrix.bundle {
+    match &model.grants.bundle {
         Some(bundle) if !bundle.is_new => Ok(()),
         _ => Err("no earlier version exists"),
     }
@@ -482,5 +487,5 @@ fn has_earlier_version(model: &Model) -> Result<(), &'static str> {
 
 fn load_earlier_version(model: &mut Model, _: &mut Effects) {
     model.requests.forget(BEFORE);
-    model.matrix.is_going_back = true;
+    model.grants.is_going_back = true;
 }

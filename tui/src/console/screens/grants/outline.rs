@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{ROWS, last, shown};
+use super::{ROWS, cell_state, last};
 use crate::console::effect::Effects;
 use crate::console::listing::Listing;
 use crate::console::screens::prelude::*;
@@ -66,17 +66,17 @@ struct RowState {
 
 /// Rebuilds the outline, and keeps its cursor and the list's cursor on the same row.
 pub fn refresh(model: &mut Model) {
-    let old = model.matrix.outline.take();
+    let old = model.grants.outline.take();
     let Some(mut outline) = build(model) else { return };
     let Some(list) = model.lists.get_mut(&ROWS) else { return };
-    let cursor = model.cursors.entry(View::Matrix).or_default();
+    let cursor = model.cursors.entry(View::Grants).or_default();
     let (entries, in_list) = (&outline.entries, list.current().map(Item::key));
     let at = match old {
         Some(old) if old.list_cursor == in_list => {
             let here = old.entries.get(cursor.at);
             here.and_then(|here| entries.iter().position(|new| new.is_same(here)))
         }
-        None if !model.matrix.granted_only => {
+        None if !model.grants.granted_only => {
             entries.iter().position(|entry| entry.key() == outline.first_granted.as_ref())
         }
         // A new filter moves the list's cursor to the best match.
@@ -92,11 +92,11 @@ pub fn refresh(model: &mut Model) {
         list.cursor = *at;
     }
     outline.list_cursor = list.current().map(Item::key);
-    model.matrix.outline = Some(outline);
+    model.grants.outline = Some(outline);
 }
 
 pub fn focus(model: &Model) -> Focus {
-    match &model.matrix.outline {
+    match &model.grants.outline {
         // Keys that are typed ahead wait for the rows of a new filter.
         Some(outline) if !model.lists.get(&ROWS).is_some_and(Listing::is_expected) => {
             Focus::Rows(outline.entries.len())
@@ -107,8 +107,8 @@ pub fn focus(model: &Model) -> Focus {
 
 /// The row under the cursor; none on a heading.
 pub fn selected_row(model: &Model) -> Option<&Item> {
-    let Some(outline) = &model.matrix.outline else { return model.row(ROWS) };
-    match outline.entries.get(model.cursor(View::Matrix).at)? {
+    let Some(outline) = &model.grants.outline else { return model.row(ROWS) };
+    match outline.entries.get(model.cursor(View::Grants).at)? {
         Entry::Row(at, _) => model.rows(ROWS).get(*at),
         Entry::Heading(_) => None,
     }
@@ -116,7 +116,7 @@ pub fn selected_row(model: &Model) -> Option<&Item> {
 
 /// The keys of the rows that pass the filter and the switch.
 pub fn listed_keys(model: &Model) -> Vec<String> {
-    match &model.matrix.outline {
+    match &model.grants.outline {
         Some(outline) => outline.listed.clone(),
         None => model.rows(ROWS).iter().map(Item::key).collect(),
     }
@@ -124,7 +124,7 @@ pub fn listed_keys(model: &Model) -> Vec<String> {
 
 /// The keys of the unfolded rows between two rows, inclusive; none if either is not shown.
 pub fn keys_between(model: &Model, one: &str, other: &str) -> Option<Vec<String>> {
-    let keys: Vec<String> = match &model.matrix.outline {
+    let keys: Vec<String> = match &model.grants.outline {
         Some(outline) => outline.entries.iter().filter_map(Entry::key).cloned().collect(),
         None => listed_keys(model),
     };
@@ -142,8 +142,8 @@ pub fn can_filter(model: &Model) -> Result<(), &'static str> {
 }
 
 pub fn toggle_granted_only(model: &mut Model, _: &mut Effects) {
-    model.matrix.granted_only = !model.matrix.granted_only;
-    model.matrix.toggled.clear();
+    model.grants.granted_only = !model.grants.granted_only;
+    model.grants.toggled.clear();
 }
 
 pub fn can_fold(model: &Model) -> Result<(), &'static str> {
@@ -154,20 +154,20 @@ pub fn can_fold(model: &Model) -> Result<(), &'static str> {
 pub fn fold(model: &mut Model) {
     let Some((at, name)) = nearest_heading(model) else { return };
     let key = fold_key(model, &name);
-    if !model.matrix.toggled.remove(&key) {
-        model.matrix.toggled.insert(key);
+    if !model.grants.toggled.remove(&key) {
+        model.grants.toggled.insert(key);
     }
-    model.cursors.entry(View::Matrix).or_default().at = at;
+    model.cursors.entry(View::Grants).or_default().at = at;
 }
 
 /// A fold belongs to a filter, so that a new filter shows all of its matches.
 fn fold_key(model: &Model, group: &str) -> String {
-    format!("{group}\n{}", model.filter_text(View::Matrix))
+    format!("{group}\n{}", model.filter_text(View::Grants))
 }
 
 fn nearest_heading(model: &Model) -> Option<(usize, String)> {
-    let entries = model.matrix.outline.as_ref()?.entries.iter().enumerate();
-    entries.take(model.cursor(View::Matrix).at + 1).rev().find_map(|(at, entry)| match entry {
+    let entries = model.grants.outline.as_ref()?.entries.iter().enumerate();
+    entries.take(model.cursor(View::Grants).at + 1).rev().find_map(|(at, entry)| match entry {
         Entry::Heading(heading) => Some((at, heading.name.clone())),
         Entry::Row(..) => None,
     })
@@ -178,8 +178,8 @@ fn is_complete(list: &Listing) -> bool {
 }
 
 fn build(model: &Model) -> Option<Outline> {
-    let (bundle, list) = (model.matrix.bundle.as_ref()?, model.lists.get(&ROWS)?);
-    let (sheet, granted_only) = (bundle.sheet(), model.matrix.granted_only);
+    let (bundle, list) = (model.grants.bundle.as_ref()?, model.lists.get(&ROWS)?);
+    let (sheet, granted_only) = (bundle.sheet(), model.grants.granted_only);
     let is_grouped = (sheet.group)(list.rows.first()?).is_some();
     if !is_complete(list) || !is_grouped && !granted_only {
         return None;
@@ -201,7 +201,7 @@ fn build(model: &Model) -> Option<Outline> {
     let mut outline =
         Outline { first_granted: first.map(|row| row.key.clone()), ..Outline::default() };
     for (name, mut rows) in groups {
-        let is_toggled = model.matrix.toggled.contains(&fold_key(model, name));
+        let is_toggled = model.grants.toggled.contains(&fold_key(model, name));
         let is_open = (opens_all || has_grants(&rows)) != is_toggled;
         let heading = Heading {
             name: name.to_owned(),
@@ -229,10 +229,10 @@ fn row_state(model: &Model, bundle: &Bundle, at: usize, key: String) -> RowState
     let sheet = bundle.sheet();
     let mut row = RowState { at, key, is_granted: false, was_granted: false, is_staged: false };
     for column in 0..=last(sheet.columns) {
-        let (value, _, is_staged) = shown(model, bundle, &row.key, column);
+        let (value, _, is_staged) = cell_state(model, bundle, &row.key, column);
         let grants = |bundle: &Bundle| (sheet.value)(&bundle.item, &row.key, column) > 0;
         let is_committed = if is_staged { grants(bundle) } else { value > 0 };
-        let is_beside = model.matrix.beside.as_ref().is_some_and(|(other, _)| grants(other));
+        let is_beside = model.grants.beside.as_ref().is_some_and(|(other, _)| grants(other));
         row.is_granted |= value > 0;
         row.was_granted |= is_committed || is_beside;
         row.is_staged |= is_staged;

@@ -1,4 +1,4 @@
-//! A small service for tests, which can be put behind either door.
+//! A small service for tests, which can be put behind either listener.
 
 use std::fmt::Debug;
 use std::future::Future;
@@ -30,11 +30,11 @@ use tokio_util::sync::CancellationToken;
 /// Longer than anything here takes; a test that needs it has failed.
 pub const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Memory that large messages at a door may take together.
+/// Memory that large messages at a listener may take together.
 pub const LARGE_KIB_MAX: usize = 16 * 1024;
 
 #[tarpc::service]
-pub trait Toy {
+pub trait Sample {
     async fn echo(text: String) -> String;
     async fn who() -> String;
     async fn sized(bytes: usize) -> ByteBuf;
@@ -43,9 +43,9 @@ pub trait Toy {
 }
 
 #[derive(Clone)]
-struct ToyServer(String);
+struct SampleServer(String);
 
-impl Toy for ToyServer {
+impl Sample for SampleServer {
     async fn echo(self, _: Context, text: String) -> String {
         text
     }
@@ -64,17 +64,17 @@ impl Toy for ToyServer {
 }
 
 /// Lets in the callers that the test allows.
-pub struct ToyHandler<I> {
+pub struct SampleHandler<I> {
     pub admit: fn(&I) -> Result<(), Refusal>,
     /// For large messages of all connections.
     pub room: Arc<Semaphore>,
 }
 
-impl<I: Debug + Send + Sync + 'static> Handler<I> for ToyHandler<I> {
+impl<I: Debug + Send + Sync + 'static> Handler<I> for SampleHandler<I> {
     type Admitted = ();
 
     fn services(&self) -> &[&'static str] {
-        &["toy", "game"]
+        &["sample", "game"]
     }
     fn admit(&self, _: &ClientHello, who: &I) -> Result<(), Refusal> {
         (self.admit)(who)
@@ -85,7 +85,7 @@ impl<I: Debug + Send + Sync + 'static> Handler<I> for ToyHandler<I> {
             decoder: Handle::current(),
             on_exceeded: Arc::new(|| {}),
         });
-        let server = ToyServer(format!("{:?}", connection.who));
+        let server = SampleServer(format!("{:?}", connection.who));
         Box::pin(connection.run(server.serve()))
     }
 }
@@ -100,8 +100,8 @@ impl Pki {
     pub fn new(cluster: &str) -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let folder =
-            std::env::temp_dir().join(format!("bailiwick-doors-{}-{number}", std::process::id()));
+        let folder = std::env::temp_dir()
+            .join(format!("bailiwick-listeners-{}-{number}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let authority = Authority::create(cluster).unwrap();
         authority.write(&folder).unwrap();
@@ -147,7 +147,7 @@ impl Drop for Pki {
     }
 }
 
-/// A door that accepts connections.
+/// A listener that accepts connections.
 pub struct Open {
     pub addr: String,
     pub stats: Arc<Stats>,
@@ -165,7 +165,7 @@ pub async fn open<T: ServerTls>(
     let (stats, stop) = (Arc::new(Stats::default()), CancellationToken::new());
     let us =
         NodeName { node: 1, cluster: "demo".into(), version: "0".into(), folder: String::new() };
-    let handler = Arc::new(ToyHandler { admit, room: Arc::new(Semaphore::new(LARGE_KIB_MAX)) });
+    let handler = Arc::new(SampleHandler { admit, room: Arc::new(Semaphore::new(LARGE_KIB_MAX)) });
     let task = tokio::spawn(serve_connections(
         listener,
         tls,
@@ -178,7 +178,7 @@ pub async fn open<T: ServerTls>(
     Open { addr, stats, stop, task }
 }
 
-/// Opens a door for callers, which need a certificate or a token.
+/// Opens a listener for callers, which need a certificate or a token.
 pub async fn open_callers(pki: &Pki, limits: Limits) -> Open {
     let tls = Arc::new(CallerTls::load(&pki.node(1)).unwrap());
     open(tls, limits, |who: &CallerIdentity| match who {
@@ -194,7 +194,7 @@ pub async fn open_peers(tls: Arc<PeerTls>) -> Open {
     open(tls, Limits::default(), |_: &PeerIdentity| Ok(())).await
 }
 
-pub async fn call_door(
+pub async fn connect_as_caller(
     open: &Open,
     ca: &std::path::Path,
     own: Option<&KeyFiles>,
@@ -204,16 +204,16 @@ pub async fn call_door(
     connect(&Tcp, &open.addr, tls, server_name_of(&open.addr).unwrap(), &hello).await
 }
 
-pub fn toy() -> ClientHello {
-    ClientHello::new("toy", "test")
+pub fn hello() -> ClientHello {
+    ClientHello::new("sample", "test")
 }
 
 pub fn token() -> Option<Token> {
     Some(Token::parse("bw_test").unwrap())
 }
 
-pub fn client(connected: Connected) -> ToyClient {
-    ToyClient::new(connected.client_config(), connected.transport()).spawn()
+pub fn client(connected: Connected) -> SampleClient {
+    SampleClient::new(connected.client_config(), connected.transport()).spawn()
 }
 
 pub fn soon() -> Context {

@@ -10,7 +10,7 @@ use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::server::Limits;
 use bailiwick_rpc::tls::{NodeFiles, ServerTls};
 
-use crate::toy::*;
+use crate::fixture::*;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
@@ -30,13 +30,13 @@ fn refused(tls: &NodeTls, told: &str) {
 }
 
 #[tokio::test]
-async fn both_doors_and_calls_to_other_nodes_take_the_new_certificate() {
+async fn both_listeners_and_calls_to_other_nodes_take_the_new_certificate() {
     let (pki, other) = (Pki::new("demo"), Pki::new("demo"));
     let files = pki.node(1);
     let tls = load(&files);
     let callers = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
     let peers = open_peers(tls.peers().clone()).await;
-    let before = client(call_door(&callers, &pki.ca(), None, toy()).await.unwrap());
+    let before = client(connect_as_caller(&callers, &pki.ca(), None, hello()).await.unwrap());
     assert!(!tls.renew().unwrap(), "nothing has changed");
 
     // Another authority takes over: the files change under the same names.
@@ -49,18 +49,18 @@ async fn both_doors_and_calls_to_other_nodes_take_the_new_certificate() {
         fs::copy(from, to).unwrap();
     }
     assert!(tls.renew().unwrap());
-    call_door(&callers, &other.ca(), None, toy()).await.unwrap();
+    connect_as_caller(&callers, &other.ca(), None, hello()).await.unwrap();
     let second = other.peer_tls(2);
-    connect(&Tcp, &peers.addr, second.client_config(), second.server_name(1).unwrap(), &toy())
+    connect(&Tcp, &peers.addr, second.client_config(), second.server_name(1).unwrap(), &hello())
         .await
         .unwrap();
-    let door_of_second = open_peers(second.clone()).await;
+    let listener_of_second = open_peers(second.clone()).await;
     connect(
         &Tcp,
-        &door_of_second.addr,
+        &listener_of_second.addr,
         tls.peers().client_config(),
         second.server_name(2).unwrap(),
-        &toy(),
+        &hello(),
     )
     .await
     .unwrap();
@@ -73,7 +73,7 @@ async fn wrong_files_change_nothing_and_are_told() {
     let (pki, other) = (Pki::new("demo"), Pki::new("demo"));
     let files = pki.node(1);
     let tls = load(&files);
-    let door = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
+    let listener = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
     let now = SystemTime::now();
 
     fs::write(&files.own.certificate, "rubbish").unwrap();
@@ -90,12 +90,12 @@ async fn wrong_files_change_nothing_and_are_told() {
     refused(&tls, "is for `n2.demo.bailiwick.internal`");
     pki.keep(&other.authority.issue_node(1, &["127.0.0.1"]).unwrap(), "n1");
     refused(&tls, "not signed by a CA that this node trusts");
-    call_door(&door, &pki.ca(), None, toy()).await.unwrap();
+    connect_as_caller(&listener, &pki.ca(), None, hello()).await.unwrap();
 
     pki.keep(&next, "n1");
     assert!(tls.renew().unwrap());
     assert_eq!(tls.fault(), None);
-    call_door(&door, &pki.ca(), None, toy()).await.unwrap();
+    connect_as_caller(&listener, &pki.ca(), None, hello()).await.unwrap();
 }
 
 #[tokio::test]
@@ -127,11 +127,11 @@ async fn a_node_starts_with_a_certificate_that_has_ended_and_takes_the_next() {
     let own = pki.keep(&issued(&pki, now - 2 * DAY, now - DAY), "n1");
     let tls = load(&NodeFiles { ca: pki.ca(), own });
     assert!(tls.expiry().notice(now).is_some_and(|told| told.contains("n1.pem` expired on ")));
-    let door = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
-    assert!(call_door(&door, &pki.ca(), None, toy()).await.is_err());
+    let listener = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
+    assert!(connect_as_caller(&listener, &pki.ca(), None, hello()).await.is_err());
     pki.keep(&issued(&pki, now - DAY, now + 90 * DAY), "n1");
     assert!(tls.renew().unwrap());
-    call_door(&door, &pki.ca(), None, toy()).await.unwrap();
+    connect_as_caller(&listener, &pki.ca(), None, hello()).await.unwrap();
 }
 
 #[test]
@@ -151,7 +151,7 @@ async fn an_authority_that_lasts_longer_is_the_same_to_those_it_has_signed_for()
     let pki = Pki::new("demo");
     let files = pki.node(1);
     let tls = load(&files);
-    let door = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
+    let listener = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
     let old = pki.folder.join("old.pem");
     fs::copy(pki.ca(), &old).unwrap();
 
@@ -159,8 +159,8 @@ async fn an_authority_that_lasts_longer_is_the_same_to_those_it_has_signed_for()
     assert_ne!(fs::read(pki.ca()).unwrap(), fs::read(&old).unwrap());
     assert!(tls.renew().unwrap());
     for ca in [&old, &pki.ca()] {
-        call_door(&door, ca, None, toy()).await.unwrap();
+        connect_as_caller(&listener, ca, None, hello()).await.unwrap();
     }
     let (before, _) = pki.operator("alice");
-    call_door(&door, &old, Some(&before), toy()).await.unwrap();
+    connect_as_caller(&listener, &old, Some(&before), hello()).await.unwrap();
 }

@@ -14,16 +14,16 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use crate::toy::*;
+use crate::fixture::*;
 
 /// Connects by TLS as a caller, and sends nothing yet.
-async fn raw(pki: &Pki, door: &Open) -> TlsStream<TcpStream> {
+async fn raw(pki: &Pki, listener: &Open) -> TlsStream<TcpStream> {
     let tls = caller_client_config(&pki.ca(), None).unwrap();
     let socket = TcpSocket::new_v4().unwrap();
-    // What isn't read stays at the door.
+    // What isn't read stays at the listener.
     socket.set_recv_buffer_size(16 * 1024).unwrap();
-    let tcp = socket.connect(door.addr.parse().unwrap()).await.unwrap();
-    TlsConnector::from(tls).connect(server_name_of(&door.addr).unwrap(), tcp).await.unwrap()
+    let tcp = socket.connect(listener.addr.parse().unwrap()).await.unwrap();
+    TlsConnector::from(tls).connect(server_name_of(&listener.addr).unwrap(), tcp).await.unwrap()
 }
 
 async fn send(io: &mut TlsStream<TcpStream>, body: &[u8]) {
@@ -44,18 +44,20 @@ fn pack(value: &impl Serialize) -> Vec<u8> {
 }
 
 /// Connects by TLS and sends a valid preface. The test decides what follows.
-async fn raw_let_in(pki: &Pki, door: &Open) -> TlsStream<TcpStream> {
-    let mut io = raw(pki, door).await;
-    send(&mut io, &pack(&toy().with_token(token()))).await;
+async fn raw_let_in(pki: &Pki, listener: &Open) -> TlsStream<TcpStream> {
+    let mut io = raw(pki, listener).await;
+    send(&mut io, &pack(&hello().with_token(token()))).await;
     match rmp_serde::from_slice(&receive(&mut io).await.unwrap()).unwrap() {
         ServerHello::Accepted(_) => io,
         ServerHello::Refused(refusal) => panic!("{refusal}"),
     }
 }
 
-async fn someone_polite_is_served(pki: &Pki, door: &Open) {
-    let polite = client(call_door(door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
-    assert_eq!(polite.echo(soon(), "hello".into()).await.unwrap(), "hello");
+async fn another_client_is_served(pki: &Pki, listener: &Open) {
+    let other = client(
+        connect_as_caller(listener, &pki.ca(), None, hello().with_token(token())).await.unwrap(),
+    );
+    assert_eq!(other.echo(soon(), "hello".into()).await.unwrap(), "hello");
 }
 
 #[derive(Serialize)]
@@ -92,19 +94,19 @@ enum Method {
 #[tokio::test]
 async fn an_absurd_deadline_is_served_like_any_other() {
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits::default()).await;
-    let mut io = raw_let_in(&pki, &door).await;
+    let listener = open_callers(&pki, Limits::default()).await;
+    let mut io = raw_let_in(&pki, &listener).await;
     send(&mut io, &pack(&request(1, Method::Echo { text: "for ever" }))).await;
     let answer = receive(&mut io).await.unwrap();
     assert!(String::from_utf8_lossy(&answer).contains("for ever"));
-    someone_polite_is_served(&pki, &door).await;
+    another_client_is_served(&pki, &listener).await;
 }
 
 #[tokio::test]
 async fn an_unknown_method_fails_its_own_call_only() {
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits::default()).await;
-    let mut io = raw_let_in(&pki, &door).await;
+    let listener = open_callers(&pki, Limits::default()).await;
+    let mut io = raw_let_in(&pki, &listener).await;
     for id in 1..200 {
         send(&mut io, &pack(&request(id, Method::Sing { song: "la" }))).await;
     }
@@ -119,20 +121,21 @@ async fn an_unknown_method_fails_its_own_call_only() {
 #[tokio::test]
 async fn a_frame_too_large_ends_its_connection_only() {
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits::default()).await;
-    let mut io = raw_let_in(&pki, &door).await;
+    let listener = open_callers(&pki, Limits::default()).await;
+    let mut io = raw_let_in(&pki, &listener).await;
     io.write_u32(FRAME_BYTES_MAX as u32 + 1).await.unwrap();
     io.flush().await.unwrap();
     assert!(within("the connection ends", receive(&mut io)).await.is_err());
-    someone_polite_is_served(&pki, &door).await;
+    another_client_is_served(&pki, &listener).await;
 }
 
 #[tokio::test]
 async fn messages_too_large_fail_their_own_calls_either_way() {
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits::default()).await;
-    let client =
-        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let listener = open_callers(&pki, Limits::default()).await;
+    let client = client(
+        connect_as_caller(&listener, &pki.ca(), None, hello().with_token(token())).await.unwrap(),
+    );
     let sent = client.measure(soon(), vec![0; FRAME_BYTES_MAX + 1].into()).await.unwrap_err();
     assert!(format!("{sent:?}").contains("TooLarge"), "{sent:?}");
     let answered = client.sized(soon(), FRAME_BYTES_MAX).await.unwrap_err();
@@ -151,17 +154,18 @@ async fn messages_too_large_fail_their_own_calls_either_way() {
 async fn answers_that_nobody_reads_have_so_much_room_together() {
     const BYTES: usize = FRAME_BYTES_MAX - 1024;
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits::default()).await;
+    let listener = open_callers(&pki, Limits::default()).await;
     let mut unread = Vec::new();
     for _ in 0..LARGE_KIB_MAX * 1024 / FRAME_BYTES_MAX {
-        let mut io = raw_let_in(&pki, &door).await;
+        let mut io = raw_let_in(&pki, &listener).await;
         send(&mut io, &pack(&request(1, Method::Sized { bytes: BYTES }))).await;
         // The answer has begun to arrive.
         let length = within("an answer", io.read_u32()).await.unwrap();
         unread.push((io, length));
     }
-    let client =
-        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client = client(
+        connect_as_caller(&listener, &pki.ca(), None, hello().with_token(token())).await.unwrap(),
+    );
     let refused = client.sized(soon(), BYTES).await.unwrap_err();
     assert!(format!("{refused:?}").contains("buffer is full"), "{refused:?}");
     assert_eq!(client.sized(soon(), 1_000).await.unwrap().len(), 1_000);
@@ -176,13 +180,14 @@ async fn many_answers_on_one_connection_have_no_more_room_than_a_few_large_ones(
     const BYTES: usize = 63 * 1024;
     const REQUESTS: u64 = 500;
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits::default()).await;
-    let mut greedy = raw_let_in(&pki, &door).await;
+    let listener = open_callers(&pki, Limits::default()).await;
+    let mut greedy = raw_let_in(&pki, &listener).await;
     for id in 0..REQUESTS {
         send(&mut greedy, &pack(&request(id, Method::Sized { bytes: BYTES }))).await;
     }
-    let client =
-        client(call_door(&door, &pki.ca(), None, toy().with_token(token())).await.unwrap());
+    let client = client(
+        connect_as_caller(&listener, &pki.ca(), None, hello().with_token(token())).await.unwrap(),
+    );
     within("all room is taken", async { while client.sized(soon(), BYTES).await.is_ok() {} }).await;
     for _ in 0..REQUESTS {
         receive(&mut greedy).await.unwrap();
@@ -193,10 +198,10 @@ async fn many_answers_on_one_connection_have_no_more_room_than_a_few_large_ones(
 #[tokio::test]
 async fn a_garbage_preface_is_told_what_is_wanted() {
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits::default()).await;
-    let stranger = ClientHello { magic: "SSH-2.0".into(), ..toy() };
+    let listener = open_callers(&pki, Limits::default()).await;
+    let stranger = ClientHello { magic: "SSH-2.0".into(), ..hello() };
     for garbage in [b"GET / HTTP/1.1".to_vec(), vec![], vec![0xc1], pack(&stranger)] {
-        let mut io = raw(&pki, &door).await;
+        let mut io = raw(&pki, &listener).await;
         send(&mut io, &garbage).await;
         match rmp_serde::from_slice(&within("an answer", receive(&mut io)).await.unwrap()).unwrap()
         {
@@ -205,7 +210,7 @@ async fn a_garbage_preface_is_told_what_is_wanted() {
         }
         assert!(receive(&mut io).await.is_err());
     }
-    let mut io = raw(&pki, &door).await;
+    let mut io = raw(&pki, &listener).await;
     io.write_u32(PREFACE_BYTES_MAX as u32 + 1).await.unwrap();
     io.flush().await.unwrap();
     match rmp_serde::from_slice(&within("an answer", receive(&mut io)).await.unwrap()).unwrap() {
@@ -214,20 +219,20 @@ async fn a_garbage_preface_is_told_what_is_wanted() {
         }
         ServerHello::Accepted(hello) => panic!("{hello:?}"),
     }
-    someone_polite_is_served(&pki, &door).await;
+    another_client_is_served(&pki, &listener).await;
 }
 
 #[tokio::test]
 async fn those_who_never_finish_their_handshake_keep_nobody_out() {
     let pki = Pki::new("demo");
-    let door = open_callers(&pki, Limits { handshakes_max: 4, ..Limits::default() }).await;
+    let listener = open_callers(&pki, Limits { handshakes_max: 4, ..Limits::default() }).await;
     let mut hanging = Vec::new();
     for _ in 0..20 {
-        hanging.push(TcpStream::connect(&door.addr).await.unwrap());
+        hanging.push(TcpStream::connect(&listener.addr).await.unwrap());
     }
-    someone_polite_is_served(&pki, &door).await;
+    another_client_is_served(&pki, &listener).await;
     // The oldest connections were closed to make room, long before their timeout.
-    assert!(door.stats.evicted_total.load(Ordering::Relaxed) >= 16);
+    assert!(listener.stats.evicted_total.load(Ordering::Relaxed) >= 16);
     let mut byte = [0; 1];
     let read = within("the oldest is cut off", hanging.remove(0).read(&mut byte)).await;
     assert!(matches!(read, Ok(0) | Err(_)), "{read:?}");
@@ -236,17 +241,17 @@ async fn those_who_never_finish_their_handshake_keep_nobody_out() {
 #[tokio::test]
 async fn a_handshake_or_a_preface_has_its_time_and_no_more() {
     let pki = Pki::new("demo");
-    // The polite one must keep to it too, on a busy machine as well.
+    // The other one must keep to it too, on a busy machine as well.
     let short = Duration::from_secs(1);
-    let door = open_callers(
+    let listener = open_callers(
         &pki,
         Limits { handshake_timeout: short, preface_timeout: short, ..Limits::default() },
     )
     .await;
-    let mut silent = TcpStream::connect(&door.addr).await.unwrap();
+    let mut silent = TcpStream::connect(&listener.addr).await.unwrap();
     assert_eq!(within("cut off", silent.read(&mut [0; 1])).await.unwrap(), 0);
-    let mut mute = raw(&pki, &door).await;
+    let mut mute = raw(&pki, &listener).await;
     assert!(within("cut off", receive(&mut mute)).await.is_err());
-    someone_polite_is_served(&pki, &door).await;
-    assert_eq!(door.stats.failed_total.load(Ordering::Relaxed), 2);
+    another_client_is_served(&pki, &listener).await;
+    assert_eq!(listener.stats.failed_total.load(Ordering::Relaxed), 2);
 }

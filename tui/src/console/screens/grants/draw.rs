@@ -7,7 +7,7 @@ use bailiwick_policy::name::Name;
 use ratatui::style::Style;
 
 use super::outline::{Entry, Heading};
-use super::{BEFORE, BUNDLE, ROWS, Sheet, can_edit, cells, last, shown};
+use super::{BEFORE, BUNDLE, ROWS, Sheet, can_edit, cell_state, cells, last};
 use crate::console::listing::Listing;
 use crate::console::model::Cursor;
 use crate::console::mouse::Target;
@@ -40,9 +40,9 @@ struct Grid<'a> {
 }
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let Some(bundle) = &model.matrix.bundle else {
+    let Some(bundle) = &model.grants.bundle else {
         let load = match model.requests.error(BUNDLE) {
-            _ if model.matrix.open.is_none() => Load::Ready,
+            _ if model.grants.open.is_none() => Load::Ready,
             Some(error) => Load::Failed(error.clone()),
             None => Load::Loading,
         };
@@ -56,10 +56,10 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let list = model.lists.get(&ROWS).filter(|list| !list.rows.is_empty());
     let position = list.map(|list| position(model, list)).unwrap_or_default();
     let inner = canvas.titled(above, &title(model, bundle), &position, true);
-    match (list, &model.matrix.outline) {
+    match (list, &model.grants.outline) {
         (None, _) => {
             let hint = "Run `bailiwick import endpoints FILE` to load a catalogue.";
-            let is_filtered = !model.filter_text(View::Matrix).is_empty();
+            let is_filtered = !model.filter_text(View::Grants).is_empty();
             absent(
                 canvas,
                 inner,
@@ -90,9 +90,9 @@ fn title(model: &Model, bundle: &Bundle) -> String {
 }
 
 fn position(model: &Model, list: &Listing) -> String {
-    match (&model.matrix.outline, list.position(), list.total) {
+    match (&model.grants.outline, list.position(), list.total) {
         (Some(outline), ..) => {
-            let switch = if model.matrix.granted_only { "granted only · " } else { "" };
+            let switch = if model.grants.granted_only { "granted only · " } else { "" };
             format!("{switch}{} of {} granted", outline.granted, list.rows.len())
         }
         (None, Some(at), Some(total)) => format!("{} of {}", count(at), count(total)),
@@ -111,18 +111,18 @@ fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
     if let Some(error) = error.filter(|_| !is_shown_above) {
         notes.push((format!("▲ refresh failed: {error}"), theme.warn));
     }
-    if let Some((other, before)) = &model.matrix.beside {
+    if let Some((other, before)) = &model.grants.beside {
         let other =
             before.map_or_else(|| other.name.to_string(), |revision| format!("before r{revision}"));
         notes.push((format!("Cells that differ show: current | {other}"), theme.accent));
     }
-    if access_groups::of(&bundle.item).is_some() {
+    if access_groups::as_group(&bundle.item).is_some() {
         notes.extend(access_groups::notes(model, bundle));
         return notes;
     }
     notes.push(match model.item() {
         Some(row) => (describe_row(model, bundle, row), theme.text),
-        None if model.matrix.outline.is_none() => Default::default(),
+        None if model.grants.outline.is_none() => Default::default(),
         None => ("Press enter to fold or unfold a group.".to_owned(), theme.dim),
     });
     if let Err(why) = can_edit(model) {
@@ -142,7 +142,7 @@ fn describe_row(model: &Model, bundle: &Bundle, row: &Item) -> String {
         parts.push(format!("includes {includes}"));
     }
     if let Item::Module { .. } = row {
-        let held = |(column, _): &(u8, &&str)| shown(model, bundle, &row.key(), *column).0 > 0;
+        let held = |(column, _): &(u8, &&str)| cell_state(model, bundle, &row.key(), *column).0 > 0;
         let actions = (0..).zip(bundle.sheet().columns).filter(held).map(|(_, title)| *title);
         parts.push(actions.collect::<Vec<_>>().join(", "));
     }
@@ -151,16 +151,16 @@ fn describe_row(model: &Model, bundle: &Bundle, row: &Item) -> String {
 }
 
 fn draw_table(model: &Model, canvas: &mut Canvas<'_>, area: Rect, bundle: &Bundle, list: &Listing) {
-    let selected = match model.matrix.selection {
+    let selected = match model.grants.selection {
         Some(_) => cells::selected(model).unwrap_or_default(),
         None => BTreeSet::new(),
     };
     let grid =
         Grid { model, bundle, columns: columns(model, bundle.sheet(), list, area), selected };
     grid.draw_headings(canvas, area.y);
-    let outline = model.matrix.outline.as_ref();
+    let outline = model.grants.outline.as_ref();
     let (cursor, len) = match outline {
-        Some(outline) => (model.cursor(View::Matrix), outline.entries.len()),
+        Some(outline) => (model.cursor(View::Grants), outline.entries.len()),
         None => (Cursor { at: list.cursor, top: list.top, scroll: 0 }, list.rows.len()),
     };
     let top = first_shown(cursor.top, cursor.at, len, usize::from(area.height.saturating_sub(1)));
@@ -201,7 +201,7 @@ fn draw_heading(canvas: &mut Canvas<'_>, line: Rect, heading: &Heading, is_on: b
 /// The label of a row: indented and without its group's name in an outline, else its key.
 fn label(model: &Model, sheet: &Sheet, item: &Item) -> String {
     match (sheet.group)(item) {
-        Some((_, label)) if model.matrix.outline.is_some() => format!("  {label}"),
+        Some((_, label)) if model.grants.outline.is_some() => format!("  {label}"),
         _ => item.key(),
     }
 }
@@ -211,7 +211,7 @@ fn columns(model: &Model, sheet: &Sheet, list: &Listing, area: Rect) -> Columns 
     let value = sheet.values.iter().map(|value| width(value)).max().unwrap_or(0);
     // Brackets and marks need room too, and a comparison shows two values.
     let marks = if sheet.has_levels() { 5 } else { 3 };
-    let value = if model.matrix.beside.is_some() { 2 * value + marks + 1 } else { value + marks };
+    let value = if model.grants.beside.is_some() { 2 * value + marks + 1 } else { value + marks };
     let gap = if area.width >= 100 { 3 } else { 1 };
     let most = area.width.saturating_sub(GUTTER + 14) / sheet.columns.len().max(1) as u16;
     let wanted = |title: &&str| (value.max(width(title)) + gap).min(most);
@@ -240,7 +240,7 @@ impl Grid<'_> {
         canvas.text((self.columns.label.0, y), self.columns.label.1, sheet.row, theme.heading);
         for ((column, title), (x, wide)) in (0..).zip(sheet.columns).zip(&self.columns.cells) {
             let style =
-                if self.model.matrix.column == column { theme.accent } else { theme.heading };
+                if self.model.grants.column == column { theme.accent } else { theme.heading };
             let indent = u16::from(sheet.has_levels());
             canvas.text((x + indent, y), wide.saturating_sub(indent), title, style);
         }
@@ -253,7 +253,7 @@ impl Grid<'_> {
     fn draw_row(&self, canvas: &mut Canvas<'_>, line: Rect, item: &Item, rows: isize) {
         let (model, sheet, key) = (self.model, self.bundle.sheet(), item.key());
         let theme = &model.theme;
-        let state = |column| shown(model, self.bundle, &key, column);
+        let state = |column| cell_state(model, self.bundle, &key, column);
         let states: Vec<_> = (0..=last(sheet.columns)).map(state).collect();
         // Only the selected cell is highlighted, so that it stands out from its row.
         let style = if rows == 0 {
@@ -270,12 +270,12 @@ impl Grid<'_> {
         let (x, wide) = self.columns.label;
         canvas.text((x, line.y), wide, &label(model, sheet, item), style);
         for ((column, title), (x, wide)) in (0u8..).zip(sheet.columns).zip(&self.columns.cells) {
-            let columns = isize::from(column) - isize::from(model.matrix.column);
+            let columns = isize::from(column) - isize::from(model.grants.column);
             let area = Rect { x: *x, width: *wide, ..line };
             canvas.target(area, Target::Cursor { rows, columns });
             let is_on = (rows, columns) == (0, 0);
             // A lone tick is centred under its heading.
-            let is_centred = !sheet.has_levels() && model.matrix.beside.is_none();
+            let is_centred = !sheet.has_levels() && model.grants.beside.is_none();
             let indent = if is_centred { width(title).saturating_sub(3) / 2 } else { 0 };
             let area = Rect { x: x + indent, width: wide.saturating_sub(indent), ..area };
             let used = styled::draw(canvas, area, &self.cell(item, &key, column, is_on));
@@ -293,7 +293,7 @@ impl Grid<'_> {
     fn cell(&self, item: &Item, key: &str, column: u8, is_on: bool) -> Spans {
         let (model, bundle, sheet) = (self.model, self.bundle, self.bundle.sheet());
         let theme = &model.theme;
-        let (value, narrow, is_staged) = shown(model, bundle, key, column);
+        let (value, narrow, is_staged) = cell_state(model, bundle, key, column);
         // Standard sets may grant actions that are not offered to custom ones.
         let is_inert =
             !(sheet.offered)(item, column) && (bundle.is_new || !is_predefined(&bundle.item));
@@ -312,7 +312,7 @@ impl Grid<'_> {
             body.insert(0, ("±".to_owned(), theme.changed));
             body.iter_mut().for_each(|(_, style)| *style = theme.changed);
         }
-        if let Some((other, _)) = &model.matrix.beside {
+        if let Some((other, _)) = &model.grants.beside {
             let other_value = (sheet.value)(&other.item, key, column);
             let other_narrow = access_groups::narrowed(&other.item, key, column);
             if (other_value, &other_narrow) != (value, &narrow) {

@@ -14,7 +14,7 @@ use crate::api::CallError;
 use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::query::QueryKey;
 use crate::console::screen::View;
-use crate::console::screens::{answers, audit, pulse};
+use crate::console::screens::{answers, audit, home};
 use crate::console::stage::{Staged, pipeline};
 use crate::console::update::update;
 use crate::console::widgets::dialog::Overlay;
@@ -63,7 +63,7 @@ fn a_new_group_that_is_named_again_shows_what_it_grants() {
         .press("enter enter");
     let staged = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
     assert!(
-        staged.is_some_and(|cells| Some(&cells.bundle) == driver.model.matrix.bundle.as_ref()),
+        staged.is_some_and(|cells| Some(&cells.bundle) == driver.model.grants.bundle.as_ref()),
         "{}",
         driver.screen()
     );
@@ -74,7 +74,7 @@ fn the_sheet_of_a_discarded_group_is_closed() {
     let mut driver = Driver::settled();
     driver.press("2 n").type_text("Ghost").press("enter enter b p d");
     assert_eq!(
-        (driver.model.view, &driver.model.matrix.open),
+        (driver.model.view, &driver.model.grants.open),
         (View::Groups, &None),
         "{}",
         driver.screen()
@@ -358,10 +358,10 @@ fn the_group_in_force_at_a_till_is_found_by_its_store() {
 #[test]
 fn changes_of_one_org_are_not_shown_under_the_name_of_another() {
     let mut driver = Driver::over(staffed());
-    assert!(!pulse::changes(&driver.model).is_empty());
+    assert!(!home::changes(&driver.model).is_empty());
     driver.press("8 tab end");
     quickly(&mut driver, "=");
-    assert!(pulse::changes(&driver.model).is_empty());
+    assert!(home::changes(&driver.model).is_empty());
 }
 
 /// Others change something so many times.
@@ -389,7 +389,7 @@ fn reads(driver: &mut Driver) -> Vec<Read> {
 }
 
 #[test]
-fn pulse_keeps_the_changes_that_it_has_watched_and_reads_no_audit() {
+fn home_keeps_the_changes_that_it_has_watched_and_reads_no_audit() {
     let mut driver = Driver::settled();
     busy(&driver, 1);
     driver.wake();
@@ -397,7 +397,7 @@ fn pulse_keeps_the_changes_that_it_has_watched_and_reads_no_audit() {
     assert!(!reads(&mut driver).iter().any(|read| matches!(read, Read::Audit(_))));
     driver.cut();
     driver.settle();
-    let latest = pulse::changes(&driver.model).first().map(|change| change.revision);
+    let latest = home::changes(&driver.model).first().map(|change| change.revision);
     assert!(
         latest == Some(driver.world.revision()) && driver.screen().contains("disconnected"),
         "{}",
@@ -421,7 +421,7 @@ fn what_was_missed_in_a_long_freeze_is_not_read_page_by_page() {
         "for the present revision, for the latest changes, and for the next one"
     );
     assert_eq!(
-        pulse::changes(&driver.model).first().map(|change| change.revision),
+        home::changes(&driver.model).first().map(|change| change.revision),
         Some(driver.world.revision())
     );
 }
@@ -438,7 +438,7 @@ fn nothing_needs_a_look_only_when_all_was_answered() {
         assert!(driver.screen().contains("loading"), "{}", driver.screen());
         for effect in update(&mut driver.model, Msg::Input(event_of("R"))) {
             if let Effect::Read { ticket, .. } = effect
-                && matches!(ticket.key, QueryKey::Data(View::Pulse, _))
+                && matches!(ticket.key, QueryKey::Data(View::Home, _))
             {
                 driver.send(Msg::Reply { ticket, result: Err(error.clone()) });
             }
@@ -771,7 +771,7 @@ fn a_till_says_that_its_store_is_closed() {
 }
 
 #[test]
-fn pulse_names_the_zone_that_is_suspended_and_none_below() {
+fn home_names_the_zone_that_is_suspended_and_none_below() {
     let mut driver = Driver::settled();
     let isles =
         ZoneRow { code: id("isles"), name: Some(id("Isles")), parent: Field::To(id("north")) };
@@ -781,7 +781,7 @@ fn pulse_names_the_zone_that_is_suspended_and_none_below() {
         rows: vec![isles],
     });
     driver.world.given(Command::Suspend { target: ObjectId::Zone(id(ORG), id("north")) });
-    open(&mut driver, View::Pulse);
+    open(&mut driver, View::Home);
     driver.seconds(11);
     assert!(
         driver.screen().contains("zone north is suspended")

@@ -24,9 +24,9 @@ const LINT_EVERY_MS: u64 = 60_000;
 /// Maximum number of watched changes that are kept.
 pub const CHANGES_MAX: usize = 100;
 
-const SUMMARY: QueryKey = QueryKey::Data(View::Pulse, 0);
-const TRAFFIC: QueryKey = QueryKey::Data(View::Pulse, 1);
-const LINT: QueryKey = QueryKey::Data(View::Pulse, 2);
+const SUMMARY: QueryKey = QueryKey::Data(View::Home, 0);
+const TRAFFIC: QueryKey = QueryKey::Data(View::Home, 1);
+const LINT: QueryKey = QueryKey::Data(View::Home, 2);
 
 pub static SCREEN: Screen = Screen {
     title: "Home",
@@ -164,7 +164,7 @@ fn sideways(model: &mut Model, right: bool) {
         }
         next += items;
     }
-    let cursor = model.cursors.entry(View::Pulse).or_default();
+    let cursor = model.cursors.entry(View::Home).or_default();
     let current = starts.iter().rposition(|start| *start <= cursor.at).unwrap_or(0);
     let target = if right { current + 1 } else { current.saturating_sub(1) };
     if let Some(start) = starts.get(target) {
@@ -173,7 +173,7 @@ fn sideways(model: &mut Model, right: bool) {
 }
 
 fn selected(model: &Model) -> Option<Link> {
-    Page::new(model, model.body()).links().nth(model.cursor(View::Pulse).at).cloned()
+    Page::new(model, model.body()).links().nth(model.cursor(View::Home).at).cloned()
 }
 
 fn open(model: &mut Model) {
@@ -199,7 +199,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         cluster::draw_traffic(model, canvas, (charts, page.frame), TRAFFIC);
         canvas.target(charts, Target::View(View::Denies));
     }
-    let mut cursor = model.cursor(View::Pulse).at as isize;
+    let mut cursor = model.cursor(View::Home).at as isize;
     for (area, pane) in &page.panes {
         pane.draw(canvas, *area, page.frame, cursor);
         cursor -= pane.links().count() as isize;

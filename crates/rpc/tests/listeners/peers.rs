@@ -7,26 +7,32 @@ use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::preface::RefusalCode;
 use bailiwick_rpc::tls::{NodeFiles, PeerTls, caller_client_config};
 
-use crate::toy::*;
+use crate::fixture::*;
 
-async fn call(door: &Open, from: &PeerTls, addressed: u64) -> Result<Connected, ConnectError> {
-    connect(&Tcp, &door.addr, from.client_config(), from.server_name(addressed).unwrap(), &toy())
-        .await
+async fn call(listener: &Open, from: &PeerTls, addressed: u64) -> Result<Connected, ConnectError> {
+    connect(
+        &Tcp,
+        &listener.addr,
+        from.client_config(),
+        from.server_name(addressed).unwrap(),
+        &hello(),
+    )
+    .await
 }
 
 #[tokio::test]
 async fn nodes_of_one_cluster_know_each_other() {
     let pki = Pki::new("demo");
-    let door = open_peers(pki.peer_tls(1)).await;
-    let client = client(call(&door, &pki.peer_tls(3), 1).await.unwrap());
+    let listener = open_peers(pki.peer_tls(1)).await;
+    let client = client(call(&listener, &pki.peer_tls(3), 1).await.unwrap());
     assert_eq!(client.who(soon()).await.unwrap(), r#"PeerIdentity { node: 3, cluster: "demo" }"#);
 }
 
 #[tokio::test]
 async fn a_node_that_is_not_the_one_addressed_is_not_believed() {
     let pki = Pki::new("demo");
-    let door = open_peers(pki.peer_tls(1)).await;
-    match call(&door, &pki.peer_tls(3), 2).await {
+    let listener = open_peers(pki.peer_tls(1)).await;
+    match call(&listener, &pki.peer_tls(3), 2).await {
         Err(ConnectError::Tls { cause, .. }) => {
             assert!(cause.contains("n2.demo.bailiwick.internal"), "{cause}")
         }
@@ -46,11 +52,11 @@ async fn an_authority_that_signs_for_two_clusters_does_not_join_them() {
     )
     .unwrap();
     let files = NodeFiles { ca: both.clone(), ..ours.node(1) };
-    let door = open_peers(Arc::new(PeerTls::load(&files, "demo", 1).unwrap())).await;
+    let listener = open_peers(Arc::new(PeerTls::load(&files, "demo", 1).unwrap())).await;
     let stranger = theirs.node(3).own;
     let tls = caller_client_config(&both, Some(&stranger)).unwrap();
     let name = ours.peer_tls(2).server_name(1).unwrap();
-    match connect(&Tcp, &door.addr, tls, name, &toy()).await {
+    match connect(&Tcp, &listener.addr, tls, name, &hello()).await {
         Err(ConnectError::Refused { refusal, .. }) => {
             assert_eq!(refusal.code, RefusalCode::CLUSTER);
             assert!(refusal.message.contains("`else`"), "{refusal}");
@@ -62,15 +68,15 @@ async fn an_authority_that_signs_for_two_clusters_does_not_join_them() {
 #[tokio::test]
 async fn an_operator_is_no_node_and_nobody_comes_without_a_certificate() {
     let pki = Pki::new("demo");
-    let door = open_peers(pki.peer_tls(1)).await;
+    let listener = open_peers(pki.peer_tls(1)).await;
     let name = || pki.peer_tls(2).server_name(1).unwrap();
     let (alice, _) = pki.operator("alice");
     match connect(
         &Tcp,
-        &door.addr,
+        &listener.addr,
         caller_client_config(&pki.ca(), Some(&alice)).unwrap(),
         name(),
-        &toy(),
+        &hello(),
     )
     .await
     {
@@ -79,8 +85,14 @@ async fn an_operator_is_no_node_and_nobody_comes_without_a_certificate() {
         }
         other => panic!("{other:?}"),
     }
-    match connect(&Tcp, &door.addr, caller_client_config(&pki.ca(), None).unwrap(), name(), &toy())
-        .await
+    match connect(
+        &Tcp,
+        &listener.addr,
+        caller_client_config(&pki.ca(), None).unwrap(),
+        name(),
+        &hello(),
+    )
+    .await
     {
         Err(ConnectError::Tls { .. }) => {}
         other => panic!("{other:?}"),

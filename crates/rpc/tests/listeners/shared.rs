@@ -8,7 +8,7 @@ use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::server::Limits;
 use bailiwick_rpc::tls::{NodeFiles, NodeSettings, PeerTls};
 
-use crate::toy::*;
+use crate::fixture::*;
 
 fn shared(pki: &Pki, stem: &str, hosts: &[&str]) -> NodeFiles {
     NodeFiles { ca: pki.ca(), own: pki.keep(&pki.authority.issue_shared(hosts).unwrap(), stem) }
@@ -20,7 +20,7 @@ fn load(settings: impl Into<NodeSettings>, node: u64) -> NodeTls {
 
 /// Every test server states that it is node 1 of the cluster `demo`.
 async fn dial(server: &Open, from: &PeerTls, to: Option<u64>) -> Result<Connected, ConnectError> {
-    connect_to_peer(&Tcp, &server.addr, from, to, &toy()).await
+    connect_to_peer(&Tcp, &server.addr, from, to, &hello()).await
 }
 
 #[track_caller]
@@ -59,7 +59,7 @@ async fn a_per_node_certificate_allows_no_other_id() {
     let pki = Pki::new("demo");
     let server = open_peers(pki.peer_tls(1)).await;
     let claim = Some(NodeClaim { cluster: "demo".into(), node: 2 });
-    let (tls, hello) = (pki.peer_tls(3), ClientHello { claim, ..toy() });
+    let (tls, hello) = (pki.peer_tls(3), ClientHello { claim, ..hello() });
     let name = tls.server_name(1).unwrap();
     let result = connect(&Tcp, &server.addr, tls.client_config(), name, &hello).await;
     assert_fails(result, "claims to be node 2, but its certificate is for node 3");
@@ -103,7 +103,7 @@ async fn peers_and_clients_each_have_their_own_ca_and_reload_it() {
     let peer_server = open_peers(tls.peers().clone()).await;
     let client_server = open(tls.callers().clone(), Limits::default(), |_| Ok(())).await;
     let (operator, _) = company.operator("alice");
-    call_door(&client_server, &company.ca(), Some(&operator), toy()).await.unwrap();
+    connect_as_caller(&client_server, &company.ca(), Some(&operator), hello()).await.unwrap();
 
     // Each caller trusts the server, so that only the server's decision counts.
     let caller_from = |pki: &Pki| {
