@@ -1,4 +1,4 @@
-//! The search of one call for a node that answers.
+//! Selects the nodes that one call tries.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -10,18 +10,18 @@ use super::Inner;
 use crate::error::ClientError;
 use crate::failover::{Decision, Health, Place, Purpose};
 
-/// The search of one call for a node that answers: each node is tried once, then there is a pause, then a new round.
+/// The failover state of one call. It tries each node once, pauses, and then starts another round.
 pub(super) struct Round<'a> {
     inner: &'a Inner,
     tried: Vec<Place>,
     failing_over: bool,
     /// How often a node has answered that it is overloaded.
     overloaded: u32,
-    /// How often all nodes have been asked in vain.
+    /// The number of rounds in which every node failed.
     rounds: u32,
 }
 
-/// Milliseconds between two rounds at most. Without a majority every call waits, and the nodes have enough to do.
+/// The longest pause between two rounds, in milliseconds. Without a quorum every call retries, so the pause limits the load.
 const PAUSE_MS_MAX: u64 = 250;
 
 impl<'a> Round<'a> {
@@ -29,7 +29,7 @@ impl<'a> Round<'a> {
         Self { inner, tried: Vec::new(), failing_over: false, overloaded: 0, rounds: 0 }
     }
 
-    /// The next node to ask; none if the time is over or no node will ever answer.
+    /// Returns the next node to try, or `None` if the time is up or every node has failed permanently.
     pub async fn next(&mut self, purpose: Purpose, left: Duration) -> Option<Place> {
         let until = Instant::now() + left;
         loop {
@@ -43,7 +43,7 @@ impl<'a> Round<'a> {
                     self.tried.push(place);
                     return Some(place);
                 }
-                // Nobody will be connected to any more.
+                // The client is closed.
                 Decision::Wait { .. } if self.inner.stop.is_cancelled() => return None,
                 Decision::Wait { ms } => {
                     let left = until.saturating_duration_since(Instant::now());
@@ -76,7 +76,7 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// The next node that may be asked now. One that has failed may be well again, and nobody would ever know.
+    /// Returns the next node without pausing. Failed nodes are included, because only a call can detect their recovery.
     pub fn next_at_once(&mut self) -> Option<Place> {
         let Decision::Use(place) =
             self.inner.lock().failover.pick(self.inner.now_ms(), Purpose::Read, &self.tried)
@@ -103,7 +103,7 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Why no node has answered, from what is known of each.
+    /// Builds the call's error from the last failure of each node.
     pub fn error(&self) -> ClientError {
         let machine = self.inner.lock();
         let tried = self.inner.config.nodes.iter().zip(&machine.troubles);
