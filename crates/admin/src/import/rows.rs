@@ -71,51 +71,37 @@ fn differing_columns(pairs: impl IntoIterator<Item = (&'static str, bool)>) -> V
     pairs.into_iter().filter(|(_, equal)| !equal).map(|(name, _)| name).collect()
 }
 
-impl Row for ZoneRow {
-    const COLUMNS: &'static [Column] = &[required("code"), required("name"), optional("parent")];
-    const KEY: &'static [&'static str] = &["code"];
-    const KEY_COLUMN: &'static str = "code";
+/// Zones and concepts are both trees, and have the same columns.
+macro_rules! tree_row {
+    ($row:ty, $code:ty) => {
+        impl Row for $row {
+            const COLUMNS: &'static [Column] =
+                &[required("code"), required("name"), optional("parent")];
+            const KEY: &'static [&'static str] = &["code"];
+            const KEY_COLUMN: &'static str = "code";
 
-    fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (code, name, parent) =
-            (cells.parse_required("code"), cells.required_name(), cells.field("parent"));
-        Some(Self { code: code?, name: Some(name?), parent: parent? })
-    }
+            fn read(cells: &mut Cells<'_>) -> Option<Self> {
+                let (code, name, parent) =
+                    (cells.parse_required("code"), cells.required_name(), cells.field("parent"));
+                Some(Self { code: code?, name: Some(name?), parent: parent? })
+            }
 
-    fn key(cells: &Cells<'_>) -> Option<String> {
-        cells.text("code")?.parse::<ZoneCode>().ok().map(|code| code.to_string())
-    }
+            fn key(cells: &Cells<'_>) -> Option<String> {
+                cells.text("code")?.parse::<$code>().ok().map(|code| code.to_string())
+            }
 
-    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
-        differing_columns([
-            ("name", self.name == other.name),
-            ("parent", self.parent == other.parent),
-        ])
-    }
+            fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
+                differing_columns([
+                    ("name", self.name == other.name),
+                    ("parent", self.parent == other.parent),
+                ])
+            }
+        }
+    };
 }
 
-impl Row for ConceptRow {
-    const COLUMNS: &'static [Column] = ZoneRow::COLUMNS;
-    const KEY: &'static [&'static str] = ZoneRow::KEY;
-    const KEY_COLUMN: &'static str = "code";
-
-    fn read(cells: &mut Cells<'_>) -> Option<Self> {
-        let (code, name, parent) =
-            (cells.parse_required("code"), cells.required_name(), cells.field("parent"));
-        Some(Self { code: code?, name: Some(name?), parent: parent? })
-    }
-
-    fn key(cells: &Cells<'_>) -> Option<String> {
-        cells.text("code")?.parse::<ConceptCode>().ok().map(|code| code.to_string())
-    }
-
-    fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
-        differing_columns([
-            ("name", self.name == other.name),
-            ("parent", self.parent == other.parent),
-        ])
-    }
-}
+tree_row!(ZoneRow, ZoneCode);
+tree_row!(ConceptRow, ConceptCode);
 
 impl Row for StoreRow {
     const COLUMNS: &'static [Column] = &[
