@@ -3,33 +3,17 @@
 use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
-use super::{Seen, shelled};
+use super::assert_has;
+use super::in_acme::{done, run};
 use crate::cli::exit::Exit;
 use crate::testing::Fake;
 
 const ROWS: &str = "--row 'view[resource.void=true]=todo.todo_manage' --row view=todo.todo_read";
 
 fn acme() -> Fake {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    let fake = Fake::acme_at(ClusterVersion::V2);
     done(&fake, "entity create todo");
     fake
-}
-
-fn run(fake: &Fake, line: &str) -> Seen {
-    shelled(fake, &format!("--org acme {line}"))
-}
-
-#[track_caller]
-fn done(fake: &Fake, line: &str) -> Seen {
-    let seen = run(fake, line);
-    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
-    seen
-}
-
-#[track_caller]
-fn assert_has(text: &str, part: &str) {
-    assert!(text.contains(part), "no `{part}` in:\n{text}");
 }
 
 /// The values of some fields of an object.

@@ -2,13 +2,6 @@
 
 use super::*;
 
-/// Writes a file in the test's directory and returns its path.
-fn file(fake: &Fake, name: &str, text: &str) -> String {
-    let path = fake.jobs.path().join(name);
-    std::fs::write(&path, text).expect("written");
-    path.display().to_string()
-}
-
 #[test]
 fn a_script_applies_no_batch_if_a_later_one_is_invalid() {
     let fake = Fake::acme();

@@ -7,29 +7,18 @@ use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::Viewer;
 use serde_json::json;
 
-use super::{Seen, shelled};
+use super::in_acme::{done, run};
+use super::{assert_has, file};
 use crate::cli::exit::Exit;
 use crate::testing::Fake;
 
 /// An organisation with the directory `okta`, and the unlinked users `bob` and `cy`.
 fn acme() -> Fake {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    let fake = Fake::acme_at(ClusterVersion::V2);
     done(&fake, "directory create okta --name Okta --place zone:north --key-id okta-1");
     done(&fake, "user create bob --name Bob --email bob@acme.example --place org");
     done(&fake, "user create cy --name Cy --email cy@acme.example --place org");
     fake
-}
-
-fn run(fake: &Fake, line: &str) -> Seen {
-    shelled(fake, &format!("--org acme {line}"))
-}
-
-#[track_caller]
-fn done(fake: &Fake, line: &str) -> Seen {
-    let seen = run(fake, line);
-    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
-    seen
 }
 
 #[track_caller]
@@ -39,21 +28,10 @@ fn assert_fails(fake: &Fake, line: &str, message: &str) {
     assert_has(&seen.stderr, message);
 }
 
-#[track_caller]
-fn assert_has(text: &str, part: &str) {
-    assert!(text.contains(part), "no `{part}` in:\n{text}");
-}
-
 /// The numbers of linked users, deactivated users and linked groups.
 fn counts(fake: &Fake) -> [String; 3] {
     let seen = done(fake, "--json directory show okta");
     ["linked_users", "deactivated_users", "linked_groups"].map(|name| seen.field(name))
-}
-
-fn file(fake: &Fake, name: &str, content: &str) -> String {
-    let path = fake.jobs.path().join(name);
-    std::fs::write(&path, content).expect("a file");
-    path.display().to_string()
 }
 
 fn deactivate(fake: &Fake, id: &str) {
@@ -229,8 +207,7 @@ fn lint_finds_linked_owners_unlinked_members_and_the_keys_of_leavers() {
 #[test]
 fn every_verb_explains_that_it_needs_cluster_version_2() {
     for old_builds in [vec![], vec![1, 2, 3]] {
-        let fake = Fake::acme();
-        fake.state.borrow_mut().cluster_version = ClusterVersion::V1;
+        let fake = Fake::acme_at(ClusterVersion::V1);
         fake.cluster_version.set(ClusterVersion::V1);
         fake.old_builds.set(old_builds);
         for verb in ["create okta --place org", "list", "show okta", "unlink okta --all"] {

@@ -9,8 +9,7 @@ const ERASE: &str = "--org acme user erase bob";
 
 #[test]
 fn an_erasure_runs_only_after_the_id_is_typed() {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    let fake = Fake::acme_at(ClusterVersion::V2);
     done(&fake, "--org acme user create bob --place org");
     let active = bailiwick_typing(&fake, ERASE, || panic!("nothing is asked"));
     assert!(active.stderr.contains("suspend or remove the user first"), "{}", active.stderr);

@@ -3,28 +3,16 @@
 use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
-use super::{Seen, shelled};
+use super::in_acme::{done, run};
 use crate::cli::exit::Exit;
 use crate::testing::Fake;
 
 const ASSIGN: &str = "user-group sets add Managers Care --place org";
 const REQUEST: &str = "--module 'Member Care/Customer Profile' --do edit --place store:north-7";
 
-fn run(fake: &Fake, line: &str) -> Seen {
-    shelled(fake, &format!("--org acme {line}"))
-}
-
-#[track_caller]
-fn done(fake: &Fake, line: &str) -> Seen {
-    let seen = run(fake, line);
-    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
-    seen
-}
-
 /// `bob`, who acts in the zone `north`, is a member of `Managers`, which has no sets yet.
 fn acme(version: ClusterVersion) -> Fake {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = version;
+    let fake = Fake::acme_at(version);
     for line in [
         "permission-set create Care --grant 'Member Care/Customer Profile=VE'",
         "user-group create Managers",

@@ -3,20 +3,13 @@
 use serde_json::json;
 
 use super::import_options::imported;
-use super::{Exit, Seen, shelled};
+use super::in_acme::done;
 use crate::testing::Fake;
-
-#[track_caller]
-fn run(fake: &Fake, line: &str) -> Seen {
-    let seen = shelled(fake, &format!("--org acme {line}"));
-    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
-    seen
-}
 
 fn after(lines: &[&str]) -> Fake {
     let fake = Fake::acme();
     for line in lines {
-        run(&fake, line);
+        done(&fake, line);
     }
     fake
 }
@@ -25,11 +18,11 @@ fn after(lines: &[&str]) -> Fake {
 #[track_caller]
 fn history(fake: &Fake, object: &str) -> Vec<String> {
     let line = format!("audit list --oldest-first --object {object}");
-    let page = run(fake, &format!("{line} --json")).json();
+    let page = done(fake, &format!("{line} --json")).json();
     let entries = page["entries"].as_array().unwrap().iter();
     let events = entries.filter_map(|entry| entry["events"].as_array()).flatten();
     let texts: Vec<String> = events.map(|it| it["text"].as_str().unwrap().to_owned()).collect();
-    let table = run(fake, &line).stdout;
+    let table = done(fake, &line).stdout;
     assert!(texts.iter().all(|text| table.contains(text)), "{table}");
     texts
 }
@@ -40,14 +33,14 @@ fn imports_and_policy_files_show_who_joined_a_group() {
     let rows = "id,name,groupName\nbo,Bo,Pickers\ncy,Cy,Leads\n";
     imported(&fake, "users --default place=zone:north", rows);
     let file = fake.jobs.path().join("acme.yaml").display().to_string();
-    run(&fake, &format!("export org {file}"));
-    run(&fake, "user-group members remove Leads cy");
-    run(&fake, &format!("apply {file}"));
+    done(&fake, &format!("export org {file}"));
+    done(&fake, "user-group members remove Leads cy");
+    done(&fake, &format!("apply {file}"));
     let expected = ["Cy (user:cy) joined", "Cy (user:cy) left", "Cy (user:cy) joined"];
     assert_eq!(history(&fake, "user-group:leads"), expected);
     assert_eq!(history(&fake, "user-group:Leads"), expected, "by name");
 
-    let newest = run(&fake, "audit list --object user-group:leads --limit 1 --json").json();
+    let newest = done(&fake, "audit list --object user-group:leads --limit 1 --json").json();
     let event = json!({
         "subject": "user:cy", "action": "added", "through": null, "text": "Cy (user:cy) joined",
     });
@@ -136,7 +129,7 @@ fn places_show_what_moved_in_and_out() {
 fn older_nodes_list_the_objects_own_changes_with_a_note() {
     let fake = Fake::acme();
     fake.old_builds.set(vec![1, 2, 3]);
-    let seen = run(&fake, "audit list --object zone:north");
+    let seen = done(&fake, "audit list --object zone:north");
     assert!(seen.stdout.contains("zone create") && !seen.stdout.contains("north-7"));
     assert!(seen.stderr.contains("only changes to the object itself"), "{}", seen.stderr);
 }

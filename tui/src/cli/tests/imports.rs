@@ -2,19 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Exit, bailiwick};
+use super::{Exit, bailiwick, file};
 use crate::api::SubmitOutcome;
 use crate::testing::Fake;
 use bailiwick_rpc::api::RejectionBody;
 
 fn repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
-}
-
-pub(super) fn file(fake: &Fake, name: &str, text: &str) -> String {
-    let path = fake.jobs.path().join(name);
-    std::fs::write(&path, text).expect("written");
-    path.display().to_string()
 }
 
 fn stores(n: usize) -> String {

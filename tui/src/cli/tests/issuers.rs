@@ -10,8 +10,7 @@ use crate::testing::Fake;
 const SET: &str = "issuer set login --issuer https://login.example.com/ --user email";
 
 fn acme(version: ClusterVersion) -> Fake {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = version;
+    let fake = Fake::acme_at(version);
     fake.cluster_version.set(version);
     expect(&fake, Exit::Done, "catalogue allow-host login.example.com");
     fake

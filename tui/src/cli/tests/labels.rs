@@ -3,36 +3,13 @@
 use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
-use super::{Seen, shelled};
+use super::in_acme::{done, run};
+use super::{assert_has, file};
 use crate::cli::exit::Exit;
 use crate::testing::Fake;
 
 fn acme() -> Fake {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V2;
-    fake
-}
-
-fn run(fake: &Fake, line: &str) -> Seen {
-    shelled(fake, &format!("--org acme {line}"))
-}
-
-#[track_caller]
-fn done(fake: &Fake, line: &str) -> Seen {
-    let seen = run(fake, line);
-    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
-    seen
-}
-
-#[track_caller]
-fn assert_has(text: &str, part: &str) {
-    assert!(text.contains(part), "no `{part}` in:\n{text}");
-}
-
-fn file(fake: &Fake, name: &str, text: &str) -> String {
-    let path = fake.jobs.path().join(name);
-    std::fs::write(&path, text).unwrap();
-    path.display().to_string()
+    Fake::acme_at(ClusterVersion::V2)
 }
 
 #[test]

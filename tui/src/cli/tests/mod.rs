@@ -17,6 +17,7 @@ mod help;
 mod histories;
 mod import_options;
 mod imports;
+mod in_acme;
 mod issuers;
 mod labels;
 mod members;
@@ -38,6 +39,7 @@ mod users;
 mod versions;
 mod workbooks;
 
+use bailiwick_policy::version::ClusterVersion;
 use clap::Parser;
 use serde_json::Value;
 
@@ -107,6 +109,25 @@ impl Fake {
         fake.arrived.borrow_mut().clear();
         fake
     }
+
+    /// Like [`Fake::acme`], at a cluster version.
+    fn acme_at(version: ClusterVersion) -> Self {
+        let fake = Self::acme();
+        fake.state.borrow_mut().cluster_version = version;
+        fake
+    }
+}
+
+/// Writes a file in the test's directory and returns its path.
+fn file(fake: &Fake, name: &str, text: &str) -> String {
+    let path = fake.jobs.path().join(name);
+    std::fs::write(&path, text).expect("written");
+    path.display().to_string()
+}
+
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "no `{part}` in:\n{text}");
 }
 
 /// Runs a command line against a cluster. Words are separated by blanks; `_` within one stands for a blank.

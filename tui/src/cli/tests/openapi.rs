@@ -4,8 +4,8 @@ use bailiwick_policy::access::Level;
 use bailiwick_policy::object::Endpoint;
 use serde_json::json;
 
-use super::imports::{file, job};
-use super::{Exit, bailiwick, done};
+use super::imports::job;
+use super::{Exit, bailiwick, done, file};
 use crate::api::SubmitOutcome;
 use crate::testing::Fake;
 

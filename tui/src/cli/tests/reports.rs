@@ -3,15 +3,9 @@
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{DENIES_MAX, DeniesReply, DenyRow, Receipt, WatchReply};
 
-use super::{Exit, bailiwick, done};
+use super::{Exit, bailiwick, done, file};
 use crate::api::CallError;
 use crate::testing::Fake;
-
-fn file(fake: &Fake, name: &str, text: &str) -> String {
-    let path = fake.jobs.path().join(name);
-    std::fs::write(&path, text).expect("written");
-    path.display().to_string()
-}
 
 #[test]
 fn the_audit_is_listed_newest_first_over_pages_until_the_limit() {

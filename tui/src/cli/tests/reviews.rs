@@ -5,14 +5,13 @@ use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
-use super::{Seen, shelled};
+use super::in_acme::{done, run};
 use crate::cli::exit::Exit;
 use crate::testing::Fake;
 
 /// The owner `eve` reviews `bob` and `cy`, who both have the set `Care`. Each page has two items.
 fn reviewing() -> Fake {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    let fake = Fake::acme_at(ClusterVersion::V2);
     fake.is_usage_complete.set(true);
     done(&fake, "permission-set create Care --grant 'Member Care/Customer Profile=VE'");
     done(&fake, "user create eve --type owner --place org");
@@ -29,17 +28,6 @@ fn reviewing() -> Fake {
     done(&fake, "review create q4 --place org --due 14d");
     fake.page.set(2);
     fake.acting_as("eve-1".parse().unwrap())
-}
-
-fn run(fake: &Fake, line: &str) -> Seen {
-    shelled(fake, &format!("--org acme {line}"))
-}
-
-#[track_caller]
-fn done(fake: &Fake, line: &str) -> Seen {
-    let seen = run(fake, line);
-    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
-    seen
 }
 
 #[test]

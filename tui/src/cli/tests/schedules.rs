@@ -5,27 +5,14 @@ use bailiwick_policy::moment::moment;
 use bailiwick_policy::version::ClusterVersion;
 use serde_json::{Value, json};
 
-use super::{Seen, shelled};
+use super::in_acme::{done, run};
 use crate::cli::exit::Exit;
 use crate::testing::{Fake, NOW};
 
 const DAY_MS: u64 = 86_400_000;
 
 fn acme() -> Fake {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V2;
-    fake
-}
-
-fn run(fake: &Fake, line: &str) -> Seen {
-    shelled(fake, &format!("--org acme {line}"))
-}
-
-#[track_caller]
-fn done(fake: &Fake, line: &str) -> Seen {
-    let seen = run(fake, line);
-    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
-    seen
+    Fake::acme_at(ClusterVersion::V2)
 }
 
 fn listed(fake: &Fake) -> Vec<Value> {

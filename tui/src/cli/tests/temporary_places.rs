@@ -3,27 +3,14 @@
 use bailiwick_policy::version::ClusterVersion;
 use serde_json::{Value, json};
 
-use super::{Seen, shelled};
-use crate::cli::exit::Exit;
+use super::in_acme::{done, run};
 use crate::testing::Fake;
 
 const ASSIGN: &str = "user sets add bob Care --place zone:north --until 2099-01-01T00:00:00Z";
 
-fn run(fake: &Fake, line: &str) -> Seen {
-    shelled(fake, &format!("--org acme {line}"))
-}
-
-#[track_caller]
-fn done(fake: &Fake, line: &str) -> Seen {
-    let seen = run(fake, line);
-    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
-    seen
-}
-
 /// `bob` acts in the zone `away`, and has no assignments.
 fn acme(version: ClusterVersion) -> Fake {
-    let fake = Fake::acme();
-    fake.state.borrow_mut().cluster_version = version;
+    let fake = Fake::acme_at(version);
     fake.cluster_version.set(version);
     for line in [
         "zone create away --name Away",
