@@ -15,12 +15,18 @@ use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::preface::ClientHello;
 use bailiwick_rpc::tls::{KeyFiles, caller_client_config, server_name_of};
 use bailiwick_rpc::token::Token;
-use tokio::time::interval;
+use tarpc::client::RpcError;
+use tokio::time::{interval, sleep};
 
 use crate::error::BoxError;
 
 /// How long one call may take.
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// How long to wait before repeating a call that a node was too busy for.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// How often such a call is repeated.
+const RETRIES_MAX: usize = 60;
 
 /// A client that calls whichever node is reachable.
 pub struct Calls {
@@ -79,7 +85,7 @@ impl Calls {
     async fn status_of(&self, addr: &str) -> Result<NodeStatus, BoxError> {
         let connected = self.connect_to(addr, "cluster", None).await?;
         let client = ClusterClient::new(connected.client_config(), connected.transport()).spawn();
-        Ok(client.node(context_within(CALL_TIMEOUT), false).await??)
+        Ok(retry_overloaded(|| client.node(context_within(CALL_TIMEOUT), false)).await??)
     }
 
     async fn ensure_all_fresh(&self) -> Result<(), String> {
@@ -143,10 +149,9 @@ impl Calls {
     async fn org_name_on(&self, addr: &str, org: &OrgCode) -> Result<Option<String>, BoxError> {
         let connected = self.connect_to(addr, "browse", None).await?;
         let client = BrowseClient::new(connected.client_config(), connected.transport()).spawn();
-        match client
-            .get(context_within(CALL_TIMEOUT), ObjectId::Org(org.clone()), At::Linearizable)
-            .await?
-        {
+        let id = ObjectId::Org(org.clone());
+        let get = || client.get(context_within(CALL_TIMEOUT), id.clone(), At::Linearizable);
+        match retry_overloaded(get).await? {
             Ok(GetReply { item: Item::Org { org, .. }, .. }) => Ok(Some(org.name.to_string())),
             Ok(_) => Err("unexpected reply from the node: expected an organisation".into()),
             Err(error) if error.code == ApiError::NOT_FOUND => Ok(None),
@@ -169,11 +174,53 @@ pub(super) async fn submit(
         reason: Some(reason.to_owned()),
         job: None,
     };
-    match client.submit(context_within(CALL_TIMEOUT), request).await?? {
+    let send = || client.submit(context_within(CALL_TIMEOUT), request.clone());
+    match retry_overloaded(send).await?? {
         SubmitReply::Committed { .. } => Ok(None),
         SubmitReply::Rejected(rejection) => Ok(Some(rejection)),
         SubmitReply::Unknown { message } => {
             Err(format!("{}: outcome unknown: {message}", command.name()).into())
         }
+    }
+}
+
+/// Repeats a call while the node is overloaded. Such a call was not executed, so this is safe.
+async fn retry_overloaded<T, F>(call: impl Fn() -> F) -> F::Output
+where
+    F: Future<Output = Result<Result<T, ApiError>, RpcError>>,
+{
+    for _ in 0..RETRIES_MAX {
+        match call().await {
+            Ok(Err(error)) if error.code == ApiError::OVERLOADED => {}
+            result => return result,
+        }
+        sleep(RETRY_PAUSE).await;
+    }
+    call().await
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    /// Retries a call that fails `failures` times, and returns its error code and the attempts.
+    async fn attempt(code: &str, failures: usize) -> (Option<String>, usize) {
+        let attempts = Cell::new(0);
+        let call = || async {
+            attempts.set(attempts.get() + 1);
+            Ok(if attempts.get() > failures { Ok(()) } else { Err(ApiError::new(code, "failed")) })
+        };
+        let error = retry_overloaded(call).await.unwrap().err();
+        (error.map(|error| error.code), attempts.get())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_overloaded_call_is_repeated_and_not_indefinitely() {
+        assert_eq!(attempt(ApiError::OVERLOADED, 2).await, (None, 3));
+        assert_eq!(attempt(ApiError::FORBIDDEN, 2).await, (Some("forbidden".to_owned()), 1));
+        let given_up = (Some("overloaded".to_owned()), RETRIES_MAX + 1);
+        assert_eq!(attempt(ApiError::OVERLOADED, usize::MAX).await, given_up);
     }
 }
