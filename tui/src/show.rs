@@ -11,9 +11,8 @@ pub use bailiwick_admin::results::item::object_of;
 use bailiwick_admin::results::object::{ObjectFields, ObjectRecord};
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::impact::{Impact, PeopleRow, counted};
-use bailiwick_policy::object::Object;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::query::Item;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::MemberSets;
 use indicatif::HumanCount;
 use serde::Serialize;
@@ -31,7 +30,7 @@ pub fn fields(record: &impl Serialize) -> Value {
     serde_json::to_value(record).unwrap_or_default()
 }
 
-fn object(object: &Object) -> Value {
+fn object(object: &Stored) -> Value {
     fields(&ObjectRecord::from(object))
 }
 
@@ -277,7 +276,7 @@ pub fn change_lines(change: impl Into<ChangeRecord>) -> Vec<String> {
 
 /// Describes what others have made of an object since a change was made from it: each field as it was, as the change sets it, and as
 /// it is now. True marks the name of a field that both have changed.
-pub fn three_way_diff(mine: &Change, theirs: Option<&Object>) -> Vec<(String, bool)> {
+pub fn three_way_diff(mine: &Delta, theirs: Option<&Stored>) -> Vec<(String, bool)> {
     let states = [mine.before.as_ref(), mine.after.as_ref(), theirs]
         .map(|state| state.map(texts).unwrap_or_default());
     let names: BTreeSet<&String> = states.iter().flat_map(BTreeMap::keys).collect();
@@ -298,7 +297,7 @@ pub fn three_way_diff(mine: &Change, theirs: Option<&Object>) -> Vec<(String, bo
 }
 
 /// The fields of an object as texts, with one for each cell of a group's matrix. Leaves out who changed the object, and when.
-fn texts(of: &Object) -> BTreeMap<String, String> {
+fn texts(of: &Stored) -> BTreeMap<String, String> {
     let value = match ObjectFields::from(of) {
         ObjectFields::Attachment(fields) => Value::Object(attached(&fields)),
         _ => object(of),
@@ -310,7 +309,7 @@ fn texts(of: &Object) -> BTreeMap<String, String> {
         .filter(|(name, value)| !is_meta(name) && !blank(value));
     let mut texts: BTreeMap<String, String> =
         fields.map(|(name, value)| (name.replace('_', " "), word(value))).collect();
-    if let Object::Group(group) = of {
+    if let Stored::Group(group) = of {
         texts.remove("grants");
         let narrow = |grant: &Grant| {
             grant.narrow.as_ref().map(|narrow| format!(", {narrow}")).unwrap_or_default()
@@ -429,8 +428,8 @@ mod tests {
     use bailiwick_policy::object::{Credential, CredentialKind, Meta, Secret, Store};
     use std::sync::Arc;
 
-    fn store(name: &str, group: Option<&str>) -> Object {
-        Object::Store(Arc::new(Store {
+    fn store(name: &str, group: Option<&str>) -> Stored {
+        Stored::Store(Arc::new(Store {
             org: "acme".parse().expect("a code"),
             code: "north-7".parse().expect("a code"),
             name: name.parse().expect("a name"),
@@ -446,20 +445,20 @@ mod tests {
 
     #[test]
     fn a_change_shows_what_differs_and_nothing_else() {
-        let change = Change {
+        let change = Delta {
             before: Some(store("Hexham", None)),
             after: Some(store("Hexham", Some("POS"))),
         };
-        assert_eq!(change_lines(&change), ["~ store:north-7", "    group: none → POS"]);
-        let new = Change { before: None, after: Some(store("Hexham", None)) };
-        assert_eq!(change_lines(&new), ["+ store:north-7  active yes, name Hexham"]);
+        assert_eq!(change_lines(&change.into()), ["~ store:north-7", "    group: none → POS"]);
+        let new = Delta { before: None, after: Some(store("Hexham", None)) };
+        assert_eq!(change_lines(&new.into()), ["+ store:north-7  active yes, name Hexham"]);
     }
 
     #[test]
     fn a_field_that_both_have_changed_is_marked() {
-        let diff = |mine: Object, theirs: Object| {
+        let diff = |mine: Stored, theirs: Stored| {
             three_way_diff(
-                &Change { before: Some(store("Hexham", None)), after: Some(mine) },
+                &Delta { before: Some(store("Hexham", None)), after: Some(mine) },
                 Some(&theirs),
             )
         };
@@ -478,7 +477,7 @@ mod tests {
 
     #[test]
     fn no_secret_is_shown() {
-        let credential = Object::Credential(Arc::new(Credential {
+        let credential = Stored::Credential(Arc::new(Credential {
             id: "gateway-1".parse().expect("an id"),
             label: "Gateway".parse().expect("a name"),
             kind: CredentialKind::Operator,

@@ -9,13 +9,14 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use bailiwick_policy::command::{Actor, Command, Envelope, Extended};
+use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decision::{Request, Subject, Verdict};
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::{AuditRow, Outcome, RejectionCode};
 use bailiwick_policy::preview::preview;
@@ -252,7 +253,7 @@ impl Fake {
         let state = self.state.borrow().clone();
         let key = state.valid_credentials_of(holder).next().expect("a key").id.clone();
         let id = self.new_request_id();
-        let command = Extended::Provision(change).into_command(&org);
+        let command = Mutation::Provision { org: org.clone(), request: change }.into_command();
         let outcome = self.execute(Actor::Credential(key), id, command, Vec::new(), None);
         assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     }

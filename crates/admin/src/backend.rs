@@ -3,10 +3,10 @@
 //!
 //! Implementations authorize every call and return only what the caller may see.
 
-use bailiwick_policy::attachment::Attachment;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,
     SubmitRequest,

@@ -4,13 +4,14 @@ mod file;
 
 use std::sync::Arc;
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind, AttachmentValue};
-use bailiwick_policy::command::{Command, Compound, Field, NewKey};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, Field, NewKey};
 use bailiwick_policy::directory::{Directory, Link};
 use bailiwick_policy::ids::{ApplicationId, ExternalId, ObjectId, OrgCode};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::place::Place;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 pub use self::file::{LINK_COLUMNS, LinkFile, read_links};
 

@@ -8,11 +8,11 @@ use std::collections::HashMap;
 use std::fmt::Display;
 use std::sync::LazyLock;
 
-use bailiwick_policy::attachment::{Attachment, AttachmentValue, ExternalId};
-use bailiwick_policy::ids::{ObjectId, UserId};
+use bailiwick_policy::ids::{ExternalId, ObjectId, UserId};
 use bailiwick_policy::object::{Endpoint, User, UserMore};
 use bailiwick_policy::report::list::{GroupFilter, Item, List};
 use bailiwick_policy::state::Via;
+use bailiwick_policy::stored::{Attachment, AttachmentValue};
 use bailiwick_policy::temporary_places::{TemporaryPlace, permanent};
 use serde::{Serialize, Serializer};
 

@@ -12,12 +12,12 @@ mod source_tests;
 #[cfg(test)]
 mod tests;
 
-use bailiwick_policy::attachment::AttachmentKind;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::document::{BadDocument, Document};
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::{AttachmentKind, Delta};
 use bailiwick_rpc::api::{ApiError, encode_command};
 
 pub use self::export::{Caller, PolicyExport, export};
@@ -144,12 +144,12 @@ pub fn plan(
 
 /// Splits at `index`, or one change earlier to keep a removal with the change after it, which may
 /// reuse the removed object's name. Settings likewise stay with the options of their issuers.
-fn split_near(changes: &[Change], index: usize) -> (&[Change], &[Change]) {
+fn split_near(changes: &[Delta], index: usize) -> (&[Delta], &[Delta]) {
     let index = index.min(changes.len());
     let is_pair = matches!(
         changes.get(index.saturating_sub(1)..=index),
         Some([removed, next]) if (removed.after.is_none() && next.after.is_some())
-            || matches!(next.as_attachment(), Some((AttachmentKind::IssuerOptions, _)))
+            || matches!(next.attachment_key(), Some((AttachmentKind::IssuerOptions, _)))
     );
     changes.split_at(index - usize::from(is_pair))
 }
@@ -158,10 +158,10 @@ fn split_near(changes: &[Change], index: usize) -> (&[Change], &[Change]) {
 /// is left for the cluster to refuse.
 fn push_batches(
     org: &OrgCode,
-    changes: &[Change],
+    changes: &[Delta],
     commands: &mut Vec<Command>,
 ) -> Result<(), PolicyFileError> {
-    let command = Command::Apply { org: org.clone(), changes: changes.to_vec() };
+    let command = Mutation::Apply { org: org.clone(), changes: changes.to_vec() }.into_command();
     let fits = encode_command(&command).map_err(PolicyFileError::Encode)?.len() <= BATCH_BYTES_MAX;
     let (first, second) = split_near(changes, changes.len() / 2);
     if fits || first.is_empty() {

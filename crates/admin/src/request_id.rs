@@ -3,8 +3,10 @@
 //! A derived ID keeps the base's timestamp and replaces only its low 32 bits. The derivation is
 //! part of the release contract: a retry by another version must produce the same IDs.
 
-use bailiwick_policy::command::{Command, Compound};
+use bailiwick_policy::codec::without_expiry;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_rpc::api::{ApiError, encode_command};
 use sha2::{Digest, Sha256};
 
@@ -35,26 +37,14 @@ pub fn for_command(base: RequestId, command: &Command) -> Result<RequestId, ApiE
         _ if is_erasure(command) => {
             [base.0.to_be_bytes().as_slice(), encode_command(command)?.as_slice()].concat().into()
         }
+        // An expiry depends on the time of the attempt.
         _ => encode_command(&without_expiry(command.clone()))?,
     };
     Ok(derive(base, &encoded))
 }
 
 fn is_erasure(command: &Command) -> bool {
-    let command = if let Command::Propose { command, .. } = command { &**command } else { command };
-    command.as_erasure().is_some()
-}
-
-/// An expiry depends on the time of the attempt.
-fn without_expiry(command: Command) -> Command {
-    let plain = |command: Command| command.split_expiry().map_or(command, |(plain, _)| plain);
-    match command.as_compound() {
-        Some(compound) => {
-            let commands = compound.commands.into_iter().map(plain).collect();
-            Compound { commands, ..compound }.into_command()
-        }
-        None => plain(command),
-    }
+    matches!(Mutation::from(command).without_proposal(), Mutation::EraseUser { .. })
 }
 
 /// Derives the ID of an import's batch, counted from 1. A rejection is recorded under its ID, so

@@ -9,6 +9,7 @@ mod tests;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::check_text;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::schedule::ScheduleId;
@@ -157,7 +158,7 @@ pub async fn submit(
             if *changed && matches!(command, Command::Propose { .. }) {
                 proposals.push(request_id);
             }
-            if command.as_new_schedule().is_some() {
+            if matches!(Mutation::from(command), Mutation::Schedule { .. }) {
                 schedules.push(ScheduleId(revision.0));
             }
             any_changed |= *changed;

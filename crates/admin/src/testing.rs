@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard};
 
-use bailiwick_policy::attachment::Attachment;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, Envelope, PutMode, StoreRow};
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick};
@@ -15,6 +14,7 @@ use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::report::preview::preview;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Attachment;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,

@@ -8,10 +8,11 @@
 
 use std::time::Instant;
 
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decision::{Reason, Request, Subject};
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::object::{CredentialKind, Secret};
+use bailiwick_policy::object::Secret;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
 use bailiwick_rpc::auth_log;
@@ -19,7 +20,7 @@ use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::token::Token;
 
 use crate::admission::{ConnectionSlot, Limit, Tenant};
-use crate::authn::{Principal, jwt};
+use crate::authn::{Authenticated, jwt};
 use crate::check::normalize_action;
 use crate::{Error, Pdp};
 
@@ -223,16 +224,16 @@ impl Pdp {
         if !self.reader().is_fresh() {
             drop(self.reader().read_before(&At::Local, deadline).await);
         }
-        let principal = if call.is_self_check {
+        let authenticated = if call.is_self_check {
             self.authenticate_self_check(call)?
         } else {
             self.authenticate_gateway(&call.gateway)?
         };
-        let tenant = Tenant::from_viewer(&principal);
+        let tenant = Tenant::from_viewer(&authenticated);
         self.admission().admit_connection(tenant, connection).map_err(Error::from)?;
         self.admission().admit_checks(tenant, 1)?;
 
-        let subject = self.subject_of(&principal, call, deadline).await?;
+        let subject = self.subject_of(&authenticated, call, deadline).await?;
         let request = CheckRequest {
             subject: subject.clone().unwrap_or_else(|| ANONYMOUS.to_string()),
             action: call.method.to_owned(),
@@ -246,11 +247,11 @@ impl Pdp {
             },
             ..CheckRequest::default()
         };
-        let reply = self.decide_one(&principal, &request, deadline, Some(veto)).await?;
+        let reply = self.decide_one(&authenticated, &request, deadline, Some(veto)).await?;
         let stale_ms = Some(reply.staleness_ms).filter(|ms| self.reader().is_stale(*ms));
         if let Some(reason) = veto(&reply) {
             // A vetoed call uses no grant, so it has not been counted yet.
-            if let Some(org) = principal.org() {
+            if let Some(org) = authenticated.org() {
                 self.usage().traffic().count(&self.reader().latest().state, org.as_str(), true);
             }
             let refusal = Refusal::new(Outcome::Deny, reason, explain_veto(&request, &reply));
@@ -278,28 +279,25 @@ impl Pdp {
     pub(crate) fn authenticate_gateway(
         &self,
         identity: &CallerIdentity,
-    ) -> Result<Principal, Refusal> {
+    ) -> Result<Authenticated, Refusal> {
         if *identity == CallerIdentity::default() {
             return Err(Refusal::gateway(
                 "the gateway presented no credential: send its key in `X-Bailiwick-Key`, or use a \
                  client certificate",
             ));
         }
-        let principal = self.authenticate(identity)?;
-        match principal.kind {
-            CredentialKind::EnforcementPoint { .. } => Ok(principal),
-            CredentialKind::Operator
-            | CredentialKind::User { .. }
-            | CredentialKind::Application { .. }
-            | CredentialKind::Invitation { .. } => Err(Refusal::gateway(format!(
+        let authenticated = self.authenticate(identity)?;
+        match &authenticated.principal {
+            Principal::EnforcementPoint { .. } => Ok(authenticated),
+            _other => Err(Refusal::gateway(format!(
                 "credential `{}` is not an enforcement point: create one with `bailiwick \
                  credential create enforcement-point`",
-                principal.credential
+                authenticated.credential
             ))),
         }
     }
 
-    fn authenticate_self_check(&self, call: &Call<'_>) -> Result<Principal, Refusal> {
+    fn authenticate_self_check(&self, call: &Call<'_>) -> Result<Authenticated, Refusal> {
         if call.gateway != CallerIdentity::default() {
             return Err(Refusal::gateway(
                 "this route is for callers that check their own access: a gateway must use \
@@ -313,11 +311,11 @@ impl Pdp {
             )
         })?;
         let invalid = |refusal: Refusal| refusal.of_client(auth_log::Reason::InvalidToken);
-        let principal = self
+        let authenticated = self
             .authenticate(&key_identity(key).map_err(invalid)?)
             .map_err(|error| Refusal::from_error(error, |why| invalid(Refusal::credential(why))))?;
-        match own_subject(&principal) {
-            Ok(_) => Ok(principal),
+        match own_subject(&authenticated) {
+            Ok(_) => Ok(authenticated),
             Err(refusal) => Err(Refusal::gateway(refusal.message)),
         }
     }
@@ -325,14 +323,14 @@ impl Pdp {
     /// The subject to check, or `None` for an anonymous call to an open endpoint.
     async fn subject_of(
         &self,
-        principal: &Principal,
+        authenticated: &Authenticated,
         call: &Call<'_>,
         deadline: Instant,
     ) -> Result<Option<String>, Refusal> {
-        let CredentialKind::EnforcementPoint { org } = &principal.kind else {
-            return own_subject(principal).map(Some);
+        let Principal::EnforcementPoint { org } = &authenticated.principal else {
+            return own_subject(authenticated).map(Some);
         };
-        let caller = self.identify_caller(principal, org, call, deadline).await;
+        let caller = self.identify_caller(authenticated, org, call, deadline).await;
         if !self.is_open(org, call, ANONYMOUS) {
             return caller.map(Some);
         }
@@ -357,7 +355,7 @@ impl Pdp {
     /// names it. An invalid token is never skipped in favour of the gateway's word.
     async fn identify_caller(
         &self,
-        gateway: &Principal,
+        gateway: &Authenticated,
         org: &OrgCode,
         call: &Call<'_>,
         deadline: Instant,
@@ -451,19 +449,12 @@ fn has_jwt(call: &Call<'_>) -> bool {
 
 /// The user or application that a credential belongs to.
 fn own_subject(viewer: &Viewer) -> Result<String, Refusal> {
-    match &viewer.kind {
-        CredentialKind::User { user, .. } => Ok(format!("user:{user}")),
-        CredentialKind::Application { application, .. } if viewer.kind.role().is_none() => {
-            Ok(format!("application:{application}"))
-        }
-        CredentialKind::Operator
-        | CredentialKind::Application { .. }
-        | CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Invitation { .. } => Err(Refusal::credential(format!(
+    viewer.principal.subject().ok_or_else(|| {
+        Refusal::credential(format!(
             "credential `{}` belongs to neither a user nor an application",
             viewer.credential
-        ))),
-    }
+        ))
+    })
 }
 
 /// The subject of a credential of `org`. Another organisation's credential is reported as invalid.
@@ -480,6 +471,8 @@ fn invalid_key() -> Refusal {
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::object::CredentialKind;
+
     use super::*;
 
     #[test]
@@ -508,7 +501,11 @@ mod tests {
 
     #[test]
     fn a_credential_has_a_subject_only_in_its_own_org() {
-        let viewer = |kind| Viewer { credential: "c".parse().unwrap(), label: "c".into(), kind };
+        let viewer = |kind: CredentialKind| Viewer {
+            credential: "c".parse().unwrap(),
+            label: "c".into(),
+            principal: (&kind).into(),
+        };
         let (acme, beta): (OrgCode, OrgCode) = ("acme".parse().unwrap(), "beta".parse().unwrap());
         let ann = viewer(CredentialKind::User { org: acme.clone(), user: "ann".parse().unwrap() });
         assert_eq!(subject_in_org(&acme, &ann).ok().as_deref(), Some("user:ann"));

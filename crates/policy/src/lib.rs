@@ -21,6 +21,8 @@ pub use model::{
     proposal, reach, record, review, schedule, scopes, sign_in, state, temporary_places, tree,
     version,
 };
+#[doc(hidden)]
+pub use model::{codec, mutation, stored};
 pub use plan::execute;
 pub use report::{
     audit, compare, document, entitlements, explain, impact, lint, list as query, preview,

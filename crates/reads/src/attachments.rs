@@ -4,6 +4,7 @@ use bailiwick_pdp::Error;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::object::Object;
 use bailiwick_policy::report::attachments::visible_attachments;
+use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{AttachmentsReply, AttachmentsRequest};
 use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 
@@ -28,10 +29,13 @@ fn page(snapshot: &Snapshot, request: AttachmentsRequest) -> Result<AttachmentsR
     let (skip, viewer) = (page_offset(request.cursor.as_deref())?, snapshot.viewer()?);
     let org = snapshot.caller.resolve_org(request.org)?;
     let (revision, staleness_ms) = (snapshot.revision(), snapshot.staleness_ms());
-    let (targets, kind, max) = (request.targets, request.kind, page_size(request.max));
+    let (targets, kind, max) =
+        (request.targets, request.kind.map(Into::into), page_size(request.max));
     let found = visible_attachments(snapshot.state(), &viewer, &org, &targets, kind, skip, max + 1);
     let (mut objects, mut bytes) = (Vec::new(), 0);
-    for object in found.iter().take(max).map(|attachment| attachment.to_object()) {
+    for object in
+        found.iter().take(max).map(|attachment| Object::from(Stored::from(attachment.clone())))
+    {
         if bytes >= PAGE_BYTES {
             break;
         }

@@ -1,9 +1,8 @@
 //! Reads objects and lists, filtered by what the caller may see.
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::credential::PlatformRole;
+use bailiwick_policy::credential::{PlatformRole, Principal};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::query::{self, ListQuery, Window};
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
@@ -50,25 +49,25 @@ impl Read for GetRequest {
 
 fn whoami(cx: &Context, now: Tick) -> WhoAmI {
     let (viewer, view) = (cx.viewer(), cx.latest());
-    let (kind, user, application) = match &viewer.kind {
-        CredentialKind::Operator => ("operator", None, None),
-        CredentialKind::User { user, .. } => ("user", Some(user), None),
-        CredentialKind::EnforcementPoint { .. } => ("enforcement_point", None, None),
-        CredentialKind::Application { application, .. } => match viewer.kind.role() {
-            Some(role) => (role.name(), None, None),
-            None => ("application", None, Some(application)),
-        },
-        CredentialKind::Invitation { user, .. } => ("invitation", Some(user), None),
+    let (kind, user, application) = match &viewer.principal {
+        Principal::Operator => ("operator", None, None),
+        Principal::User { user, .. } => ("user", Some(user), None),
+        Principal::EnforcementPoint { .. } => ("enforcement_point", None, None),
+        Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
+            ("application", None, Some(id))
+        }
+        Principal::Platform(role) => (role.name(), None, None),
+        Principal::Invitation { user, .. } => ("invitation", Some(user), None),
     };
     let credential = view.state.credentials.get(&viewer.credential);
     // The audit role can read nothing but the audit log, and sees all of that.
-    let sees_all = viewer.kind.role() == Some(PlatformRole::Audit)
+    let sees_all = viewer.principal == Principal::Platform(PlatformRole::Audit)
         || viewer.sees_all(&view.state, viewer.org().map_or("", |org| org.as_str()));
     WhoAmI {
         credential: viewer.credential.to_string(),
         label: viewer.label.to_string(),
         kind: kind.to_owned(),
-        org: viewer.kind.org().cloned(),
+        org: viewer.principal.org().cloned(),
         user: user.map(ToString::to_string),
         application: application.map(ToString::to_string),
         until: credential.and_then(|credential| credential.bounds.not_after),

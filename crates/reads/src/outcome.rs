@@ -53,7 +53,7 @@ pub fn to_reply(cluster: &str, state: &State, outcome: &Outcome) -> SubmitReply 
     }
 }
 
-pub(crate) fn rejection_body(rejection: &Rejection) -> RejectionBody {
+pub fn rejection_body(rejection: &Rejection) -> RejectionBody {
     RejectionBody {
         code: rejection.code_name().to_owned(),
         message: rejection.message.to_string(),

@@ -2,10 +2,10 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::{Actor, Command};
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::plan;
 use bailiwick_policy::preview::{Preview, effective_command};
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Delta;
 use bailiwick_policy::view::{reduced, visible};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::{FaultsReply, FaultsRequest};
@@ -87,7 +87,7 @@ fn preview(snapshot: &Snapshot, request: PreviewRequest) -> Result<PreviewReply,
         (*index, body)
     });
     // A new object comes from the caller's own command, so it needs no filtering.
-    let is_visible = |change: &Change| {
+    let is_visible = |change: &Delta| {
         change.before.as_ref().is_none_or(|object| visible(viewer, state, &object.id()))
     };
     Ok(PreviewReply {

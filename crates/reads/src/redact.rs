@@ -6,26 +6,26 @@ use std::sync::Arc;
 use bailiwick_policy::decision::Subject;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::Impact;
-use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::view::{Viewer, visible};
 use bailiwick_rpc::api::SubmitReply;
 
-/// Blanks the hashes of secrets in a change.
-pub(super) fn secrets(mut change: Change) -> Change {
+/// Encodes a change for a reply, with the hashes of secrets blanked.
+pub(super) fn secrets(mut change: Delta) -> Change {
     for side in [&mut change.before, &mut change.after] {
         match side {
-            Some(Object::Credential(credential)) => {
+            Some(Stored::Credential(credential)) => {
                 let credential = Arc::make_mut(credential);
                 credential.secret = credential.secret.blanked();
             }
-            Some(Object::Proposal(proposal)) => *proposal = Arc::new(proposal.shown()),
+            Some(Stored::Proposal(proposal)) => *proposal = Arc::new(proposal.shown()),
             Some(_) | None => {}
         }
     }
-    change
+    change.into()
 }
 
 /// Removes hidden objects from the examples of a rejected change.

@@ -3,7 +3,6 @@
 use bailiwick_pdp::Error;
 use bailiwick_policy::decision::{Reason, Subject};
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::scopes;
 use bailiwick_policy::view::Viewer;
 use bailiwick_policy::whatcan::{self, WhatCan};
@@ -79,16 +78,12 @@ fn resolve_subject(viewer: &Viewer, requested: &str) -> Result<String, Error> {
         Subject::parse(requested).map_err(Error::BadRequest)?;
         return Ok(requested.to_owned());
     }
-    match &viewer.kind {
-        CredentialKind::User { user, .. } => Ok(format!("user:{user}")),
-        CredentialKind::Application { application, .. } => Ok(format!("application:{application}")),
-        CredentialKind::Operator
-        | CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Invitation { .. } => Err(Error::BadRequest(
+    viewer.principal.subject().ok_or_else(|| {
+        Error::BadRequest(
             "a subject is required: this credential belongs to neither a user nor an application"
                 .to_owned(),
-        )),
-    }
+        )
+    })
 }
 
 /// Resolves the requested org and subject. Those that the viewer may not query are reported as not

@@ -5,9 +5,10 @@ use bailiwick_policy::audit::who;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::report::attachments::changed_objects;
+use bailiwick_policy::report::attachments::subjects;
 use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Delta;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 
@@ -75,7 +76,7 @@ pub fn scan_events(
 }
 
 fn event(row: &AuditRow, state: &State) -> Event {
-    let objects = changed_objects(&row.changes);
+    let objects = subjects(row.changes.iter().filter_map(Delta::id));
     Event {
         revision: row.revision,
         at: row.at,

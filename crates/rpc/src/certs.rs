@@ -2,13 +2,12 @@
 //!
 //! Node certificates serve and call, operators' call only; so an operator's certificate can't stand in for a node.
 
-use std::fmt;
-use std::fs;
 use std::io::{self, Write};
 use std::net::IpAddr;
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
+use std::{fmt, fs};
 
 use rcgen::string::Ia5String;
 use rcgen::{

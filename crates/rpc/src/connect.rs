@@ -1,9 +1,8 @@
 //! Opening one connection for one service: reach, TLS, preface. Every step has its timeout, every failure its kind,
 //! since a client does something else about each.
 
-use std::fmt;
-use std::io;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;

@@ -1,9 +1,8 @@
 //! The network seam: where bytes come from and go to. The real one is TCP; a test puts in one that loses, delays
 //! and cuts.
 
-use std::fmt;
-use std::io;
 use std::time::Duration;
+use std::{fmt, io};
 
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};

@@ -3,9 +3,8 @@
 //! It is read by hand, to the byte, so that nothing of what follows is swallowed; it is small, and has a timeout of
 //! its own where it is awaited.
 
-use std::fmt;
-use std::io;
 use std::ops::RangeInclusive;
+use std::{fmt, io};
 
 use bailiwick_policy::name::shown;
 use bailiwick_policy::plan::RULES;

@@ -3,11 +3,10 @@
 //!
 //! Files are compared by what they say, not by their times: a link that is turned to another folder counts too.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
-use std::slice;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
+use std::{fmt, slice};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;

@@ -9,11 +9,10 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::impact::Impact;
 use bailiwick_policy::lint::Finding;
 use bailiwick_policy::name::fold;
-use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::{AuditRow, Change};
-use bailiwick_policy::report::attachments::changed_object;
 use bailiwick_policy::scopes::HeldScope;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::whatcan::WhatCan;
 use bailiwick_policy::whoami::WhoAmI as Holdings;
 use serde::{Deserialize, Serialize};
@@ -140,7 +139,7 @@ impl AuditEntry {
             || has(&self.actor_label)
             || self.actor.as_deref().is_some_and(has)
             || self.reason.as_deref().is_some_and(has)
-            || changes.iter().filter_map(changed_object).any(|id| has(&id.to_string()))
+            || changes.iter().filter_map(Change::id).any(|id| has(&id.subject().to_string()))
     }
 }
 
@@ -174,7 +173,7 @@ impl Proposed {
             return None;
         }
         row.changes.iter().find_map(|change| match (&change.before, &change.after) {
-            (Some(Object::Proposal(proposal)), None) => Some(Self {
+            (Some(Stored::Proposal(proposal)), None) => Some(Self {
                 id: proposal.id,
                 by: who(
                     state,

@@ -4,11 +4,10 @@
 //! the oldest makes room, so that those who never finish can't keep out those who do. Connections are counted, and
 //! requests on each; requests are served on their connection's task, and the reading goes on while they are.
 
-use std::fmt;
-use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+use std::{fmt, io};
 
 use bailiwick_policy::plan::RULES;
 use futures::StreamExt;

@@ -104,7 +104,7 @@ impl Verifier {
     /// itself, but then claims a still later one, so the last one is intact.
     fn settle_claims(&mut self, chained: &Chained) -> Result<(), Fault> {
         let row = &chained.row;
-        let is_erasure = row.changes.iter().any(|change| change.is_erasure());
+        let is_erasure = row.changes.iter().any(|change| change.marks_erasure());
         if is_erasure {
             self.verdict.last_erasure = Some(row.revision);
         }

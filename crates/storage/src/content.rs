@@ -4,8 +4,9 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::object::{CredentialKind, Meta, Object, Secret};
+use bailiwick_policy::object::{CredentialKind, Meta, Secret};
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use sha2::{Digest, Sha256};
 
 use crate::keys::object;
@@ -15,11 +16,10 @@ pub fn content_hash(state: &State) -> [u8; 32] {
     let mut hash = Sha256::new();
     for mut object in state.objects() {
         *object.meta_mut() = Meta::default();
-        let is_attachment =
-            matches!(object, Object::Retired(_)) && object.id().as_attachment().is_some();
+
         match &mut object {
             // Keys and one-time codes are made anew wherever a content is put again.
-            Object::Credential(credential) => match credential.kind {
+            Stored::Credential(credential) => match credential.kind {
                 CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => continue,
                 CredentialKind::Operator
                 | CredentialKind::User { .. }
@@ -27,33 +27,37 @@ pub fn content_hash(state: &State) -> [u8; 32] {
                     Arc::make_mut(credential).secret = Secret::TokenHash([0; 32]);
                 }
             },
-            Object::Cluster(cluster) => {
+            Stored::Cluster(cluster) => {
                 let cluster = Arc::make_mut(cluster);
                 cluster.retired_nodes.clear();
                 // A cluster restored from a backup has the backup's content.
                 cluster.incarnation = 1;
             }
-            Object::Retired(_) if is_attachment => {}
-            Object::Retired(_) | Object::Clock(_) | Object::Proposal(_) => continue,
-            Object::Org(_)
-            | Object::Zone(_)
-            | Object::Concept(_)
-            | Object::Store(_)
-            | Object::Till(_)
-            | Object::Resource(_)
-            | Object::Endpoint(_)
-            | Object::Group(_)
-            | Object::User(_)
-            | Object::Scope(_)
-            | Object::Entity(_)
-            | Object::Control(_)
-            | Object::UserGroup(_)
-            | Object::Set(_)
-            | Object::Role(_)
-            | Object::Application(_)
-            | Object::Override(_)
-            | Object::Settings(_)
-            | Object::Platform(_) => {}
+            Stored::Tombstone(_)
+            | Stored::Record(_)
+            | Stored::Erasure(_)
+            | Stored::Clock(_)
+            | Stored::Proposal(_) => continue,
+            Stored::Org(_)
+            | Stored::Zone(_)
+            | Stored::Concept(_)
+            | Stored::Store(_)
+            | Stored::Till(_)
+            | Stored::Resource(_)
+            | Stored::Endpoint(_)
+            | Stored::Group(_)
+            | Stored::User(_)
+            | Stored::Scope(_)
+            | Stored::Entity(_)
+            | Stored::Control(_)
+            | Stored::UserGroup(_)
+            | Stored::Set(_)
+            | Stored::Role(_)
+            | Stored::Application(_)
+            | Stored::Override(_)
+            | Stored::Settings(_)
+            | Stored::Platform(_)
+            | Stored::Attachment(_) => {}
         }
         for part in [object::key(&object.id()), object::body(&object)] {
             hash.update((part.len() as u64).to_be_bytes());
@@ -69,12 +73,12 @@ mod tests {
     use bailiwick_policy::execute::execute_with;
     use bailiwick_policy::ids::{RequestId, Tick};
     use bailiwick_policy::outcome::{Rejection, RejectionCode};
-    use bailiwick_policy::plan::{Plan, plan};
+    use bailiwick_policy::plan::{Plan, plan_submission};
 
     use super::*;
     use crate::sample;
 
-    fn state(objects: &[Object]) -> State {
+    fn state(objects: &[Stored]) -> State {
         let mut state = State::default();
         for object in objects {
             state.put(object);
@@ -89,16 +93,16 @@ mod tests {
         for object in &mut objects {
             object.meta_mut().updated_by = "somebody else".into();
             object.meta_mut().revision.0 += 9;
-            if let Object::Credential(credential) = object {
+            if let Stored::Credential(credential) = object {
                 Arc::make_mut(credential).secret = Secret::CertificateFingerprint([9; 32]);
             }
-            if let Object::Cluster(cluster) = object {
+            if let Stored::Cluster(cluster) = object {
                 Arc::make_mut(cluster).incarnation += 1;
             }
         }
         assert_eq!(content_hash(&state(&objects)), before);
         for object in &mut objects {
-            if let Object::Store(store) = object {
+            if let Stored::Store(store) = object {
                 Arc::make_mut(store).active ^= true;
             }
         }
@@ -122,11 +126,11 @@ mod tests {
                     operator: Secret::TokenHash([1; 32]),
                 },
             };
-            let executed = execute_with(&mut state, &envelope, |state, envelope, now| {
+            let executed = execute_with(&mut state, &envelope, |state, submission, now| {
                 if is_rejected {
                     return Err(Rejection::new(RejectionCode::Forbidden, text));
                 }
-                Ok(Plan { warnings: vec![text.into()], ..plan(state, envelope, now)? })
+                Ok(Plan { warnings: vec![text.into()], ..plan_submission(state, submission, now)? })
             });
             assert_eq!(executed.row.is_none(), is_rejected);
             let history = executed.row.map(|row| crate::keys::audit::chain(&[0; 32], row).head);
@@ -142,15 +146,18 @@ mod tests {
     #[test]
     fn keys_codes_and_the_clock_do_not_count_and_every_bundle_and_assignment_does() {
         let last = sample::proposals::objects().into_iter().map(|(_, object)| object);
-        let objects: Vec<Object> =
+        let objects: Vec<Stored> =
             sample::objects().into_iter().chain(sample::later_objects()).chain(last).collect();
         let whole = content_hash(&state(&objects));
         for left_out in &objects {
             let mut without = state(&objects);
             without.remove(&left_out.id());
-            let key = matches!(left_out, Object::Credential(c) if matches!(c.kind, CredentialKind::Application { .. } | CredentialKind::Invitation { .. }));
+            let key = matches!(left_out, Stored::Credential(c) if matches!(c.kind, CredentialKind::Application { .. } | CredentialKind::Invitation { .. }));
             let silent = key
-                || matches!(left_out, Object::Clock(_) | Object::Retired(_) | Object::Proposal(_));
+                || matches!(
+                    left_out,
+                    Stored::Clock(_) | Stored::Tombstone(_) | Stored::Proposal(_)
+                );
             assert_eq!(content_hash(&without) == whole, silent, "{}", left_out.id());
         }
     }

@@ -486,13 +486,12 @@ fn check_ends(log: &LogShared, mark: &Watermark, folder: &Path) -> Result<(), Fa
 mod rocks {
     use std::path::Path;
 
-    use crate::disk;
     use crate::engine::{Database, RocksEngine};
     use crate::fault::{Fault, FaultKind};
     use crate::identity::{FILE, Identity, IdentityExpectation};
-    use crate::log;
     use crate::state::generations::{FolderHome, Home};
     use crate::state::persist;
+    use crate::{disk, log};
 
     pub(super) const RAFT: &str = "raft";
     pub(super) const STATE: &str = "state";

@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::object::{Object, Store};
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::object::Store;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 
 /// A bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -47,15 +47,15 @@ impl Planted {
 }
 
 /// Implements [`Planted::WrongObject`]. The audit entry stays correct, as after a memory fault.
-pub(crate) fn falsify(state: &mut State, changes: &[Change]) {
+pub(crate) fn falsify(state: &mut State, changes: &[Delta]) {
     if !has(Planted::WrongObject) {
         return;
     }
     for change in changes {
-        if let Change { before: None, after: Some(Object::Store(store)) } = change
+        if let Delta { before: None, after: Some(Stored::Store(store)) } = change
             && store.code.as_str() == "planted"
         {
-            state.put(&Object::Store(Arc::new(Store { active: false, ..(**store).clone() })));
+            state.put(&Stored::Store(Arc::new(Store { active: false, ..(**store).clone() })));
         }
     }
 }

@@ -12,12 +12,11 @@ use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::outcome::AuditRow;
 use parking_lot::Mutex;
 
-use crate::chain;
 use crate::engine::{Batch, Engine, Order, Space, Visit};
 use crate::fault::{Fault, FaultKind};
 use crate::keys::audit::{Chained, ErasureRef, Head};
 use crate::keys::audit_index::{self, AuditSubject};
-use crate::{failpoint, keys};
+use crate::{chain, failpoint, keys};
 
 /// The rows, and roughly the bytes, that one slice reads. Other writes of the state wait for it.
 const SLICE_ROWS: usize = if cfg!(test) { 4 } else { 4_096 };

@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels, Narrow};
+use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::effects::{AuditHeader, Effects, EntryId, Position, Step, Write};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{AuditRow, Change, Outcome, Recorded, Rejection, RejectionCode};
+use bailiwick_policy::outcome::{AuditRow, Outcome, Recorded, Rejection, RejectionCode};
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::stored::{Delta, Stored, Tombstone};
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::codec::{EncodedStep, encode_effects, encode_envelope};
@@ -101,7 +103,7 @@ pub(crate) fn envelopes() -> Vec<Envelope> {
             kind: CredentialKind::EnforcementPoint { org: id("acme") },
             secret: Secret::TokenHash([1; 32]),
         }),
-        with(Command::Revert { of: Revision(7), changes: audit_row(7).changes }),
+        with(Command::Revert { of: Revision(7), changes: codec::changes(audit_row(7).changes) }),
         with(Command::MoveTill {
             org: id("acme"),
             store: id("north-7"),
@@ -132,8 +134,8 @@ fn meta() -> Meta {
     }
 }
 
-pub(crate) fn store(code: &str, name: &str, active: bool) -> Object {
-    Object::Store(Arc::new(Store {
+pub(crate) fn store(code: &str, name: &str, active: bool) -> Stored {
+    Stored::Store(Arc::new(Store {
         org: id("acme"),
         code: id(code),
         name: id(name),
@@ -155,17 +157,17 @@ pub(crate) fn store(code: &str, name: &str, active: bool) -> Object {
 }
 
 /// One of every kind, in an order that loads.
-pub(crate) fn objects() -> Vec<Object> {
+pub(crate) fn objects() -> Vec<Stored> {
     let org = || id::<OrgCode>("acme");
     vec![
-        Object::Cluster(Arc::new(Cluster {
+        Stored::Cluster(Arc::new(Cluster {
             id: "c1".into(),
             incarnation: 1,
             catalogue: 2,
             meta: meta(),
             retired_nodes: Vec::new(),
         })),
-        Object::Org(Arc::new(Org {
+        Stored::Org(Arc::new(Org {
             org: org(),
             name: id("Acme"),
             active: true,
@@ -173,7 +175,7 @@ pub(crate) fn objects() -> Vec<Object> {
             default_observe: false,
             meta: meta(),
         })),
-        Object::Zone(Arc::new(Zone {
+        Stored::Zone(Arc::new(Zone {
             org: org(),
             code: id("north"),
             name: id("North"),
@@ -181,7 +183,7 @@ pub(crate) fn objects() -> Vec<Object> {
             meta: meta(),
             suspended: false,
         })),
-        Object::Concept(Arc::new(Concept {
+        Stored::Concept(Arc::new(Concept {
             org: org(),
             code: id("express"),
             name: id("Express"),
@@ -189,13 +191,13 @@ pub(crate) fn objects() -> Vec<Object> {
             meta: meta(),
             suspended: false,
         })),
-        Object::Resource(Arc::new(Resource {
+        Stored::Resource(Arc::new(Resource {
             org: org(),
             id: id("User groups"),
             description: "who is who".into(),
             meta: meta(),
         })),
-        Object::Endpoint(Arc::new(Endpoint {
+        Stored::Endpoint(Arc::new(Endpoint {
             org: org(),
             id: id("GET /v2/customers/{}"),
             method: "GET".into(),
@@ -208,7 +210,7 @@ pub(crate) fn objects() -> Vec<Object> {
             meta: meta(),
             routes: None,
         })),
-        Object::Group(Arc::new(Group {
+        Stored::Group(Arc::new(Group {
             org: org(),
             id: id("pos"),
             name: id("POS"),
@@ -224,7 +226,7 @@ pub(crate) fn objects() -> Vec<Object> {
             }]),
             meta: meta(),
         })),
-        Object::User(Arc::new(User {
+        Stored::User(Arc::new(User {
             org: org(),
             id: id("ann"),
             name: id("Ann"),
@@ -234,7 +236,7 @@ pub(crate) fn objects() -> Vec<Object> {
             more: None,
         })),
         store("north-7", "North 7", true),
-        Object::Till(Arc::new(Till {
+        Stored::Till(Arc::new(Till {
             org: org(),
             store: id("north-7"),
             code: id("t1"),
@@ -242,7 +244,7 @@ pub(crate) fn objects() -> Vec<Object> {
             active: true,
             meta: meta(),
         })),
-        Object::Credential(Arc::new(Credential {
+        Stored::Credential(Arc::new(Credential {
             id: id("ops"),
             label: id("night shift"),
             kind: CredentialKind::User { org: org(), user: id("ann") },
@@ -255,23 +257,23 @@ pub(crate) fn objects() -> Vec<Object> {
 }
 
 /// Objects with what their kinds have got since, each with the name of its golden file.
-pub(crate) fn later() -> Vec<(&'static str, Object)> {
+pub(crate) fn later() -> Vec<(&'static str, Stored)> {
     let mut later = Vec::new();
     for mut object in objects() {
         let name = match &mut object {
-            Object::Cluster(o) => {
+            Stored::Cluster(o) => {
                 Arc::make_mut(o).retired_nodes = vec![2, 700];
                 "object-cluster-v1-retired-nodes"
             }
-            Object::Org(o) => {
+            Stored::Org(o) => {
                 Arc::make_mut(o).default_observe = true;
                 "object-org-v1-observing"
             }
-            Object::Store(o) => {
+            Stored::Store(o) => {
                 Arc::make_mut(o).observe = true;
                 "object-store-v1-observing"
             }
-            Object::Group(o) => {
+            Stored::Group(o) => {
                 let cell = |class, narrow| Grant {
                     resource: id("User groups"),
                     class,
@@ -284,17 +286,17 @@ pub(crate) fn later() -> Vec<(&'static str, Object)> {
                     Arc::new(vec![cell(Class::Data, only), cell(Class::Config, except)]);
                 "object-access-group-v1-narrowed"
             }
-            Object::Endpoint(o) => {
+            Stored::Endpoint(o) => {
                 Arc::make_mut(o).routes = Some(Arc::new(people::routes()));
                 "object-endpoint-v1-routes"
             }
-            Object::User(o) => {
+            Stored::User(o) => {
                 let user = Arc::make_mut(o);
                 user.user_type = UserType::Standard;
                 user.more = Some(Arc::new(people::more()));
                 "object-user-v1-more"
             }
-            Object::Credential(o) => {
+            Stored::Credential(o) => {
                 Arc::make_mut(o).bounds = people::bounds(1_700_000_500_000);
                 "object-credential-v1-bounds"
             }
@@ -304,13 +306,13 @@ pub(crate) fn later() -> Vec<(&'static str, Object)> {
     }
     later.extend(people::objects());
     later.extend(people::credentials());
-    let retired = Retired { org: id("acme"), what: "store:north-1".into(), meta: meta() };
-    later.push(("object-retired-v1", Object::Retired(Arc::new(retired))));
+    let retired = Tombstone { org: id("acme"), what: "store:north-1".into(), meta: meta() };
+    later.push(("object-retired-v1", Stored::Tombstone(Arc::new(retired))));
     later
 }
 
 /// The same without their names.
-pub(crate) fn later_objects() -> Vec<Object> {
+pub(crate) fn later_objects() -> Vec<Stored> {
     later().into_iter().map(|(_, object)| object).collect()
 }
 
@@ -360,7 +362,7 @@ pub(crate) fn audit_row(revision: u64) -> AuditRow {
         job: None,
         reason: Some("a till was stolen".into()),
         command: "suspend".into(),
-        changes: vec![Change {
+        changes: vec![Delta {
             before: Some(store("north-7", "North", true)),
             after: Some(store("north-7", "North", false)),
         }],

@@ -206,9 +206,8 @@ impl Views {
 #[cfg(test)]
 mod tests {
     use bailiwick_policy::index::Index;
-    use bailiwick_policy::object::Object;
-    use bailiwick_policy::outcome::Change;
     use bailiwick_policy::state::State;
+    use bailiwick_policy::stored::{Delta, Stored};
 
     use super::*;
 
@@ -239,10 +238,10 @@ mod tests {
     fn of_large_changes_fewer_are_kept() {
         let mut state = State::default();
         let mut index = Index::build(&state);
-        let mut put = |revision: u64, objects: Vec<Object>| {
-            let changes: Vec<Change> = objects
+        let mut put = |revision: u64, objects: Vec<Stored>| {
+            let changes: Vec<Delta> = objects
                 .into_iter()
-                .map(|object| Change { before: None, after: Some(object) })
+                .map(|object| Delta { before: None, after: Some(object) })
                 .collect();
             changes.iter().for_each(|change| state.apply(change));
             index.apply(&state, &changes);

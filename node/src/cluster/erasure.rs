@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::command::{Actor, Envelope};
+use bailiwick_policy::command::Actor;
 use bailiwick_policy::erasure::Redactor;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
 use bailiwick_storage::{AuditReader, Fault, Storage};
 use tracing::{info, warn};
 
 /// The redactor for a command that makes, proposes or approves an erasure.
-pub(super) fn redactor_for(state: &State, envelope: &Envelope) -> Option<Redactor> {
-    let (org, user) = state.erasure_target(&envelope.command)?;
-    let Actor::Credential(credential) = &envelope.actor else { return None };
+pub(super) fn redactor_for(state: &State, actor: &Actor, mutation: &Mutation) -> Option<Redactor> {
+    let (org, user) = state.erasure_target(mutation)?;
+    let Actor::Credential(credential) = actor else { return None };
     // Planning refuses everybody else, who must not cause reads of the audit log.
     let is_allowed = Viewer::of_credential(state, credential)?.sees_all(state, org.as_str());
     is_allowed.then(|| Redactor::new(state, &org, &user, user.clone()))

@@ -27,11 +27,10 @@ use tracing::error;
 use super::discovery::RunningNode;
 use super::incoming_snapshots::IncomingSnapshots;
 use super::membership::{self, ChangeResult, ForwardedChange, Operation};
-use super::new_request_id;
 use super::peers::incarnation;
 use super::raft_wire::{self, Message, SnapshotHeader};
 use super::versions::{self, Upgrader};
-use super::{Cluster, PeerRequests, appends, clock, disk_space, divergence, wire};
+use super::{Cluster, PeerRequests, appends, clock, disk_space, divergence, new_request_id, wire};
 
 /// How long a node has to respond at its own address when a connection claims that it restarted.
 const PROBE_WAIT: Duration = Duration::from_secs(1);

@@ -6,9 +6,10 @@ use std::time::{Duration, Instant};
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::Reader;
 use bailiwick_pdp::task::BackgroundPool;
-use bailiwick_policy::command::{Actor, Command, Envelope};
+use bailiwick_policy::command::{Actor, Envelope};
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::ids::CredentialId;
+use bailiwick_policy::mutation::{Mutation, Urgency};
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, SubmitReply, SubmitRequest, decode_command};
@@ -56,15 +57,19 @@ impl Writer {
                 time.as_secs()
             )));
         }
-        let mut envelope = self.prepare(&write).await?;
+        let (mut envelope, mutation) = self.prepare(&write).await?;
         let mut redactor = None;
         if write.size <= SMALL_COMMAND_BYTES {
-            redactor = self.prepare_erasure(&mut envelope).await?;
+            redactor = self.prepare_erasure(&mut envelope, &mutation).await?;
         }
         let envelope = Arc::new(envelope);
-        let (command, size) = (envelope.command.name(), write.size);
+        let (command, size) = (mutation.operation().name, write.size);
+        let is_undo = matches!(mutation.without_proposal(), Mutation::Revert { .. });
+        let bytes_max =
+            if write.is_from_org && !is_undo { ORG_COMMAND_BYTES_MAX } else { COMMAND_BYTES_MAX };
+        drop(mutation);
         let proposed = tokio::select! {
-            proposed = self.replicate(write, envelope, redactor) => proposed?,
+            proposed = self.replicate(write, envelope, redactor, bytes_max) => proposed?,
             // The other nodes may still apply the entry.
             () = self.disk_watch.wait_for_stall() => Proposed::Unknown(
                 "the leader's disk is not responding: query the outcome by the request ID"
@@ -124,20 +129,22 @@ impl Writer {
     }
 
     /// Decodes the command, checks that the disks have room for it, and gives it a timestamp.
-    async fn prepare(&self, write: &Write<'_>) -> Result<Envelope, ApiError> {
+    async fn prepare(&self, write: &Write<'_>) -> Result<(Envelope, Mutation), ApiError> {
         let SubmitRequest { request_id, command, reads, reason, job, expect: _ } = write.request;
         let bytes = command.clone();
-        let command = self.run_sized(write.size, move || decode_command(&bytes)).await??;
+        let decode =
+            move || decode_command(&bytes).map(|command| (Mutation::from(&command), command));
+        let (mutation, command) = self.run_sized(write.size, decode).await??;
         // A retry of an applied change gets the recorded outcome, whatever has happened since.
         if !self.reader.latest().state.requests.contains_key(request_id) {
-            self.ensure_disk_space(&command, write.size)?;
+            self.ensure_disk_space(mutation.operation().urgency, write.size)?;
         }
         let proposed_at = self
             .clock
             .timestamp()
             .await
             .ok_or_else(|| retry_later("cannot read the clocks of a quorum"))?;
-        Ok(Envelope {
+        let envelope = Envelope {
             request_id: *request_id,
             actor: Actor::Credential(write.credential.clone()),
             proposed_at,
@@ -145,7 +152,8 @@ impl Writer {
             reason: reason.as_deref().map(Arc::from),
             job: *job,
             command,
-        })
+        };
+        Ok((envelope, mutation))
     }
 
     /// If the command is about an erasure, returns a redactor that knows the user's earlier values.
@@ -153,8 +161,11 @@ impl Writer {
     async fn prepare_erasure(
         &self,
         envelope: &mut Envelope,
+        mutation: &Mutation,
     ) -> Result<Option<Box<Redactor>>, ApiError> {
-        let Some(redactor) = erasure::redactor_for(&self.reader.latest().state, envelope) else {
+        let Some(redactor) =
+            erasure::redactor_for(&self.reader.latest().state, &envelope.actor, mutation)
+        else {
             return Ok(None);
         };
         let audit = self.audit.clone();
@@ -169,12 +180,8 @@ impl Writer {
         write: Write<'_>,
         envelope: Arc<Envelope>,
         redactor: Option<Box<Redactor>>,
+        bytes_max: usize,
     ) -> Result<Proposed, ApiError> {
-        let bytes_max = if write.is_from_org && !is_undo(&envelope.command.without_idempotency()) {
-            ORG_COMMAND_BYTES_MAX
-        } else {
-            COMMAND_BYTES_MAX
-        };
         if self.consensus.cluster_version() == ClusterVersion::V1 {
             return self.log_command(write, envelope, bytes_max).await;
         }
@@ -191,13 +198,11 @@ impl Writer {
 
     /// As a voter's disk fills up, only small changes are accepted, then only urgent ones, then
     /// none.
-    fn ensure_disk_space(&self, command: &Command, size: usize) -> Result<(), ApiError> {
-        let needed = if command.is_urgent() {
-            Room::Urgent
-        } else if command.adds_objects() || size > SMALL_COMMAND_BYTES {
-            Room::Growth
-        } else {
-            Room::Small
+    fn ensure_disk_space(&self, urgency: Urgency, size: usize) -> Result<(), ApiError> {
+        let needed = match urgency {
+            Urgency::Urgent => Room::Urgent,
+            Urgency::Ordinary if size <= SMALL_COMMAND_BYTES => Room::Small,
+            Urgency::Ordinary | Urgency::Growth => Room::Growth,
         };
         match self.disk_space.fullest_voter() {
             Some((node, (room, free))) if room < needed => Err(ApiError::new(
@@ -239,13 +244,6 @@ pub(super) fn ensure_size(bytes: usize, bytes_max: usize) -> Result<(), ApiError
          changes"
     );
     Err(ApiError::new(ApiError::BAD_REQUEST, message))
-}
-
-fn is_undo(command: &Command) -> bool {
-    match command {
-        Command::Propose { command, .. } => is_undo(command),
-        command => matches!(command, Command::Revert { .. }),
-    }
 }
 
 fn retry_later(reason: &str) -> ApiError {

@@ -12,9 +12,8 @@ use bailiwick_storage::engine::Engine;
 use bailiwick_storage::{IdentityExpectation, Opened, PeerNode, Receiving, Storage, TypeConfig};
 use openraft::storage::{RaftLogStorage, RaftStateMachine};
 
-use super::ensure_same_owner;
 use super::renew::{Renewal, renew};
-use super::{Input, at, files};
+use super::{Input, at, ensure_same_owner, files};
 use crate::config::{Config, InitialMember};
 use crate::error::BoxError;
 

@@ -9,14 +9,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bailiwick_pdp::Pdp;
 use bailiwick_pdp::admission::{Admission, CONNECTIONS_MAX};
 use bailiwick_pdp::authn::jwks::KeySets;
 use bailiwick_pdp::consistency::Reader;
 use bailiwick_pdp::decision_log::DecisionLog;
 use bailiwick_pdp::freshness::wall_clock;
-use bailiwick_pdp::http;
 use bailiwick_pdp::task::BackgroundPool;
+use bailiwick_pdp::{Pdp, http};
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::net::{Listener, Net, Tcp};
 use bailiwick_rpc::renewal::NodeTls;
@@ -30,13 +29,11 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::api;
 use crate::cluster::{Cluster, PeerApi};
 use crate::config::Config;
 use crate::error::BoxError;
-use crate::process;
-use crate::recovery;
 use crate::service::{Dependencies, Service};
+use crate::{api, process, recovery};
 use signals::{StopSignal, StopSignals};
 use supervisor::Supervisor;
 

@@ -4,12 +4,11 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::admission::{Permit, QUEUE_WAIT_MAX, Tenant, Work};
-use bailiwick_pdp::authn::{Principal, invitation_forbidden, role_forbidden};
+use bailiwick_pdp::authn::{Authenticated, invitation_forbidden, role_forbidden};
 use bailiwick_pdp::consistency::ReadView;
 use bailiwick_pdp::{Error, Pdp};
-use bailiwick_policy::credential::PlatformRole;
+use bailiwick_policy::credential::{PlatformRole, Principal};
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::view::Viewer;
 use bailiwick_reads::{Caller, Callers};
 use bailiwick_rpc::api::At;
@@ -55,19 +54,16 @@ impl From<Callers> for Access {
 }
 
 impl Access {
-    fn authorize(self, kind: &CredentialKind) -> Result<(), Error> {
+    fn authorize(self, principal: &Principal) -> Result<(), Error> {
         let forbidden = |message: &str| Err(Error::Forbidden(message.to_owned()));
-        if let Some(role) = kind.role() {
-            return match (self, role) {
-                (Self::Any, _)
-                | (Self::Metrics, PlatformRole::Metrics)
-                | (Self::Audit, PlatformRole::Audit)
-                | (Self::Backup, PlatformRole::Backup) => Ok(()),
-                _ => Err(role_forbidden(role)),
-            };
-        }
-        match (self, kind) {
-            (Self::Any, _) | (_, CredentialKind::Operator) => Ok(()),
+        match (self, principal) {
+            (Self::Any, _)
+            | (_, Principal::Operator)
+            | (Self::Metrics, Principal::Platform(PlatformRole::Metrics))
+            | (Self::Audit, Principal::Platform(PlatformRole::Audit))
+            | (Self::Backup, Principal::Platform(PlatformRole::Backup)) => Ok(()),
+            (_, Principal::Platform(role)) => Err(role_forbidden(*role)),
+
             (Self::Operator(action), _) => {
                 forbidden(&format!("only a platform operator can {action}"))
             }
@@ -78,30 +74,28 @@ impl Access {
             (Self::Status { hashes: true }, _) => {
                 forbidden("only a platform operator can request state hashes")
             }
-            (_, CredentialKind::User { .. })
+            (_, Principal::User { .. })
             | (
                 Self::Subject | Self::Search { lists_subjects: false },
-                CredentialKind::Application { .. },
+                Principal::Application { .. } | Principal::Directory { .. },
             )
-            | (Self::Metrics | Self::Search { .. }, CredentialKind::EnforcementPoint { .. }) => {
-                Ok(())
-            }
-            (_, CredentialKind::EnforcementPoint { .. }) => {
+            | (Self::Metrics | Self::Search { .. }, Principal::EnforcementPoint { .. }) => Ok(()),
+            (_, Principal::EnforcementPoint { .. }) => {
                 forbidden("an enforcement point credential can only be used for checks")
             }
-            (_, CredentialKind::Application { .. }) => {
+            (_, Principal::Application { .. } | Principal::Directory { .. }) => {
                 forbidden("an application can only query its own identity, entitlements and access")
             }
-            (_, CredentialKind::Invitation { .. }) => Err(invitation_forbidden()),
+            (_, Principal::Invitation { .. }) => Err(invitation_forbidden()),
         }
     }
 
     /// Whether a stale node serves the operation, although it may have missed a revocation.
     /// Monitoring is needed most when the cluster has no leader.
-    fn tolerates_staleness(self, kind: &CredentialKind) -> bool {
+    fn tolerates_staleness(self, principal: &Principal) -> bool {
         match self {
             Self::Metrics => true,
-            Self::Status { .. } => *kind == CredentialKind::Operator,
+            Self::Status { .. } => *principal == Principal::Operator,
             Self::Any
             | Self::Browse
             | Self::Subject
@@ -122,16 +116,17 @@ impl Service {
         bytes: usize,
     ) -> Result<Context, Error> {
         let pdp = &self.0.pdp;
-        let principal = pdp.authenticate(caller)?;
-        let memory = pdp.admission().admit_request(Tenant::from_viewer(&principal), bytes)?;
-        access.authorize(&principal.kind)?;
-        if !access.tolerates_staleness(&principal.kind) {
-            pdp.read_as(&principal, &At::Local, None).await?;
+        let authenticated = pdp.authenticate(caller)?;
+        let memory = pdp.admission().admit_request(Tenant::from_viewer(&authenticated), bytes)?;
+        access.authorize(&authenticated.principal)?;
+        if !access.tolerates_staleness(&authenticated.principal) {
+            pdp.read_as(&authenticated, &At::Local, None).await?;
         }
-        let is_auditor = matches!(access, Access::Audit) && principal.kind.role().is_some();
-        let kind = if is_auditor { CredentialKind::Operator } else { principal.kind.clone() };
-        let viewer = Viewer { kind, ..Viewer::clone(&principal) };
-        Ok(Context { service: self.0.clone(), principal, viewer, _memory: Arc::new(memory) })
+        let mut viewer = Viewer::clone(&authenticated);
+        if matches!((access, &viewer.principal), (Access::Audit, Principal::Platform(_))) {
+            viewer.principal = Principal::Operator;
+        }
+        Ok(Context { service: self.0.clone(), authenticated, viewer, _memory: Arc::new(memory) })
     }
 }
 
@@ -139,7 +134,7 @@ impl Service {
 #[derive(Clone)]
 pub(super) struct Context {
     pub service: Arc<Inner>,
-    principal: Principal,
+    authenticated: Authenticated,
     /// Whose rights filter the reply.
     viewer: Viewer,
     _memory: Arc<Permit>,
@@ -151,7 +146,7 @@ impl Context {
     }
 
     pub fn tenant(&self) -> Tenant<'_> {
-        Tenant::from_viewer(&self.principal)
+        Tenant::from_viewer(&self.authenticated)
     }
 
     /// Runs a slow read on the background pool, within the tenant's limit on concurrent queries.
@@ -186,7 +181,7 @@ impl Context {
 
     /// Returns a view that satisfies `at`, provided that the credential is still valid then.
     pub async fn read(&self, at: &At) -> Result<ReadView, Error> {
-        Ok(self.service.pdp.read_as(&self.principal, at, None).await?)
+        Ok(self.service.pdp.read_as(&self.authenticated, at, None).await?)
     }
 
     /// Returns a view that satisfies `at`, and the viewer whose rights filter it.
@@ -203,7 +198,7 @@ impl Context {
 
     /// Fails if the credential has become invalid since the request was admitted.
     pub fn reauthenticate(&self) -> Result<(), Error> {
-        self.service.pdp.reauthenticate(&self.principal)
+        self.service.pdp.reauthenticate(&self.authenticated)
     }
 
     /// The caller, with the rights that it has now.
@@ -215,26 +210,26 @@ impl Context {
 /// An admitted connection. It counts against the connection quota until it is dropped.
 pub struct Session {
     pdp: Pdp,
-    principal: Principal,
+    authenticated: Authenticated,
     _quota: Permit,
 }
 
 impl Session {
     pub(super) fn open(pdp: &Pdp, caller: &CallerIdentity) -> Result<Self, Error> {
-        let principal = pdp.authenticate(caller)?;
-        let quota = pdp.admission().acquire_connection(Tenant::from_viewer(&principal))?;
-        Ok(Self { pdp: pdp.clone(), principal, _quota: quota })
+        let authenticated = pdp.authenticate(caller)?;
+        let quota = pdp.admission().acquire_connection(Tenant::from_viewer(&authenticated))?;
+        Ok(Self { pdp: pdp.clone(), authenticated, _quota: quota })
     }
 
     /// The memory that the connection's messages may take.
     pub fn message_memory(&self) -> MessageMemory {
-        self.pdp.message_memory(&self.principal)
+        self.pdp.message_memory(&self.authenticated)
     }
 
     /// Waits until the credential is no longer valid or the client certificate has expired.
     /// `certificate_expiry` is in seconds since the Unix epoch.
     pub async fn expired(&self, certificate_expiry: Option<u64>) {
-        let credential = || Some(self.principal.credential.clone());
+        let credential = || Some(self.authenticated.credential.clone());
         self.pdp.connection_expired(credential, certificate_expiry).await;
     }
 }

@@ -3,14 +3,15 @@
 use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::codec;
 use bailiwick_policy::command::{
     Assign, Command, EndpointRow, Field, PutMode, StoreRow, UserRow, Verb, ZoneRow,
 };
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::{AuditEntryRequest, InverseRequest};
 use bailiwick_rpc::identity::CallerIdentity;
@@ -118,8 +119,8 @@ fn history_of(subject: &str, since: Revision) -> DecisionHistoryRequest {
     }
 }
 
-fn objects(changes: &[Change]) -> Vec<String> {
-    changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect()
+fn objects(changes: &[Delta]) -> Vec<String> {
+    changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect()
 }
 
 #[tokio::test]
@@ -175,7 +176,10 @@ async fn the_history_of_a_decision_names_the_last_change_that_led_to_it() {
     let reply = service.read(&admin, history_of("store:n1", denied)).await.unwrap();
     assert_eq!((reply.current.decision.as_str(), reply.changed_at), ("permit", Some(permitted)));
     let entry = reply.entry.unwrap();
-    assert_eq!((objects(&entry.changes), entry.changes_total), (vec!["store:n1".to_owned()], 1));
+    assert_eq!(
+        (objects(&codec::deltas(&entry.changes)), entry.changes_total),
+        (vec!["store:n1".to_owned()], 1)
+    );
 
     for hidden in ["store:s1", "store:none", "user:sid"] {
         let error = service.read(&admin, history_of(hidden, denied)).await.unwrap_err();

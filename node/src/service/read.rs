@@ -89,8 +89,8 @@ impl Service {
         if body.len() < LARGE_BYTES {
             return codec::decode(&body).map_err(invalid_message);
         }
-        let (principal, admission) = (self.0.pdp.authenticate(caller)?, self.0.pdp.admission());
-        let memory = admission.reserve_memory(Tenant::from_viewer(&principal), body.len())?;
+        let (authenticated, admission) = (self.0.pdp.authenticate(caller)?, self.0.pdp.admission());
+        let memory = admission.reserve_memory(Tenant::from_viewer(&authenticated), body.len())?;
         let decode = move || {
             let _memory = memory;
             codec::decode(&body).map_err(invalid_message)

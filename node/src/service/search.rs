@@ -3,7 +3,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::authzen::{SearchReply, SearchRequest};
-use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::credential::Principal;
 use bailiwick_rpc::identity::CallerIdentity;
 
 use super::Service;
@@ -33,7 +33,7 @@ async fn page(cx: Context, request: SearchRequest) -> Result<SearchReply, Error>
 /// after the read, which can bring in a change of the right.
 fn ensure_search_right(cx: &Context) -> Result<(), Error> {
     let credential = &cx.viewer().credential;
-    let CredentialKind::EnforcementPoint { org } = &cx.viewer().kind else { return Ok(()) };
+    let Principal::EnforcementPoint { org } = &cx.viewer().principal else { return Ok(()) };
     if cx.latest().state.orgs.get(org).is_some_and(|org| org.attachments.may_search(credential)) {
         return Ok(());
     }

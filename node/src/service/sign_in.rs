@@ -7,8 +7,9 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::Tenant;
-use bailiwick_policy::command::{Actor, Envelope, Extended};
+use bailiwick_policy::command::{Actor, Envelope};
 use bailiwick_policy::ids::{CredentialId, OrgCode, RequestId, Tick};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::plan::plan;
 use bailiwick_policy::sign_in::{NODE_ACTOR_PREFIX, SignInCommand, VerifiedToken};
@@ -163,7 +164,7 @@ async fn commit(
         reads: Vec::new(),
         reason: None,
         job: None,
-        command: Extended::SignIn(command).into_command(org),
+        command: Mutation::SignIn { org: org.clone(), request: command }.into_command(),
     };
     // Planning here first keeps replayed tokens and other rejected requests out of the log.
     let planned = plan(&service.views.policy().state, &envelope, now)

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use arc_swap::ArcSwapOption;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::freshness::wall_clock;
-use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::credential::Principal;
 use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
 
 use super::access::Context;
@@ -92,7 +92,7 @@ pub(super) async fn without_alarms(service: &Inner, hashes: bool) -> NodeStatus 
 }
 
 pub(super) fn is_operator(cx: &Context) -> bool {
-    cx.viewer().kind == CredentialKind::Operator
+    cx.viewer().principal == Principal::Operator
 }
 
 /// Removes the counts that add up the activity of all organisations.

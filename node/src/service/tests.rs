@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use bailiwick_pdp::admission::{Limit, Quotas, Tenant, Work};
-use bailiwick_policy::attachment::AttachmentEdit;
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{
-    Command, Compound, ConceptRow, Field, Idempotency, NewKey, PutMode, ZoneRow,
+    Command, ConceptRow, Field, Idempotency, NewKey, PutMode, ZoneRow,
 };
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::issuer::{
@@ -13,8 +13,8 @@ use bailiwick_policy::issuer::{
 };
 use bailiwick_policy::object::{ApplicationType, Secret};
 use bailiwick_policy::plan::RULES;
-use bailiwick_policy::query::List;
-use bailiwick_policy::query::ListQuery;
+use bailiwick_policy::query::{List, ListQuery};
+use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::call::{
     AuditEntryRequest, DiffRequest, FaultsRequest, GetRequest, HistoryRequest, InverseRequest,
@@ -429,9 +429,9 @@ async fn a_revoked_token_does_not_fall_back_to_the_certificate_of_its_connection
 async fn a_credential_that_is_revoked_while_its_query_is_queued_gets_no_answer() {
     let fixture = Fixture::new(Quotas { queries: 2, ..QUOTAS }).await;
     let key = fixture.owner("ann").await;
-    let principal = fixture.pdp.authenticate(&key.identity).unwrap();
+    let authenticated = fixture.pdp.authenticate(&key.identity).unwrap();
     let running =
-        fixture.pdp.acquire(Tenant::from_viewer(&principal), Work::Query, Duration::ZERO).await;
+        fixture.pdp.acquire(Tenant::from_viewer(&authenticated), Work::Query, Duration::ZERO).await;
     let revoke = async {
         fixture.commit(Command::RevokeCredential { id: key.id.clone() }).await;
         drop(running);
@@ -446,15 +446,15 @@ async fn a_credential_that_is_revoked_while_its_query_is_queued_gets_no_answer()
 #[tokio::test]
 async fn only_a_tenants_own_load_raises_the_quota_alarm() {
     let fixture = Fixture::new(Quotas { queries: 2, ..QUOTAS }).await;
-    let principal = fixture.pdp.authenticate(&fixture.owner("ann").await.identity).unwrap();
+    let authenticated = fixture.pdp.authenticate(&fixture.owner("ann").await.identity).unwrap();
     let acquire =
-        || fixture.pdp.acquire(Tenant::from_viewer(&principal), Work::Query, Duration::ZERO);
+        || fixture.pdp.acquire(Tenant::from_viewer(&authenticated), Work::Query, Duration::ZERO);
     let _running = acquire().await.unwrap();
     fixture.cluster.partition();
     assert!(matches!(acquire().await, Err(Error::Unavailable(_))));
     assert_eq!(fixture.pdp.admission().alarm(), None);
 
-    (fixture.pdp.message_memory(&principal).on_exceeded)();
+    (fixture.pdp.message_memory(&authenticated).on_exceeded)();
     assert!(fixture.pdp.admission().alarm().is_some());
 }
 

@@ -1,9 +1,8 @@
 //! A network link with a delay: this process forwards its frames, and holds each of them back for a while.
 
-use std::io;
 use std::sync::{Arc, mpsc};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use tun_rs::{DeviceBuilder, Layer, SyncDevice};
 

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use bailiwick_admin::results::attachments::AttachedFields;
-use bailiwick_policy::attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
-use bailiwick_policy::command::{Command, Compound};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::labels::{LabelEdits, LabelKey, LabelValue};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::query::Item;
 use bailiwick_policy::report::attachments::kinds_of;
+use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest};
 
 use super::context::Context;
@@ -31,7 +32,7 @@ pub(crate) async fn read_all<A: Api>(
             }
             reply => reply?,
         };
-        all.extend(reply.attachments());
+        all.extend(reply.decoded());
         if reply.next.is_none() {
             return Ok(all);
         }

@@ -2,10 +2,10 @@
 
 use bailiwick_admin::backend::{CallError, Reader, SubmitOutcome, Writer};
 use bailiwick_admin::policy_tests::Checker;
-use bailiwick_policy::attachment::Attachment;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
     ApiError, AssumedAnswer, AssumedChecksReply, AssumedChecksRequest, At, AttachmentsRequest,
     CheckReply, CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,

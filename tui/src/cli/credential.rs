@@ -4,12 +4,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use bailiwick_policy::attachment::AttachmentValue;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::credential::{CertificateName, PlatformRole};
+use bailiwick_policy::credential::{CertificateName, PlatformRole, Principal};
 use bailiwick_policy::ids::{CredentialId, ObjectId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::ApiError;
 use bailiwick_rpc::client_certificate::CertificateFacts;
 use bailiwick_rpc::identity::fingerprint;
@@ -131,7 +131,7 @@ async fn create<A: Api>(
         CredentialOf::Audit(_) => PlatformRole::Audit.kind(),
         CredentialOf::Metrics(_) => PlatformRole::Metrics.kind(),
     };
-    if let Some(role) = kind.role() {
+    if let Principal::Platform(role) = Principal::from(&kind) {
         require_version_2(context, &format!("`credential create {}`", role.name())).await?;
     }
     let NewCredential { id, label, with_name, lasts, .. } = flags(holder);

@@ -1,7 +1,8 @@
 //! The `user erase` command and its confirmation.
 
-use bailiwick_policy::command::{Command, Extended};
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::UserId;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::context::Context;
@@ -15,7 +16,7 @@ pub(super) async fn command<A: Api>(
     id: UserId,
 ) -> Result<Command, CliError> {
     versions::require_version_2(context, "erasing a user").await?;
-    Ok(Extended::EraseUser { id }.into_command(&context.org().await?))
+    Ok(Mutation::EraseUser { org: context.org().await?, id }.into_command())
 }
 
 /// Has the user type the ID, if the commands are an erasure. Unlike other changes, an erasure never
@@ -25,7 +26,11 @@ pub(super) async fn confirm<A: Api>(
     commands: &[Command],
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
-    let Some(id) = commands.iter().find_map(Command::as_erasure) else { return Ok(()) };
+    let erased = |command| match Mutation::from(command) {
+        Mutation::EraseUser { id, .. } => Some(id),
+        _other => None,
+    };
+    let Some(id) = commands.iter().find_map(erased) else { return Ok(()) };
     if context.common.yes || context.proposing.is_some() || context.scheduling.is_some() {
         return Ok(());
     }

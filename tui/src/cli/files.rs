@@ -10,11 +10,12 @@ use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::impact::Impact;
-use bailiwick_policy::object::{Meta, Object, Scope};
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{Meta, Scope};
 use bailiwick_policy::query::{Item, List};
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest, Receipt, RejectionBody};
 use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
@@ -217,8 +218,8 @@ pub(crate) async fn plan<A: Api>(
         state.cluster_version = ClusterVersion::V2;
     }
     let commands = policy_file::plan(file, &state, &org, options).map_err(convert)?;
-    let attachment = commands.iter().find_map(|command| match command {
-        Command::Apply { changes, .. } => changes.iter().find_map(Change::as_attachment),
+    let attachment = commands.iter().find_map(|command| match Mutation::from(command) {
+        Mutation::Apply { changes, .. } => changes.iter().find_map(Delta::attachment_key),
         _ => None,
     });
     if let Some((kind, _)) = attachment {
@@ -271,7 +272,7 @@ async fn read_state<A: Api>(
     let (org, at) = (Some(code.clone()), At::AtExactly(revision));
     let request = AttachmentsRequest { org, at, ..AttachmentsRequest::default() };
     for attachment in attachments::read_all(context.api, request).await? {
-        state.put(&attachment.to_object());
+        state.put(&attachment.into());
     }
     Ok((state, revision))
 }
@@ -285,10 +286,10 @@ fn put(state: &mut State, code: &OrgCode, item: Item) {
         | Item::Role { predefined: true, .. } => None,
         Item::Store { store, over, .. } => {
             // The store's row also says which group it gets back after break-glass.
-            over.into_iter().for_each(|over| state.put(&Object::Override(over)));
-            Some(Object::Store(store))
+            over.into_iter().for_each(|over| state.put(&Stored::Override(over)));
+            Some(Stored::Store(store))
         }
-        Item::Scope { scope, tier: Tier::Tenant, own, description, .. } => Some(Object::Scope(
+        Item::Scope { scope, tier: Tier::Tenant, own, description, .. } => Some(Stored::Scope(
             Scope { org: code.clone(), id: scope, description, own, meta: Meta::default() }.into(),
         )),
         other => show::object_of(other),

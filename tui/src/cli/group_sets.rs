@@ -1,9 +1,9 @@
 //! The permission sets of user groups, as the commands about users and sets show them (UM-25).
 
 use bailiwick_admin::results::people::GroupSet;
-use bailiwick_policy::attachment::{Attachment, AttachmentKind, AttachmentValue};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, UserGroupId};
 use bailiwick_policy::object::SetGrant;
+use bailiwick_policy::stored::{Attachment, AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest, RightsRequest};
 
 use super::render::Text;
@@ -12,7 +12,7 @@ use crate::show;
 
 /// The request for the permission sets of all user groups that the caller sees.
 pub(crate) fn request(org: Option<OrgCode>, at: At) -> AttachmentsRequest {
-    let kind = Some(AttachmentKind::PermissionSets);
+    let kind = AttachmentKind::PermissionSets.released();
     AttachmentsRequest { org, kind, at, ..AttachmentsRequest::default() }
 }
 

@@ -4,6 +4,7 @@
 use bailiwick_admin::request_id;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::query::{Item, List};
 
 use super::context::{Context, Proposing};
@@ -18,7 +19,9 @@ pub(crate) fn wrapped<A: Api>(
 ) -> Result<Command, CliError> {
     let command = scheduling::wrapped(context, command)?;
     let Some(Proposing { lasts_ms }) = context.proposing else { return Ok(command) };
-    if let Some((plain, _)) = command.split_expiry().filter(|(plain, _)| plain.org().is_none()) {
+    if let Mutation::Expiring { command: plain, .. } = Mutation::from(&command)
+        && plain.org().is_none()
+    {
         return Err(CliError::Usage(format!(
             "`{}` cannot be proposed for this kind of credential: it does not belong to an organisation",
             plain.name()

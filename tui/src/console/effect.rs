@@ -1,9 +1,9 @@
 //! The input and output of `update`. A `Msg` reports something that happened outside the model; an `Effect` is something that
 //! the runtime must do.
 
-use bailiwick_policy::attachment::Attachment;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::query::{Item, ListQuery};
+use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AttachmentsRequest, AuditEntry, AuditQuery, AuditReply,
     CheckRequest, ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply,

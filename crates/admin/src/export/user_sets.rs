@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
-use bailiwick_policy::attachment::{Attachment, AttachmentValue};
 use bailiwick_policy::group_sets::EffectiveSet;
 use bailiwick_policy::ids::{ObjectId, UserGroupId};
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::object::{SetGrant, User};
+use bailiwick_policy::stored::{Attachment, AttachmentValue};
 
 pub(crate) const SET_COLUMNS: [&str; 2] = ["permissionSets", "inheritedPermissionSets"];
 

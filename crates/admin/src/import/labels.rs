@@ -8,12 +8,12 @@ mod tests;
 use std::collections::HashMap;
 use std::ops::Range;
 
-use bailiwick_policy::attachment::AttachmentEdit;
-use bailiwick_policy::command::Compound;
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::labels::{LabelEdits, LabelValue, Labels, edited, size_in_bytes};
 use bailiwick_policy::limits::{LABELS_BYTES_MAX, SCHEDULE_BYTES_MAX};
 use bailiwick_policy::name::shown;
+use bailiwick_policy::stored::AttachmentEdit;
 use serde::{Deserialize, Serialize};
 
 use self::columns::LabelColumn;

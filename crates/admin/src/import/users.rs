@@ -10,13 +10,14 @@ pub(super) mod status;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use bailiwick_policy::attachment::{Attachment, AttachmentValue, ExternalId};
-use bailiwick_policy::command::{Command, Compound, PutMode};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::directory::Link;
-use bailiwick_policy::ids::{ObjectId, OrgCode, UserGroupId, UserId};
+use bailiwick_policy::ids::{ExternalId, ObjectId, OrgCode, UserGroupId, UserId};
 use bailiwick_policy::name::fold;
 use bailiwick_policy::object::User;
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::stored::{Attachment, AttachmentValue};
 
 pub(super) use self::groups::membership_commands;
 use super::error::{RowError, RowErrorCode};

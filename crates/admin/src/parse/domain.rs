@@ -9,7 +9,7 @@ use bailiwick_policy::moment::length_ms;
 use bailiwick_policy::object::{Audience, Designation, UserType};
 use bailiwick_policy::permission::{ModuleGrant, Permission};
 use bailiwick_policy::place::{Place, PlaceLevel};
-use bailiwick_policy::record::RecordId;
+use bailiwick_policy::stored::RecordId;
 
 use super::ParseError;
 use crate::cell::split;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bailiwick_policy::action_table::{ActionRow, ActionTable, Condition};
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::ids::{EntityId, IssuerId, Revision, ScopeId};
 use bailiwick_policy::issuer::{EmailVerification, IssuerOptions};
 use bailiwick_policy::labels::Labels;
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use serde::Serialize;
 
 use super::directories::{DirectoryLink, DirectorySettings};

@@ -6,6 +6,7 @@ use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
 use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
 use bailiwick_policy::outcome::Change;
+use bailiwick_policy::stored::Delta;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -27,9 +28,10 @@ pub struct ChangeRecord {
 
 impl From<&Change> for ChangeRecord {
     fn from(change: &Change) -> Self {
+        let change = Delta::from(change.clone());
         Self {
             id: change.id().map(|id| id.to_string()),
-            target: change.as_attachment().map(|(_, target)| target.to_string()),
+            target: change.attachment_key().map(|(_, target)| target.to_string()),
             before: change.before.as_ref().map(Into::into),
             after: change.after.as_ref().map(Into::into),
         }

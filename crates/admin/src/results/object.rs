@@ -3,19 +3,19 @@
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Grant, Narrow};
-use bailiwick_policy::attachment::Attachment;
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{
     ApplicationId, CredentialId, EndpointId, GroupId, OrgCode, RequestId, ResourceId, Revision,
     ScopeId, StoreCode, Tick, TillCode, UserId,
 };
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::issuer::{EmailVerification, Issuer, IssuerOptions, KeySource};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{
-    Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Object, Override, Platform,
-    Proposal, Settings, Store,
+    Credential, Endpoint, Group, GroupKind, Meta, Override, Platform, Proposal, Settings, Store,
 };
-use bailiwick_policy::record::Record;
+use bailiwick_policy::stored::Stored;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -44,8 +44,8 @@ pub struct ObjectRecord {
     pub revision: Revision,
 }
 
-impl From<&Object> for ObjectRecord {
-    fn from(object: &Object) -> Self {
+impl From<&Stored> for ObjectRecord {
+    fn from(object: &Stored) -> Self {
         let Meta { created_by, created_at, updated_by, updated_at, revision } =
             object.meta().clone();
         Self { fields: object.into(), created_by, created_at, updated_by, updated_at, revision }
@@ -84,69 +84,66 @@ pub enum ObjectFields {
     Proposal(ProposalRecord),
 }
 
-impl From<&Object> for ObjectFields {
-    fn from(object: &Object) -> Self {
+impl From<&Stored> for ObjectFields {
+    fn from(object: &Stored) -> Self {
         match object {
-            Object::Cluster(cluster) => Self::Cluster {
+            Stored::Cluster(cluster) => Self::Cluster {
                 id: cluster.id.clone(),
                 incarnation: cluster.incarnation,
                 catalogue: cluster.catalogue,
                 retired_nodes: cluster.retired_nodes.clone(),
             },
-            Object::Org(org) => Self::Org(OrgRecord {
+            Stored::Org(org) => Self::Org(OrgRecord {
                 org: org.org.clone(),
                 name: org.name.clone(),
                 active: org.active,
                 default_group: org.default_group.clone(),
                 default_observe: org.default_observe,
             }),
-            Object::Zone(zone) => Self::Zone(TreeNodeRecord {
+            Stored::Zone(zone) => Self::Zone(TreeNodeRecord {
                 code: zone.code.to_string(),
                 name: zone.name.clone(),
                 parent: zone.parent.as_ref().map(ToString::to_string),
                 active: !zone.suspended,
             }),
-            Object::Concept(concept) => Self::Concept(TreeNodeRecord {
+            Stored::Concept(concept) => Self::Concept(TreeNodeRecord {
                 code: concept.code.to_string(),
                 name: concept.name.clone(),
                 parent: concept.parent.as_ref().map(ToString::to_string),
                 active: !concept.suspended,
             }),
-            Object::Store(store) => Self::Store(store.as_ref().into()),
-            Object::Till(till) => Self::Till(TillRecord {
+            Stored::Store(store) => Self::Store(store.as_ref().into()),
+            Stored::Till(till) => Self::Till(TillRecord {
                 id: format!("{}/{}", till.store, till.code),
                 store: till.store.clone(),
                 code: till.code.clone(),
                 name: till.name.clone(),
                 active: till.active,
             }),
-            Object::Resource(resource) => Self::Resource {
+            Stored::Resource(resource) => Self::Resource {
                 name: resource.id.clone(),
                 description: resource.description.clone(),
             },
-            Object::Endpoint(endpoint) => Self::Endpoint(endpoint.as_ref().into()),
-            Object::Group(group) => Self::AccessGroup(group.as_ref().into()),
-            Object::User(user) => Self::User(Box::new(user.as_ref().into())),
-            Object::Credential(credential) => Self::Credential(credential.as_ref().into()),
-            Object::Retired(retired) => match Attachment::from_object(object) {
-                Some(attachment) => Self::Attachment(AttachedFields::new(&[], [&attachment.value])),
-                None => match Record::from_object(object) {
-                    Some(record) => Self::Record(Box::new((&record.value).into())),
-                    None => Self::Retired { id: retired.what.clone() },
-                },
-            },
-            Object::Scope(scope) => Self::Scope(scope.as_ref().into()),
-            Object::Entity(entity) => Self::Entity(entity.as_ref().into()),
-            Object::Control(control) => Self::AccessControl(control.as_ref().into()),
-            Object::UserGroup(group) => Self::UserGroup(group.as_ref().into()),
-            Object::Set(set) => Self::PermissionSet(set.as_ref().into()),
-            Object::Role(role) => Self::Role(role.as_ref().into()),
-            Object::Application(application) => Self::Application(application.as_ref().into()),
-            Object::Override(over) => Self::BreakGlass(over.as_ref().into()),
-            Object::Settings(settings) => Self::Settings(settings.as_ref().into()),
-            Object::Platform(platform) => Self::Catalogue(platform.as_ref().into()),
-            Object::Clock(clock) => Self::Clock { tick: clock.tick },
-            Object::Proposal(proposal) => Self::Proposal(proposal.as_ref().into()),
+            Stored::Endpoint(endpoint) => Self::Endpoint(endpoint.as_ref().into()),
+            Stored::Group(group) => Self::AccessGroup(group.as_ref().into()),
+            Stored::User(user) => Self::User(Box::new(user.as_ref().into())),
+            Stored::Credential(credential) => Self::Credential(credential.as_ref().into()),
+            Stored::Attachment(it) => Self::Attachment(AttachedFields::new(&[], [&it.value])),
+            Stored::Record(record) => Self::Record(Box::new((&record.value).into())),
+            Stored::Tombstone(tombstone) => Self::Retired { id: tombstone.what.clone() },
+            Stored::Erasure(marker) => Self::Retired { id: marker.key().into() },
+            Stored::Scope(scope) => Self::Scope(scope.as_ref().into()),
+            Stored::Entity(entity) => Self::Entity(entity.as_ref().into()),
+            Stored::Control(control) => Self::AccessControl(control.as_ref().into()),
+            Stored::UserGroup(group) => Self::UserGroup(group.as_ref().into()),
+            Stored::Set(set) => Self::PermissionSet(set.as_ref().into()),
+            Stored::Role(role) => Self::Role(role.as_ref().into()),
+            Stored::Application(application) => Self::Application(application.as_ref().into()),
+            Stored::Override(over) => Self::BreakGlass(over.as_ref().into()),
+            Stored::Settings(settings) => Self::Settings(settings.as_ref().into()),
+            Stored::Platform(platform) => Self::Catalogue(platform.as_ref().into()),
+            Stored::Clock(clock) => Self::Clock { tick: clock.tick },
+            Stored::Proposal(proposal) => Self::Proposal(proposal.as_ref().into()),
         }
     }
 }
@@ -345,15 +342,15 @@ pub struct CredentialRecord {
 
 impl From<&Credential> for CredentialRecord {
     fn from(credential: &Credential) -> Self {
-        let (kind, user, application) = match credential.kind.clone() {
-            CredentialKind::Operator => ("operator", None, None),
-            CredentialKind::User { user, .. } => ("user", Some(user), None),
-            CredentialKind::EnforcementPoint { .. } => ("enforcement-point", None, None),
-            CredentialKind::Application { application, .. } => match credential.kind.role() {
-                Some(role) => (role.name(), None, None),
-                None => ("application", None, Some(application)),
-            },
-            CredentialKind::Invitation { user, .. } => ("invitation", Some(user), None),
+        let (kind, user, application) = match Principal::from(&credential.kind) {
+            Principal::Operator => ("operator", None, None),
+            Principal::User { user, .. } => ("user", Some(user), None),
+            Principal::EnforcementPoint { .. } => ("enforcement-point", None, None),
+            Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
+                ("application", None, Some(id))
+            }
+            Principal::Platform(role) => (role.name(), None, None),
+            Principal::Invitation { user, .. } => ("invitation", Some(user), None),
         };
         Self {
             id: credential.id.clone(),
@@ -540,7 +537,10 @@ impl From<&Proposal> for ProposalRecord {
             until: proposal.until.into(),
             reason: proposal.reason.clone(),
             planned_at: proposal.planned_at,
-            due: proposal.requested().as_new_schedule().map(|new| new.due.into()),
+            due: match Mutation::from(proposal) {
+                Mutation::Schedule { due, .. } => Some(due.into()),
+                _other => None,
+            },
         }
     }
 }

@@ -6,8 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use bailiwick_client::new_request_id;
-use bailiwick_client::{Client, ClientConfig, Credential};
+use bailiwick_client::{Client, ClientConfig, Credential, new_request_id};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::limits::REQUEST_KEPT_MS;
 use bailiwick_policy::query::ListQuery;

@@ -1,3 +1,4 @@
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::object::CredentialKind;
 use tokio::runtime::Handle;
 
@@ -18,11 +19,15 @@ fn admission(quotas: Quotas) -> Admission {
 
 fn viewer(org: &str, credential: &str) -> Viewer {
     let kind = CredentialKind::EnforcementPoint { org: org.parse().unwrap() };
-    Viewer { credential: credential.parse().unwrap(), label: credential.into(), kind }
+    Viewer {
+        credential: credential.parse().unwrap(),
+        label: credential.into(),
+        principal: (&kind).into(),
+    }
 }
 
 fn operator() -> Viewer {
-    Viewer { kind: CredentialKind::Operator, ..viewer("acme", "operator") }
+    Viewer { principal: Principal::Operator, ..viewer("acme", "operator") }
 }
 
 #[tokio::test]

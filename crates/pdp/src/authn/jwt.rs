@@ -17,7 +17,7 @@ use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{DecodingKey, Validation};
 use serde_json::Value;
 
-use super::Principal;
+use super::Authenticated;
 use super::claims::{self, Claims};
 use crate::admission::{Tenant, Work};
 use crate::consistency::time_left;
@@ -59,7 +59,7 @@ impl Pdp {
     /// Verifies a token and returns its subject. Waits until `deadline` at most for an unknown key.
     pub(crate) async fn subject_of_jwt(
         &self,
-        gateway: &Principal,
+        gateway: &Authenticated,
         org: &OrgCode,
         token: &str,
         deadline: Instant,

@@ -30,14 +30,14 @@ const CONNECTION_RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// An authenticated caller. Only [`Pdp::authenticate`] creates one.
 #[derive(Clone, Debug)]
-pub struct Principal {
+pub struct Authenticated {
     viewer: Viewer,
     identity: CallerIdentity,
     /// The revision at which the credential was valid.
     revision: Revision,
 }
 
-impl Deref for Principal {
+impl Deref for Authenticated {
     type Target = Viewer;
 
     fn deref(&self) -> &Viewer {
@@ -47,7 +47,7 @@ impl Deref for Principal {
 
 impl Pdp {
     /// Finds the caller's credential in the latest view, however stale that is.
-    pub fn authenticate(&self, identity: &CallerIdentity) -> Result<Principal, Error> {
+    pub fn authenticate(&self, identity: &CallerIdentity) -> Result<Authenticated, Error> {
         let view = self.reader().latest();
         let valid = credentials(&view.state, identity).find_map(|credential| {
             Some((credential, Viewer::of_credential(&view.state, &credential.id)?))
@@ -68,7 +68,7 @@ impl Pdp {
             self.seen_certificates().record(&credential.secret, certificate, wall_clock());
         }
         self.usage().record_credential(view.revision, &viewer);
-        Ok(Principal { viewer, identity: identity.clone(), revision: view.revision })
+        Ok(Authenticated { viewer, identity: identity.clone(), revision: view.revision })
     }
 
     /// Returns a view that satisfies `at`, provided that the caller's credential is still valid.
@@ -77,7 +77,7 @@ impl Pdp {
     /// after the wait. Without a deadline, a default wait applies.
     pub async fn read_as(
         &self,
-        principal: &Principal,
+        authenticated: &Authenticated,
         at: &At,
         deadline: Option<Instant>,
     ) -> Result<ReadView, ReadError> {
@@ -85,21 +85,21 @@ impl Pdp {
             Some(deadline) => self.reader().read_before(at, deadline).await?,
             None => self.reader().read(at).await?,
         };
-        if read.view.revision != principal.revision || matches!(at, At::AtExactly(_)) {
-            self.reauthenticate(principal)?;
+        if read.view.revision != authenticated.revision || matches!(at, At::AtExactly(_)) {
+            self.reauthenticate(authenticated)?;
         }
         Ok(read)
     }
 
     /// Fails if the credential has become invalid since the caller was authenticated.
-    pub fn reauthenticate(&self, principal: &Principal) -> Result<(), Error> {
+    pub fn reauthenticate(&self, authenticated: &Authenticated) -> Result<(), Error> {
         // An identity with both a token and a certificate can fall back to another credential.
-        if self.authenticate(&principal.identity)?.credential == principal.credential {
+        if self.authenticate(&authenticated.identity)?.credential == authenticated.credential {
             return Ok(());
         }
         Err(Error::Unauthenticated(format!(
             "credential `{}` was revoked or has expired",
-            principal.credential
+            authenticated.credential
         )))
     }
 

@@ -19,7 +19,7 @@ use super::{
     resolve_org,
 };
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
-use crate::authn::Principal;
+use crate::authn::Authenticated;
 use crate::consistency::{ReadError, ReadView};
 use crate::{Error, Pdp};
 
@@ -32,26 +32,26 @@ impl Pdp {
         request: AssumedChecksRequest,
         deadline: Instant,
     ) -> Result<AssumedChecksReply, Error> {
-        let principal = self.authenticate(caller)?;
-        let tenant = Tenant::from_viewer(&principal);
+        let authenticated = self.authenticate(caller)?;
+        let tenant = Tenant::from_viewer(&authenticated);
         let memory = self.admission().admit_request(tenant, request_size(&request))?;
-        authorize_check(&principal)?;
+        authorize_check(&authenticated)?;
         if request.given.len() > PREVIEW_COMMANDS_MAX || request.checks.len() > CHECKS_MAX {
             return Err(Error::BadRequest(format!(
                 "the request has more than {PREVIEW_COMMANDS_MAX} commands or {CHECKS_MAX} checks"
             )));
         }
         let permit = memory.and(self.acquire(tenant, Work::Query, QUEUE_WAIT_MAX).await?);
-        permit.run(self.clone().assume_admitted(principal, request, deadline)).await
+        permit.run(self.clone().assume_admitted(authenticated, request, deadline)).await
     }
 
     async fn assume_admitted(
         self,
-        principal: Principal,
+        authenticated: Authenticated,
         request: AssumedChecksRequest,
         deadline: Instant,
     ) -> Result<AssumedChecksReply, Error> {
-        let read = match self.read_as(&principal, &request.at, Some(deadline)).await {
+        let read = match self.read_as(&authenticated, &request.at, Some(deadline)).await {
             Ok(read) => read,
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
@@ -61,7 +61,7 @@ impl Pdp {
                 return Ok(AssumedChecksReply { rejected: None, answers });
             }
         };
-        let viewer = self.viewer_at(&principal, &request.at, &read.view)?.into_owned();
+        let viewer = self.viewer_at(&authenticated, &request.at, &read.view)?.into_owned();
         let pool = self.admission().pool().clone();
         pool.run_blocking(move || self.assume_at(&viewer, &request, &read)).await?
     }

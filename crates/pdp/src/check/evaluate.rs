@@ -10,7 +10,7 @@ use bailiwick_policy::view::Viewer;
 use super::record::{Purpose, hidden_reason};
 use super::{PLACES_MAX, cooperate, is_historical, resolve_org};
 use crate::admission::Tenant;
-use crate::authn::Principal;
+use crate::authn::Authenticated;
 use crate::authzen::mapping::{Check, ResourceType, Target};
 use crate::authzen::request::{Evaluation, Evaluations};
 use crate::authzen::response::{
@@ -25,41 +25,45 @@ impl Pdp {
     /// decision, so that is an error.
     pub(crate) async fn evaluate(
         &self,
-        principal: Principal,
+        authenticated: Authenticated,
         selection: Selection,
         request: Evaluations,
         deadline: Instant,
     ) -> Result<EvaluationsReply, Error> {
-        self.admit_checks_as(&principal, request.items.len())?;
+        self.admit_checks_as(&authenticated, request.items.len())?;
         // A batch yields to other requests, so it needs memory even if it waits for nothing.
         let _memory = match request.batch {
             Some(_) => Some(
-                self.admission().reserve_memory(Tenant::from_viewer(&principal), request.bytes)?,
+                self.admission()
+                    .reserve_memory(Tenant::from_viewer(&authenticated), request.bytes)?,
             ),
             None => None,
         };
-        let permit = self.admit_read(&principal, &selection.at, request.bytes, deadline).await?;
+        let permit =
+            self.admit_read(&authenticated, &selection.at, request.bytes, deadline).await?;
         let pdp = self.clone();
         permit
-            .run(async move { pdp.evaluate_admitted(&principal, &selection, &request, deadline).await })
+            .run(async move {
+                pdp.evaluate_admitted(&authenticated, &selection, &request, deadline).await
+            })
             .await
     }
 
     async fn evaluate_admitted(
         &self,
-        principal: &Principal,
+        authenticated: &Authenticated,
         Selection { org, at }: &Selection,
         request: &Evaluations,
         deadline: Instant,
     ) -> Result<EvaluationsReply, Error> {
         let _timer = request.batch.is_none().then(|| self.metrics().time_check());
-        let org = resolve_org(principal, org.as_ref().map(OrgCode::as_str))?;
-        let read = self.read_for_check(principal, at, deadline).await.inspect_err(|error| {
+        let org = resolve_org(authenticated, org.as_ref().map(OrgCode::as_str))?;
+        let read = self.read_for_check(authenticated, at, deadline).await.inspect_err(|error| {
             if let ReadError::Indeterminate(reason) = error {
                 request.items.iter().for_each(|_| self.metrics().count_decision(*reason));
             }
         })?;
-        let viewer = self.viewer_at(principal, at, &read.view)?;
+        let viewer = self.viewer_at(authenticated, at, &read.view)?;
         let purpose = if is_historical(at) { Purpose::Inspect } else { Purpose::Enforce };
         let mut answers = Vec::with_capacity(request.items.len());
         let mut places_listed = 0;

@@ -19,7 +19,7 @@ use bailiwick_rpc::identity::CallerIdentity;
 use super::record::hidden_reason;
 use super::{authorize_check, build_reply, normalize_action, parse_request, request_size};
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
-use crate::authn::Principal;
+use crate::authn::Authenticated;
 use crate::consistency::{ReadError, ReadView};
 use crate::{Error, Pdp};
 
@@ -31,23 +31,23 @@ impl Pdp {
         request: CheckRequest,
         deadline: Instant,
     ) -> Result<ExplainReply, Error> {
-        let principal = self.authenticate(caller)?;
-        let tenant = Tenant::from_viewer(&principal);
+        let authenticated = self.authenticate(caller)?;
+        let tenant = Tenant::from_viewer(&authenticated);
         let memory = self.admission().admit_request(tenant, request_size(&request))?;
-        authorize_check(&principal)?;
+        authorize_check(&authenticated)?;
         let permit = memory.and(self.acquire(tenant, Work::Query, QUEUE_WAIT_MAX).await?);
-        permit.run(self.clone().explain_admitted(principal, request, deadline)).await
+        permit.run(self.clone().explain_admitted(authenticated, request, deadline)).await
     }
 
     async fn explain_admitted(
         self,
-        principal: Principal,
+        authenticated: Authenticated,
         request: CheckRequest,
         deadline: Instant,
     ) -> Result<ExplainReply, Error> {
         // A malformed request fails at once, without waiting for a view.
-        parse_request(&principal, &request, &normalize_action(&request.action))?;
-        let read = match self.read_as(&principal, &request.at, Some(deadline)).await {
+        parse_request(&authenticated, &request, &normalize_action(&request.action))?;
+        let read = match self.read_as(&authenticated, &request.at, Some(deadline)).await {
             Ok(read) => read,
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
@@ -55,7 +55,7 @@ impl Pdp {
                 return Ok(ExplainReply { reply, explanation: None });
             }
         };
-        let viewer = self.viewer_at(&principal, &request.at, &read.view)?.into_owned();
+        let viewer = self.viewer_at(&authenticated, &request.at, &read.view)?.into_owned();
         let pool = self.admission().pool().clone();
         pool.run_blocking(move || {
             let count = |reason| self.metrics().count_decision(reason);

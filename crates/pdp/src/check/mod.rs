@@ -9,8 +9,8 @@ mod record;
 use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decision::{Ask, Decision, Obligations, Reason, Request, Subject};
-use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::reference::people;
 use bailiwick_policy::state::State;
 use bailiwick_policy::view::Viewer;
@@ -20,7 +20,7 @@ use bailiwick_rpc::api::{
 use bailiwick_rpc::identity::CallerIdentity;
 
 use crate::admission::{Permit, Tenant, Work};
-use crate::authn::{Principal, invitation_forbidden};
+use crate::authn::{Authenticated, invitation_forbidden};
 use crate::consistency::{ReadError, ReadView, time_left};
 use crate::freshness::millis_rounded_up;
 use crate::{Error, Pdp};
@@ -46,11 +46,13 @@ impl Pdp {
                 "only `explain` accepts hypothetical changes".to_owned(),
             ));
         }
-        let principal = self.admit_checks(caller, 1)?;
+        let authenticated = self.admit_checks(caller, 1)?;
         let permit =
-            self.admit_read(&principal, &request.at, request_size(&request), deadline).await?;
+            self.admit_read(&authenticated, &request.at, request_size(&request), deadline).await?;
         let pdp = self.clone();
-        permit.run(async move { pdp.decide_one(&principal, &request, deadline, None).await }).await
+        permit
+            .run(async move { pdp.decide_one(&authenticated, &request, deadline, None).await })
+            .await
     }
 
     /// Decides a batch of requests at one revision.
@@ -60,11 +62,11 @@ impl Pdp {
         request: CheckManyRequest,
         deadline: Instant,
     ) -> Result<CheckManyReply, Error> {
-        let principal = self.admit_checks(caller, request.checks.len())?;
+        let authenticated = self.admit_checks(caller, request.checks.len())?;
         let permit =
-            self.admit_read(&principal, &request.at, batch_size(&request), deadline).await?;
+            self.admit_read(&authenticated, &request.at, batch_size(&request), deadline).await?;
         let pdp = self.clone();
-        permit.run(async move { pdp.decide_batch(&principal, &request, deadline).await }).await
+        permit.run(async move { pdp.decide_batch(&authenticated, &request, deadline).await }).await
     }
 
     /// Admits a cheap read according to what it has to wait for: nothing, a revision, the leader,
@@ -97,19 +99,19 @@ impl Pdp {
     /// Decides one admitted request. A permit that `veto` rejects is recorded as a denial.
     pub(crate) async fn decide_one(
         &self,
-        principal: &Principal,
+        authenticated: &Authenticated,
         request: &CheckRequest,
         deadline: Instant,
         veto: Option<Veto>,
     ) -> Result<CheckReply, Error> {
         let _timer = self.metrics().time_check();
         let action = normalize_action(&request.action);
-        let parsed = parse_request(principal, request, &action)?;
+        let parsed = parse_request(authenticated, request, &action)?;
         // A test of the policy must not pass on an outdated one.
         let read = if request.is_test {
-            self.read_as(principal, &request.at, Some(deadline)).await
+            self.read_as(authenticated, &request.at, Some(deadline)).await
         } else {
-            self.read_for_check(principal, &request.at, deadline).await
+            self.read_for_check(authenticated, &request.at, deadline).await
         };
         let read = match read {
             Ok(read) => read,
@@ -119,7 +121,7 @@ impl Pdp {
                 return Ok(self.indeterminate_reply(reason));
             }
         };
-        let viewer = self.viewer_at(principal, &request.at, &read.view)?;
+        let viewer = self.viewer_at(authenticated, &request.at, &read.view)?;
         let is_live = !request.is_test && veto.is_none() && !is_historical(&request.at);
         let purpose = if is_live { Purpose::Enforce } else { Purpose::Inspect };
         let decision = self.decide(&viewer, &parsed, &request.resource, purpose, &read);
@@ -139,7 +141,7 @@ impl Pdp {
     /// if the caller accepts its age.
     async fn read_for_check(
         &self,
-        principal: &Principal,
+        authenticated: &Authenticated,
         at: &At,
         deadline: Instant,
     ) -> Result<ReadView, ReadError> {
@@ -151,7 +153,7 @@ impl Pdp {
         };
         let stale = match accepted {
             Some(read) => read,
-            None => match self.read_as(principal, at, Some(deadline)).await {
+            None => match self.read_as(authenticated, at, Some(deadline)).await {
                 Err(ReadError::Indeterminate(reason)) if matches!(at, At::Local) => {
                     self.reader().read_stale().map_err(|_| ReadError::Indeterminate(reason))?
                 }
@@ -159,29 +161,29 @@ impl Pdp {
             },
         };
         // The credential may have been looked up before its expiry was applied.
-        self.reauthenticate(principal)?;
+        self.reauthenticate(authenticated)?;
         Ok(stale)
     }
 
-    fn admit_checks(&self, caller: &CallerIdentity, count: usize) -> Result<Principal, Error> {
-        let principal = self.authenticate(caller)?;
-        self.admit_checks_as(&principal, count)?;
-        Ok(principal)
+    fn admit_checks(&self, caller: &CallerIdentity, count: usize) -> Result<Authenticated, Error> {
+        let authenticated = self.authenticate(caller)?;
+        self.admit_checks_as(&authenticated, count)?;
+        Ok(authenticated)
     }
 
-    fn admit_checks_as(&self, principal: &Principal, count: usize) -> Result<(), Error> {
-        self.admission().admit_checks(Tenant::from_viewer(principal), count)?;
-        authorize_check(principal)
+    fn admit_checks_as(&self, authenticated: &Authenticated, count: usize) -> Result<(), Error> {
+        self.admission().admit_checks(Tenant::from_viewer(authenticated), count)?;
+        authorize_check(authenticated)
     }
 
     async fn decide_batch(
         &self,
-        principal: &Principal,
+        authenticated: &Authenticated,
         request: &CheckManyRequest,
         deadline: Instant,
     ) -> Result<CheckManyReply, Error> {
         validate_batch(request)?;
-        let org = resolve_org(principal, request.org.as_deref())?;
+        let org = resolve_org(authenticated, request.org.as_deref())?;
         let actions: Vec<_> =
             request.checks.iter().map(|(_, action, _)| normalize_action(action)).collect();
         let no_context = CheckContext::default();
@@ -195,7 +197,7 @@ impl Pdp {
                 .map_err(|error| Error::BadRequest(format!("check {index}: {error}")))?;
             batch.push((parsed, resource.as_str()));
         }
-        let read = match self.read_for_check(principal, &request.at, deadline).await {
+        let read = match self.read_for_check(authenticated, &request.at, deadline).await {
             Ok(read) => read,
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
@@ -210,7 +212,7 @@ impl Pdp {
                 });
             }
         };
-        let viewer = self.viewer_at(principal, &request.at, &read.view)?;
+        let viewer = self.viewer_at(authenticated, &request.at, &read.view)?;
         let purpose = if is_historical(&request.at) { Purpose::Inspect } else { Purpose::Enforce };
         let mut reply = CheckManyReply {
             revision: read.view.revision,
@@ -280,15 +282,14 @@ pub fn list_obligations(
 /// Every credential may check, except an invitation or a platform role. Which subjects it may ask
 /// about is decided for each request.
 fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
-    if let Some(role) = viewer.kind.role() {
-        return Err(crate::authn::role_forbidden(role));
-    }
-    match &viewer.kind {
-        CredentialKind::Invitation { .. } => Err(invitation_forbidden()),
-        CredentialKind::Operator
-        | CredentialKind::User { .. }
-        | CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Application { .. } => Ok(()),
+    match viewer.principal {
+        Principal::Platform(role) => Err(crate::authn::role_forbidden(role)),
+        Principal::Invitation { .. } => Err(invitation_forbidden()),
+        Principal::Operator
+        | Principal::User { .. }
+        | Principal::EnforcementPoint { .. }
+        | Principal::Application { .. }
+        | Principal::Directory { .. } => Ok(()),
     }
 }
 

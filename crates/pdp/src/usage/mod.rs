@@ -118,7 +118,7 @@ impl UsageRecorder {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::object::CredentialKind;
+    use bailiwick_policy::credential::Principal;
 
     use super::*;
 
@@ -129,7 +129,7 @@ mod tests {
             .map(|number| Viewer {
                 credential: format!("pos-{number}").parse().unwrap(),
                 label: "".into(),
-                kind: CredentialKind::EnforcementPoint { org: "acme".parse().unwrap() },
+                principal: Principal::EnforcementPoint { org: "acme".parse().unwrap() },
             })
             .collect();
         for _ in 0..3 {

@@ -19,6 +19,7 @@ use bailiwick_policy::platform::{
 };
 use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::whatcan::what_can;
 use bailiwick_policy::whocan::{PageOf, SubjectlessRequest, who_can};
 
@@ -106,11 +107,11 @@ pub fn measure(samples: usize) -> Fallible<Figures> {
 
 /// What advancing takes for changes that touch one person, many, and all.
 fn publishes(figures: &mut Figures, state: &State, index: Index) -> Fallible<()> {
-    use bailiwick_policy::outcome::Change;
+    use bailiwick_policy::stored::Delta;
     let org = state.orgs.get(ORG).ok_or("no org")?;
     let mut published = index;
-    let mut several = |name: &'static str, object: Object| {
-        let change = [Change { before: Some(object.clone()), after: Some(object) }];
+    let mut several = |name: &'static str, object: Stored| {
+        let change = [Delta { before: Some(object.clone()), after: Some(object) }];
         let once = |published: &mut Index| {
             let mut next = published.clone();
             timed(|| {
@@ -124,15 +125,15 @@ fn publishes(figures: &mut Figures, state: &State, index: Index) -> Fallible<()>
     };
     several(
         "publish a user p50",
-        Object::User(org.users.values().next().ok_or("no user")?.clone()),
+        Stored::User(org.users.values().next().ok_or("no user")?.clone()),
     );
     several(
         "publish a user group p50",
-        Object::UserGroup(org.user_groups.values().next().ok_or("no group")?.clone()),
+        Stored::UserGroup(org.user_groups.values().next().ok_or("no group")?.clone()),
     );
     several(
         "publish a permission set p50",
-        Object::Set(org.sets.values().next().ok_or("no set")?.clone()),
+        Stored::Set(org.sets.values().next().ok_or("no set")?.clone()),
     );
     let scope = Scope {
         org: ORG.parse()?,
@@ -141,7 +142,7 @@ fn publishes(figures: &mut Figures, state: &State, index: Index) -> Fallible<()>
         own: false,
         meta: Meta::default(),
     };
-    several("publish a scope p50", Object::Scope(Arc::new(scope)));
+    several("publish a scope p50", Stored::Scope(Arc::new(scope)));
     Ok(())
 }
 
@@ -260,10 +261,10 @@ fn people(chance: &mut Chance) -> Fallible<State> {
     let meta = Meta::default();
     let platform = catalogue()?;
     let scopes: Vec<_> = platform.scopes.iter().map(|scope| scope.id.clone()).collect();
-    state.put(&Object::Platform(Arc::new(platform)));
+    state.put(&Stored::Platform(Arc::new(platform)));
     for at in 0..ZONES {
         let parent = if at < 10 { None } else { Some(format!("zone-{}", at % 10).parse()?) };
-        state.put(&Object::Zone(Arc::new(Zone {
+        state.put(&Stored::Zone(Arc::new(Zone {
             org: org.clone(),
             code: format!("zone-{at}").parse()?,
             name: "a zone".parse()?,
@@ -278,7 +279,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         store.zone = Some(format!("zone-{}", chance.below(ZONES)).parse()?);
         for till in 2..=TILLS_PER_STORE {
             let (store, code) = (store.code.clone(), format!("till-{till}").parse()?);
-            state.put(&Object::Till(Arc::new(Till {
+            state.put(&Stored::Till(Arc::new(Till {
                 org: org.clone(),
                 store,
                 code,
@@ -287,7 +288,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
                 meta: meta.clone(),
             })));
         }
-        state.put(&Object::Store(Arc::new(store)));
+        state.put(&Stored::Store(Arc::new(store)));
     }
     for at in 0..ENTITIES {
         let shape = template(&format!("/entities/e{at}/{{id}}"))?;
@@ -297,7 +298,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
             instance: true,
             ..Routes::default()
         };
-        state.put(&Object::Endpoint(Arc::new(Endpoint {
+        state.put(&Stored::Endpoint(Arc::new(Endpoint {
             org: org.clone(),
             id: format!("GET {}", shape.canonical).parse()?,
             method: "GET".into(),
@@ -318,7 +319,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         held.dedup();
         let (id, name, scopes) =
             (format!("control-{at}").parse()?, format!("Control {at}").parse()?, Arc::new(held));
-        state.put(&Object::Control(Arc::new(Control {
+        state.put(&Stored::Control(Arc::new(Control {
             org: org.clone(),
             id,
             name,
@@ -332,7 +333,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         let controls = Arc::new(vec![ControlGrant { control, places, bounds: Bounds::ALWAYS }]);
         let (id, name) = (format!("group-{at}").parse()?, format!("Users {at}").parse()?);
         let audience = Audience::Employee;
-        state.put(&Object::UserGroup(Arc::new(UserGroup {
+        state.put(&Stored::UserGroup(Arc::new(UserGroup {
             org: org.clone(),
             id,
             name,
@@ -355,7 +356,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         grants.dedup_by(|left, right| left.module == right.module);
         let (id, name, grants) =
             (format!("set-{at}").parse()?, format!("Set {at}").parse()?, Arc::new(grants));
-        state.put(&Object::Set(Arc::new(PermissionSet {
+        state.put(&Stored::Set(Arc::new(PermissionSet {
             org: org.clone(),
             id,
             name,
@@ -372,7 +373,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         rights.sort();
         let (id, name, rights) =
             (format!("role-{at}").parse()?, format!("Role {at}").parse()?, Arc::new(rights));
-        state.put(&Object::Role(Arc::new(Role {
+        state.put(&Stored::Role(Arc::new(Role {
             org: org.clone(),
             id,
             name,
@@ -416,7 +417,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
             meta: meta.clone(),
             more: None,
         };
-        state.put(&Object::User(Arc::new(blank.with_more(more))));
+        state.put(&Stored::User(Arc::new(blank.with_more(more))));
     }
     for at in 0..APPLICATIONS {
         let mut roles = Vec::new();
@@ -435,7 +436,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
             (ApplicationType::Application, Arc::new(roles), Arc::default());
         let org = org.clone();
         let meta = meta.clone();
-        state.put(&Object::Application(Arc::new(Application {
+        state.put(&Stored::Application(Arc::new(Application {
             org,
             id,
             name,

@@ -6,22 +6,22 @@ use std::collections::BTreeSet;
 use super::rights::{AdminModule, AdminRights};
 use super::temporary_places;
 use super::visibility::sees;
-use crate::model::attachment::AttachmentKind;
 use crate::model::ids::ObjectId;
 use crate::model::not_found;
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::state::State;
+use crate::model::stored::{AttachmentKind, Delta};
 
 /// Checks the attachments that a user's plan changes. `after` is the state after the plan.
 pub(super) fn check(
     rights: &AdminRights<'_>,
     after: &State,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> Result<(), Rejection> {
     let own = ObjectId::User(rights.user.org.clone(), rights.user.id.clone());
-    for (kind, target) in changes.iter().filter_map(Change::as_attachment) {
+    for (kind, target) in changes.iter().filter_map(Delta::attachment_key) {
         // Removing the target was authorized, and takes its attachments along.
         if after.get(&target).is_none() {
             continue;
@@ -52,12 +52,12 @@ pub(super) fn check(
 
 /// Refuses an undo that names an attachment of a hidden object. Comparing it with the stored one
 /// would confirm a guess. A target that the undo changes too has its own requirements.
-pub(super) fn check_undo(rights: &AdminRights<'_>, changes: &[Change]) -> Result<(), Rejection> {
+pub(super) fn check_undo(rights: &AdminRights<'_>, changes: &[Delta]) -> Result<(), Rejection> {
     if rights.is_owner() {
         return Ok(());
     }
-    let changed: BTreeSet<ObjectId> = changes.iter().filter_map(Change::id).collect();
-    let mut targets = changes.iter().filter_map(Change::as_attachment).map(|(_, target)| target);
+    let changed: BTreeSet<ObjectId> = changes.iter().filter_map(Delta::id).collect();
+    let mut targets = changes.iter().filter_map(Delta::attachment_key).map(|(_, target)| target);
     let hidden = targets.find(|target| !changed.contains(target) && !sees(rights, target));
     hidden.map_or(Ok(()), |target| Err(not_found::attachment_target(&target)))
 }

@@ -7,41 +7,26 @@ use std::sync::Arc;
 use super::requirements::{Requirement, Requirements, of_changes, requirements};
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::authority::visibility::{Viewer, sees};
-use crate::model::command::{Actor, Command, Envelope, Extended, UserRow};
+use crate::model::command::{Actor, Command, UserRow};
+use crate::model::credential::Principal;
 use crate::model::ids::{CredentialId, OrgCode, StoreCode, UserId};
+use crate::model::mutation::{Mutation, Operation, Sender, Submission};
 use crate::model::not_found;
 use crate::model::object::{CredentialKind, UserType};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
-use crate::model::schedule::ScheduleCommand;
 use crate::model::sign_in::{SignInCommand, has_node_prefix};
 use crate::model::state::State;
-use crate::model::version::ClusterVersion;
+use crate::model::stored::Delta;
 
-/// The actor in words, if it may run the command: `user:ID`, or the label of another credential.
-pub(crate) fn authorize(state: &State, envelope: &Envelope) -> Result<Arc<str>, Rejection> {
-    let command = &envelope.command;
-    if let Some(Extended::Schedule(
-        step @ (ScheduleCommand::Run { .. } | ScheduleCommand::Fail { .. }),
-    )) = state.extended_of(command)
-    {
-        return (envelope.actor == Actor::System)
-            .then(|| label_of_step(state, command, &step))
-            .ok_or_else(|| forbidden(command));
-    }
-    let id = match (&envelope.actor, command) {
-        (
-            Actor::System,
-            Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. },
-        ) => return Ok("the cluster".into()),
-        (Actor::System, _)
-        | (
-            Actor::Credential(_),
-            Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. },
-        ) => {
-            return Err(forbidden(command));
-        }
+/// The actor in words, if it may submit the mutation: `user:ID`, or the label of another credential.
+pub(crate) fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc<str>, Rejection> {
+    let Submission { actor, mutation, .. } = submission;
+    let Operation { name, sender, .. } = mutation.operation();
+    let id = match (actor, sender) {
+        (Actor::System, Sender::Cluster) => return Ok(label_of_cluster(state, mutation)),
+        (Actor::System, _) | (_, Sender::Cluster) => return Err(forbidden(name)),
         (Actor::Credential(id), _) => id,
     };
     if state.cluster.is_none() {
@@ -50,121 +35,99 @@ pub(crate) fn authorize(state: &State, envelope: &Envelope) -> Result<Arc<str>, 
             "the cluster is not initialised yet",
         ));
     }
-    if let Some(Extended::SignIn(sign_in)) = state.extended_of(command) {
+    if sender == Sender::Node {
         // Only a node can act under such an ID.
-        if !has_node_prefix(id) || state.credentials.contains_key(id) {
-            return Err(forbidden(command));
-        }
-        return Ok(match &sign_in {
-            SignInCommand::Start { token, .. } | SignInCommand::Refresh { token, .. } => {
-                format!("user:{}", token.user).into()
-            }
-            SignInCommand::End { secret } => {
-                let holder = state.credential_with(secret).map(|own| own.kind.holder().to_string());
-                holder.unwrap_or_default().into()
-            }
-        });
+        let is_node = has_node_prefix(id) && !state.credentials.contains_key(id);
+        return if is_node { Ok(label_of_node(state, mutation)) } else { Err(forbidden(name)) };
     }
     let viewer = Viewer::of_credential(state, id);
-    let viewer = viewer.or_else(|| recovering_operator(state, id, command)).ok_or_else(|| {
+    let viewer = viewer.or_else(|| recovering_operator(state, id, mutation)).ok_or_else(|| {
         Rejection::new(
             RejectionCode::CredentialRefused,
             format!("credential `{id}` is unknown or revoked, or its holder is suspended"),
         )
     })?;
-    if let Some((_, directory, _)) = super::directories::acting_directory(state, &envelope.actor) {
-        return match state.extended_of(command) {
-            Some(Extended::Provision(_)) => Ok(format!("directory:{directory}").into()),
-            _other => Err(forbidden(command)),
-        };
-    }
-    match (&viewer.kind, command) {
-        (CredentialKind::Invitation { .. }, Command::RedeemInvitation { .. }) => {}
-        (_, Command::RedeemInvitation { .. }) => return Err(forbidden(command)),
-        (CredentialKind::Operator, _) => {}
-        (CredentialKind::User { org, .. }, _) => {
-            in_own_org(state, command, org)?;
-            let powers = viewer.powers(state).ok_or_else(|| forbidden(command))?;
-            if let Some(Extended::Widen(widening)) = state.extended_of(command) {
-                let command = &widening.assignment(org);
-                let needs = requirements(powers.state, powers.org, command);
-                Authorizer { state, powers, command }.judge(&needs)?;
-            }
-            // The parts of a compound change or a schedule are authorized when they are planned.
-            let is_schedule = matches!(state.extended_of(command), Some(Extended::Schedule(_)));
-            if state.compound_of(command).is_none() && !is_schedule {
-                Authorizer { state, powers, command }.judge(&requirements(
-                    powers.state,
-                    powers.org,
-                    command,
-                ))?;
-            }
-            if let Command::Revert { changes, .. } = command
-                && state.cluster_version >= ClusterVersion::V2
-            {
+    match (&viewer.principal, sender) {
+        (Principal::Operator, Sender::Administrator)
+        | (Principal::Invitation { .. }, Sender::Invitee) => Ok(viewer.label),
+        (Principal::Directory { id, .. }, Sender::Directory) => {
+            Ok(format!("directory:{id}").into())
+        }
+        (Principal::User { org, user }, Sender::Administrator) => {
+            in_own_org(state, mutation, org)?;
+            let powers = viewer.powers(state).ok_or_else(|| forbidden(name))?;
+            Authorizer { state, powers, name }.judge(&requirements(powers.org, mutation))?;
+            if let Mutation::Revert { changes, .. } = mutation {
                 super::attachments::check_undo(&powers, changes)?;
             }
+            // People choose the labels of their credentials, so what they change bears their id.
+            Ok(format!("user:{user}").into())
         }
-        (
-            CredentialKind::EnforcementPoint { .. }
-            | CredentialKind::Application { .. }
-            | CredentialKind::Invitation { .. },
-            _,
-        ) => {
-            return Err(forbidden(command));
-        }
+        _other => Err(forbidden(name)),
     }
-    // People choose the labels of their credentials, so what they change bears their id.
-    Ok(if viewer.user().is_some() { viewer.kind.holder().to_string().into() } else { viewer.label })
 }
 
-/// A run is attributed to the schedule's author, and a failure to the cluster.
-fn label_of_step(state: &State, command: &Command, step: &ScheduleCommand) -> Arc<str> {
-    let record = match (step, command.org().and_then(|org| state.orgs.get(org))) {
-        (ScheduleCommand::Run { id }, Some(org)) => org.records.schedule(*id),
-        _failure => None,
-    };
-    record.map_or_else(|| "the cluster".into(), |(record, _)| record.meta.created_by.clone())
+/// The run of a schedule is attributed to its author.
+fn label_of_cluster(state: &State, mutation: &Mutation) -> Arc<str> {
+    if let Mutation::RunSchedule { org, id } = mutation
+        && let Some((record, _)) = state.orgs.get(org).and_then(|org| org.records.schedule(*id))
+    {
+        return record.meta.created_by.clone();
+    }
+    "the cluster".into()
+}
+
+/// A sign-in is attributed to its user.
+fn label_of_node(state: &State, mutation: &Mutation) -> Arc<str> {
+    let Mutation::SignIn { request, .. } = mutation else { return "the cluster".into() };
+    match request {
+        SignInCommand::Start { token, .. } | SignInCommand::Refresh { token, .. } => {
+            format!("user:{}", token.user).into()
+        }
+        SignInCommand::End { secret } => {
+            let holder = state.credential_with(secret).map(|own| own.kind.holder().to_string());
+            holder.unwrap_or_default().into()
+        }
+    }
 }
 
 /// An expired operator credential that creates another operator. No client can authenticate with
 /// it, so only a node's recovery command gets here, which must work when all operators have expired.
-fn recovering_operator(state: &State, id: &CredentialId, command: &Command) -> Option<Viewer> {
-    let Command::CreateCredential { kind: CredentialKind::Operator, .. } = command else {
+fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) -> Option<Viewer> {
+    let Command::CreateCredential { kind: CredentialKind::Operator, .. } = mutation.command()?
+    else {
         return None;
     };
     let credential = state.credentials.get(id)?;
     (credential.kind == CredentialKind::Operator && !credential.revoked).then(|| Viewer {
         credential: id.clone(),
         label: credential.label.as_str().into(),
-        kind: CredentialKind::Operator,
+        principal: Principal::Operator,
     })
 }
 
-/// Whether a user could run a command about their own org, as far as the table says.
-pub(crate) fn may(powers: &AdminRights<'_>, command: &Command) -> bool {
-    if let Some((plain, _)) = command.split_expiry() {
-        return may(powers, &plain);
+/// Whether a user could submit a mutation about their own org, as far as the table says.
+pub(crate) fn may(powers: &AdminRights<'_>, mutation: &Mutation) -> bool {
+    let (state, name) = (powers.state, mutation.operation().name);
+    match (mutation, requirements(powers.org, mutation)) {
+        (Mutation::Schedule { scheduled, .. }, _) => may(powers, &scheduled.mutation),
+        (Mutation::Compound { parts, edits, .. }, _) => {
+            let mut targets = edits.iter().map(|edit| edit.target());
+            parts.iter().all(|part| may(powers, part))
+                && (powers.is_owner()
+                    || targets.all(|it| super::attachments::may_label(powers, it)))
+        }
+        (_, Requirements::WhenPlanned) => powers.is_owner(),
+        (_, needs) => {
+            in_own_org(state, mutation, &powers.org.org.org).is_ok()
+                && Authorizer { state, powers: *powers, name }.judge(&needs).is_ok()
+        }
     }
-    if let Some(new) = command.as_new_schedule() {
-        return may(powers, &new.command);
-    }
-    if command.as_widening().is_some_and(|(_, assignment)| !may(powers, &assignment)) {
-        return false;
-    }
-    if let Some(compound) = command.as_compound() {
-        let mut targets = compound.attachments.iter().map(|edit| edit.target());
-        return compound.commands.iter().all(|part| !part.is_wrapped() && may(powers, part))
-            && (powers.is_owner() || targets.all(|it| super::attachments::may_label(powers, it)));
-    }
-    let judge = Authorizer { state: powers.state, powers: *powers, command };
-    in_own_org(powers.state, command, &powers.org.org.org).is_ok()
-        && judge.judge(&requirements(powers.state, powers.org, command)).is_ok()
 }
 
 /// Like `may`, for any zone, concept, store or user in place of those that the command names.
-pub(crate) fn may_somewhere(powers: &AdminRights<'_>, command: &Command) -> bool {
-    match requirements(powers.state, powers.org, command) {
+pub(crate) fn may_somewhere(powers: &AdminRights<'_>, mutation: &Mutation) -> bool {
+    match requirements(powers.org, mutation) {
         Requirements::Holds(all) => all.iter().all(|need| match need.at {
             Some(Place::Org) => powers.holds(need.sub, need.action, &Place::Org),
             Some(_) | None => powers.holds_anywhere(need.sub, need.action),
@@ -173,38 +136,38 @@ pub(crate) fn may_somewhere(powers: &AdminRights<'_>, command: &Command) -> bool
             let edits = |sub| powers.holds_anywhere(sub, crate::model::permission::Action::Edit);
             powers.is_owner() || powers.is_admin() || or.is_some_and(edits)
         }
-        Requirements::Cluster
-        | Requirements::Operator
+        Requirements::NoUser
         | Requirements::Owner
-        | Requirements::Invitation
+        | Requirements::WhenPlanned
         | Requirements::AdminAt(_)
         | Requirements::MakesUsers(_)
         | Requirements::Revokes(_)
-        | Requirements::All(_) => may(powers, command),
+        | Requirements::All(_) => may(powers, mutation),
     }
 }
 
 /// Checks that a command is about the user's own org. Other orgs are reported as unknown.
-fn in_own_org(state: &State, command: &Command, own: &OrgCode) -> Result<(), Rejection> {
-    let named = match command {
+fn in_own_org(state: &State, mutation: &Mutation, own: &OrgCode) -> Result<(), Rejection> {
+    let operation = mutation.operation();
+    let named = match mutation {
         // All changes are checked, not only the first one: an entry about one org must not name another.
-        Command::Revert { changes, .. } => {
+        Mutation::Revert { changes, .. } => {
             match changes.iter().find(|change| change.org() != Some(own)) {
                 None => return Ok(()),
                 Some(other) => other.org().cloned(),
             }
         }
-        Command::RevokeCredential { id } => {
+        Mutation::Basic(Command::RevokeCredential { id }) => {
             let of = state.credentials.get(id).and_then(|credential| credential.kind.org());
             return if of == Some(own) { Ok(()) } else { Err(not_found::credential(id)) };
         }
-        Command::CreateOrg { .. } => None,
-        other => other.org().cloned(),
+        Mutation::Basic(Command::CreateOrg { .. }) => None,
+        _other => operation.org.cloned(),
     };
     match named {
         Some(org) if org == *own => Ok(()),
         Some(org) => Err(not_found::org(&org)),
-        None => Err(forbidden(command)),
+        None => Err(forbidden(operation.name)),
     }
 }
 
@@ -212,16 +175,16 @@ fn in_own_org(state: &State, command: &Command, own: &OrgCode) -> Result<(), Rej
 struct Authorizer<'a> {
     state: &'a State,
     powers: AdminRights<'a>,
-    command: &'a Command,
+    /// The name of the operation, for messages.
+    name: &'static str,
 }
 
 impl Authorizer<'_> {
     fn judge(&self, needs: &Requirements<'_>) -> Result<(), Rejection> {
         let owner = self.powers.is_owner();
         match needs {
-            Requirements::Cluster | Requirements::Operator | Requirements::Invitation => {
-                Err(forbidden(self.command))
-            }
+            Requirements::NoUser => Err(forbidden(self.name)),
+            Requirements::WhenPlanned => Ok(()),
             Requirements::All(all) => all.iter().try_for_each(|one| self.judge(one)),
             Requirements::Owner
             | Requirements::Holds(_)
@@ -251,11 +214,11 @@ impl Authorizer<'_> {
                 RejectionCode::OwnerOnly,
                 format!(
                     "`{}` on this object requires an owner: ask an owner to make the change",
-                    self.command.name()
+                    self.name
                 ),
             )
         } else {
-            forbidden(self.command)
+            forbidden(self.name)
         }
     }
 
@@ -271,11 +234,11 @@ impl Authorizer<'_> {
                 // If the actor holds the right nowhere, the refusal says nothing about the place.
                 Some(place) if self.powers.holds_anywhere(need.sub, need.action) => {
                     if self.sees(place) {
-                        return Err(lacks(self.command, need, Some(place)));
+                        return Err(lacks(self.name, need, Some(place)));
                     }
                     hidden.push(place);
                 }
-                Some(_) | None => return Err(lacks(self.command, need, None)),
+                Some(_) | None => return Err(lacks(self.name, need, None)),
             }
         }
         let stores: Vec<&StoreCode> = hidden
@@ -303,7 +266,7 @@ impl Authorizer<'_> {
         let may_any =
             self.powers.is_admin() || or.is_some_and(|sub| self.powers.holds_anywhere(sub, Edit));
         if !may_any {
-            return Err(forbidden(self.command));
+            return Err(forbidden(self.name));
         }
         let Some(record) = self.powers.org.users.get(user) else {
             return Err(not_found::user(user));
@@ -324,7 +287,7 @@ impl Authorizer<'_> {
 
     fn admin_at(&self, places: &[Place]) -> Result<(), Rejection> {
         if !self.powers.is_admin() {
-            return Err(forbidden(self.command));
+            return Err(forbidden(self.name));
         }
         let own = PlaceSet::new(self.powers.org, &self.powers.user.more().places);
         match places.iter().find(|place| !own.covers(place)) {
@@ -339,7 +302,7 @@ impl Authorizer<'_> {
 
     fn makes(&self, rows: &[UserRow]) -> Result<(), Rejection> {
         if !self.powers.is_admin() {
-            return Err(forbidden(self.command));
+            return Err(forbidden(self.name));
         }
         for row in rows {
             let standard = row.user_type.is_none_or(|user_type| user_type == UserType::Standard);
@@ -399,25 +362,21 @@ impl Authorizer<'_> {
 pub(crate) fn check_plan(
     state: &State,
     after: &State,
-    envelope: &Envelope,
-    changes: &[Change],
+    submission: Submission<'_>,
+    changes: &[Delta],
 ) -> Result<(), Rejection> {
-    if state.cluster_version >= ClusterVersion::V2 {
-        super::directories::check(state, after, &envelope.actor, changes)?;
-    }
-    let viewer = Viewer::of_actor(state, &envelope.actor);
+    super::directories::check(state, after, submission.actor, changes)?;
+    let viewer = Viewer::of_actor(state, submission.actor);
     let Some(powers) = viewer.as_ref().and_then(|viewer| viewer.powers(state)) else {
         return Ok(());
     };
-    if state.cluster_version >= ClusterVersion::V2 {
-        super::attachments::check(&powers, after, changes)?;
-    }
+    super::attachments::check(&powers, after, changes)?;
     if powers.is_owner() {
         return Ok(());
     }
     super::directories::check_not_owner(&powers, changes)?;
     let Some(org) = after.orgs.get(&powers.org.org.org) else { return Ok(()) };
-    Authorizer { state, powers, command: &envelope.command }
+    Authorizer { state, powers, name: submission.mutation.operation().name }
         .holds(&of_changes(after, org, changes))?;
     super::group_sets::check(&powers, org, changes)?;
     super::delegation::check(&powers, after, changes)
@@ -453,20 +412,16 @@ pub(crate) fn check_self_lockout(
     Ok(())
 }
 
-fn lacks(command: &Command, need: &Requirement, place: Option<&Place>) -> Rejection {
+fn lacks(name: &str, need: &Requirement, place: Option<&Place>) -> Rejection {
     let at = place.map(|place| format!(" at `{place}`")).unwrap_or_default();
-    let message = format!(
-        "`{}` requires the permission `{}:{}`{at}",
-        command.name(),
-        need.sub.module(),
-        need.action
-    );
+    let message =
+        format!("`{name}` requires the permission `{}:{}`{at}", need.sub.module(), need.action);
     Rejection::new(RejectionCode::Forbidden, message)
 }
 
-fn forbidden(command: &Command) -> Rejection {
+fn forbidden(name: &str) -> Rejection {
     Rejection::new(
         RejectionCode::Forbidden,
-        format!("this credential is not authorized for `{}`", command.name()),
+        format!("this credential is not authorized for `{name}`"),
     )
 }

@@ -5,13 +5,13 @@
 use std::collections::BTreeSet;
 
 use super::rights::AdminRights;
-use crate::model::attachment::AttachmentKind;
 use crate::model::command::Actor;
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId};
-use crate::model::object::{CredentialKind, Membership, Object, User, UserMore, UserType};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::{CredentialKind, Membership, User, UserMore, UserType};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
+use crate::model::stored::{AttachmentKind, Delta, Stored};
 use crate::model::temporary_places::permanent;
 
 /// The directory whose key the actor is, with its organisation and settings.
@@ -31,7 +31,7 @@ pub(super) fn check(
     state: &State,
     after: &State,
     actor: &Actor,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> Result<(), Rejection> {
     // The passing of time cannot be refused.
     if *actor == Actor::System {
@@ -42,10 +42,10 @@ pub(super) fn check(
         let outside = changes.iter().filter(|change| !scope.allows(change));
         let message = format!("directory `{id}` can change only what is linked to it");
         return Rejection::new(RejectionCode::Forbidden, message)
-            .if_any(outside.filter_map(Change::id));
+            .if_any(outside.filter_map(Delta::id));
     }
     // An erasure removes a user whom the directory still owns.
-    if changes.iter().any(Change::is_erasure) {
+    if changes.iter().any(Delta::marks_erasure) {
         return Ok(());
     }
     changes.iter().try_for_each(|change| check_local(state, after, change))
@@ -54,13 +54,13 @@ pub(super) fn check(
 /// Reserves directories and their keys for owners. A key can fill every linked group.
 pub(super) fn check_not_owner(
     rights: &AdminRights<'_>,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> Result<(), Rejection> {
     for object in
         changes.iter().filter_map(|change| change.after.as_ref().or(change.before.as_ref()))
     {
         let holder = match object {
-            Object::Credential(credential) => credential.kind.holder(),
+            Stored::Credential(credential) => credential.kind.holder(),
             other => other.id(),
         };
         if let ObjectId::Application(org, id) = &holder
@@ -101,8 +101,8 @@ impl Scope<'_> {
         link(judged, target).is_some_and(|link| link.directory == *self.id)
     }
 
-    fn allows(&self, change: &Change) -> bool {
-        if let Some((kind, target)) = change.as_attachment() {
+    fn allows(&self, change: &Delta) -> bool {
+        if let Some((kind, target)) = change.attachment_key() {
             let is_removed = self.after.get(&target).is_none();
             // Temporary places end with the membership that they belong to.
             let is_its_kind =
@@ -111,22 +111,22 @@ impl Scope<'_> {
         }
         let is_owned = change.id().is_some_and(|id| self.owns(&id));
         match (&change.before, &change.after) {
-            (Some(Object::User(before)), Some(Object::User(after))) => {
+            (Some(Stored::User(before)), Some(Stored::User(after))) => {
                 is_owned && self.keeps_access(before.user_type, before.more(), after)
             }
-            (None, Some(Object::User(user))) => {
+            (None, Some(Stored::User(user))) => {
                 let blank =
                     UserMore { places: self.settings.places.clone(), ..UserMore::default() };
                 is_owned && self.keeps_access(UserType::Standard, &blank, user)
             }
-            (Some(Object::UserGroup(before)), Some(Object::UserGroup(after))) => {
+            (Some(Stored::UserGroup(before)), Some(Stored::UserGroup(after))) => {
                 is_owned && before.controls == after.controls
             }
-            (None, Some(Object::UserGroup(group))) => is_owned && group.controls.is_empty(),
-            (Some(Object::User(_) | Object::UserGroup(_)), None) => is_owned,
+            (None, Some(Stored::UserGroup(group))) => is_owned && group.controls.is_empty(),
+            (Some(Stored::User(_) | Stored::UserGroup(_)), None) => is_owned,
             // These accompany a removal or a deactivation, and grant nothing.
-            (None, Some(Object::Retired(_))) => true,
-            (Some(_), Some(Object::Credential(credential))) => credential.revoked,
+            (None, Some(Stored::Tombstone(_))) => true,
+            (Some(_), Some(Stored::Credential(credential))) => credential.revoked,
             _other => false,
         }
     }
@@ -151,8 +151,8 @@ impl Scope<'_> {
 }
 
 /// Refuses a change of what a directory owns by anybody else.
-fn check_local(state: &State, after: &State, change: &Change) -> Result<(), Rejection> {
-    if let Some((AttachmentKind::Link, target)) = change.as_attachment() {
+fn check_local(state: &State, after: &State, change: &Delta) -> Result<(), Rejection> {
+    if let Some((AttachmentKind::Link, target)) = change.attachment_key() {
         return match (link(state, &target), link(after, &target)) {
             (Some(old), Some(new)) if !old.has_same_attributes(new) => {
                 Err(owned(old, "the link", &target))
@@ -160,7 +160,7 @@ fn check_local(state: &State, after: &State, change: &Change) -> Result<(), Reje
             _allowed => Ok(()),
         };
     }
-    if let Some(Object::User(user)) = &change.after {
+    if let Some(Stored::User(user)) = &change.after {
         check_memberships(state, after, change.before.as_ref(), user)?;
     }
     let Some(before) = &change.before else { return Ok(()) };
@@ -175,8 +175,8 @@ fn check_local(state: &State, after: &State, change: &Change) -> Result<(), Reje
             );
             return Err(Rejection::with_code("directory_owned", message));
         }
-        (Object::User(old), Some(Object::User(new))) => changed_field(old, new),
-        (Object::UserGroup(old), Some(Object::UserGroup(new))) => {
+        (Stored::User(old), Some(Stored::User(new))) => changed_field(old, new),
+        (Stored::UserGroup(old), Some(Stored::UserGroup(new))) => {
             (old.name != new.name).then_some("the name")
         }
         _other => None,
@@ -198,11 +198,11 @@ fn changed_field(old: &User, new: &User) -> Option<&'static str> {
 fn check_memberships(
     state: &State,
     after: &State,
-    before: Option<&Object>,
+    before: Option<&Stored>,
     user: &User,
 ) -> Result<(), Rejection> {
     let blank = UserMore::default();
-    let had = if let Some(Object::User(before)) = before { before.more() } else { &blank };
+    let had = if let Some(Stored::User(before)) = before { before.more() } else { &blank };
     for id in changed_groups(had, user.more()) {
         let group = ObjectId::UserGroup(user.org.clone(), id.clone());
         let Some(owner) = link(state, &group) else { continue };

@@ -10,22 +10,23 @@ use std::collections::BTreeSet;
 use super::rights::AdminRights;
 use crate::model::group_sets::group_of_sets;
 use crate::model::ids::{SetId, UserGroupId};
-use crate::model::object::{Object, SetGrant, User};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::{SetGrant, User};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
 use crate::model::state::OrgState;
+use crate::model::stored::{Delta, Stored};
 
 /// Checks the plan of a user other than an owner. `after` is the organisation after the plan.
 pub(super) fn check(
     rights: &AdminRights<'_>,
     after: &OrgState,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> Result<(), Rejection> {
     for change in changes {
         match change.after.as_ref().or(change.before.as_ref()) {
             // Removing a user has its own requirements.
-            Some(Object::User(user)) if change.after.is_some() => {
+            Some(Stored::User(user)) if change.after.is_some() => {
                 check_memberships(rights, after, user)?;
             }
             Some(object) => {

@@ -7,11 +7,11 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::command::Actor;
 use crate::model::ids::{ControlId, ObjectId};
-use crate::model::object::{ControlGrant, Object, User};
-use crate::model::outcome::Change;
+use crate::model::object::{ControlGrant, User};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
 
 /// Maximum number of users and user groups that are looked at. The warnings of a larger change are examples anyway.
 const CHANGES_MAX: usize = 100;
@@ -20,14 +20,14 @@ const PLACES_NAMED: usize = 3;
 
 /// Returns warnings about controls without effect that the changes assign. If there are many, only the first ones. They name no
 /// user whom the actor doesn't see.
-pub(crate) fn warnings(state: &State, changes: &[Change], actor: &Actor) -> Vec<Arc<str>> {
+pub(crate) fn warnings(state: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let is_seen = |user: &&&User| {
         let id = ObjectId::User(user.org.clone(), user.id.clone());
         Viewer::of_actor(state, actor).is_none_or(|viewer| visible(&viewer, state, &id))
     };
     let mut all = Vec::new();
     let assigns =
-        |change: &&Change| matches!(change.after, Some(Object::User(_) | Object::UserGroup(_)));
+        |change: &&Delta| matches!(change.after, Some(Stored::User(_) | Stored::UserGroup(_)));
     let looked_at = changes.iter().filter(assigns).take(CHANGES_MAX);
     for (org, change) in
         looked_at.filter_map(|change| Some((state.orgs.get(change.org()?)?, change)))
@@ -69,11 +69,11 @@ pub(crate) fn warnings(state: &State, changes: &[Change], actor: &Actor) -> Vec<
 /// Returns the controls of a user or a user group with their places, and the users who have them.
 fn controls<'a>(
     org: &'a OrgState,
-    object: Option<&'a Object>,
+    object: Option<&'a Stored>,
 ) -> (BTreeSet<(&'a ControlId, &'a [Place])>, Vec<&'a User>) {
     let control = |grant: &'a ControlGrant| (&grant.control, &*grant.places);
     match object {
-        Some(Object::User(user)) => {
+        Some(Stored::User(user)) => {
             let groups = user
                 .more()
                 .groups
@@ -81,7 +81,7 @@ fn controls<'a>(
                 .filter_map(|membership| org.user_groups.get(&membership.group));
             (groups.flat_map(|group| group.controls.iter().map(control)).collect(), vec![user])
         }
-        Some(Object::UserGroup(group)) => {
+        Some(Stored::UserGroup(group)) => {
             let members = org
                 .group_users
                 .get(&group.id)

@@ -8,27 +8,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::authority::rights::AdminModule;
-use crate::model::command::{Command, Extended, PutMode, UserRow, Verb};
+use crate::model::command::{Command, PutMode, UserRow, Verb};
+use crate::model::credential::Principal;
 use crate::model::ids::*;
-use crate::model::object::{ControlGrant, CredentialKind, Object, User, UserGroup};
-use crate::model::outcome::Change;
+use crate::model::mutation::Mutation;
+use crate::model::object::{ControlGrant, CredentialKind, User, UserGroup};
 use crate::model::permission::Action;
 use crate::model::place::{Place, cover};
 use crate::model::scopes::{self, tighter};
 use crate::model::state::{OrgState, State};
-use crate::model::temporary_places::{self, without_temporary};
-use crate::model::version::ClusterVersion;
+use crate::model::stored::{Delta, Stored};
+use crate::model::temporary_places::{self, Widening, without_temporary};
 
 /// What a command needs of its actor.
 pub(crate) enum Requirements<'a> {
-    /// Only the cluster itself may.
-    Cluster,
-    /// Only platform operators may.
-    Operator,
+    /// No user may. `Operation::sender` says who can.
+    NoUser,
     /// Only owners of the org and platform operators may.
     Owner,
-    /// Only the holder of an invitation may run it, and such a holder may run nothing else.
-    Invitation,
+    /// What it contains or refers to is authorized when it is planned.
+    WhenPlanned,
     /// All of these, held by a permission set.
     Holds(Vec<Requirement>),
     /// The actor must manage these users (UM-3). For standard users, holding the sub-module at all their places is enough.
@@ -80,33 +79,54 @@ fn each<'a>(all: impl Iterator<Item = Requirement>) -> Requirements<'a> {
     if all.is_empty() { Requirements::Owner } else { Requirements::Holds(all) }
 }
 
-/// Returns what a command needs. This is the table.
-pub(crate) fn requirements<'a>(
-    state: &State,
-    org: &'a OrgState,
-    command: &'a Command,
-) -> Requirements<'a> {
+/// Returns what a mutation needs. This is the table.
+pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Requirements<'a> {
+    match mutation {
+        Mutation::Basic(command) | Mutation::Expiring { command, .. } => of_basic(org, command),
+        Mutation::Apply { .. } | Mutation::SetUsersActive { .. } | Mutation::EraseUser { .. } => {
+            Requirements::Owner
+        }
+        Mutation::Revert { changes, .. } => reverts_all(changes),
+        Mutation::AssignGroupSets { request, .. } => {
+            Requirements::AdminAt(request.sets.iter().flat_map(|set| set.places.clone()).collect())
+        }
+        Mutation::Widen { request, .. } => {
+            let assignment = match request {
+                Widening::Sets { user, .. } | Widening::Roles { user, .. } => {
+                    Requirements::Manages(vec![user], None)
+                }
+                Widening::Members { group, users, .. } => {
+                    assigns_members(org, &group.0, Verb::Add, users)
+                }
+            };
+            Requirements::All(vec![assignment, Requirements::AdminAt(request.places())])
+        }
+        Mutation::Review { request, .. } => super::reviews::requirements(org, request),
+        Mutation::Propose { .. }
+        | Mutation::Compound { .. }
+        | Mutation::Schedule { .. }
+        | Mutation::CancelSchedule { .. } => Requirements::WhenPlanned,
+        Mutation::Provision { .. }
+        | Mutation::SignIn { .. }
+        | Mutation::RunSchedule { .. }
+        | Mutation::FailSchedule { .. } => Requirements::NoUser,
+    }
+}
+
+fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
     use Action::{Create, Delete, Edit};
-    if let Some(Extended::Review(command)) = state.extended_of(command) {
-        return super::reviews::requirements(org, &command);
-    }
-    if let Some(Extended::AssignGroupSets(request)) = state.extended_of(command) {
-        return Requirements::AdminAt(
-            request.sets.into_iter().flat_map(|set| set.places).collect(),
-        );
-    }
-    // The assignment itself is authorized separately.
-    if let Some(Extended::Widen(widening)) = state.extended_of(command) {
-        return Requirements::AdminAt(widening.places());
-    }
     match command {
-        Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. } => {
-            Requirements::Cluster
+        Command::InitCluster { .. }
+        | Command::RestoreCluster { .. }
+        | Command::Tick { .. }
+        | Command::CreateOrg { .. }
+        | Command::RetireNode { .. }
+        | Command::SetPlatform { .. }
+        | Command::RedeemInvitation { .. } => Requirements::NoUser,
+        // These have mutations of their own.
+        Command::Apply { .. } | Command::Revert { .. } | Command::Propose { .. } => {
+            Requirements::NoUser
         }
-        Command::CreateOrg { .. } | Command::RetireNode { .. } | Command::SetPlatform { .. } => {
-            Requirements::Operator
-        }
-        Command::RedeemInvitation { .. } => Requirements::Invitation,
         Command::EditOrg { .. }
         | Command::EditSettings { .. }
         | Command::PutIssuer { .. }
@@ -178,19 +198,14 @@ pub(crate) fn requirements<'a>(
             Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Edit)])
         }
         Command::AssignMembers { group, verb, users, .. } => {
-            match members(org, &group.0, *verb, users) {
-                nobody if nobody.is_empty() => of_org(AdminModule::UserGroups, Edit),
-                members => Requirements::Manages(members, Some(AdminModule::UserGroups)),
-            }
+            assigns_members(org, &group.0, *verb, users)
         }
 
         Command::PutUsers { rows, .. } => Requirements::MakesUsers(rows),
         Command::AssignSets { user, .. }
         | Command::AssignUserRoles { user, .. }
         | Command::Invite { user, .. } => Requirements::Manages(vec![user], None),
-        Command::CreateSet { .. } | Command::EditSet { .. } | Command::Apply { .. } => {
-            Requirements::Owner
-        }
+        Command::CreateSet { .. } | Command::EditSet { .. } => Requirements::Owner,
 
         Command::CreateRole { .. } => of_org(AdminModule::Roles, Create),
         Command::EditRole { .. } => of_org(AdminModule::Roles, Edit),
@@ -204,12 +219,9 @@ pub(crate) fn requirements<'a>(
         Command::RevokeCredential { id } => Requirements::Revokes(id),
         Command::Suspend { target } | Command::Resume { target } => flips(target),
         Command::Remove { target, .. } => removes(target, Delete),
-        Command::Revert { changes, .. } => reverts_all(state, changes),
-        // The proposed command is checked instead, when it is planned for the proposer and for the approver.
-        Command::Propose { .. }
-        | Command::Approve { .. }
-        | Command::Decline { .. }
-        | Command::Withdraw { .. } => Requirements::Holds(Vec::new()),
+        Command::Approve { .. } | Command::Decline { .. } | Command::Withdraw { .. } => {
+            Requirements::WhenPlanned
+        }
     }
 }
 
@@ -226,7 +238,7 @@ fn put(org: &OrgState, sub: AdminModule, place: Place) -> Requirement {
 /// Returns what changes need, whatever command made them. Creating or moving a place needs the right at each place that it
 /// leaves or enters. Changing the controls of a user group needs the right over user groups wherever a control begins or
 /// ceases to hold.
-pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Change]) -> Vec<Requirement> {
+pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Delta]) -> Vec<Requirement> {
     let mut all = BTreeSet::new();
     for change in changes {
         if let Some((sub, to)) = change.after.as_ref().and_then(site) {
@@ -249,7 +261,7 @@ pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Change]) -> V
                 all.insert(requirement(sub, action, Place::Org));
             }
         }
-        if let (Some(Object::UserGroup(old)), Some(Object::UserGroup(new))) =
+        if let (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) =
             (&change.before, &change.after)
         {
             let places =
@@ -263,16 +275,16 @@ pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Change]) -> V
 }
 
 /// Returns where a store, a zone or a concept lies in each tree, and the sub-module that governs it.
-fn site(object: &Object) -> Option<(AdminModule, Vec<Option<Place>>)> {
+fn site(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
     match object {
-        Object::Store(store) => Some((
+        Stored::Store(store) => Some((
             AdminModule::Stores,
             vec![store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)],
         )),
-        Object::Zone(zone) => {
+        Stored::Zone(zone) => {
             Some((AdminModule::Places, vec![zone.parent.clone().map(Place::Zone)]))
         }
-        Object::Concept(concept) => {
+        Stored::Concept(concept) => {
             Some((AdminModule::Places, vec![concept.parent.clone().map(Place::Concept)]))
         }
         _elsewhere => None,
@@ -306,8 +318,13 @@ fn reached_only_by<'a>(
     reached.filter(only).map(|(_, place)| place)
 }
 
-/// Returns the users who become members and, if the list is replaced, the present members.
-fn members<'a>(org: &'a OrgState, group: &str, verb: Verb, users: &'a [UserId]) -> Vec<&'a UserId> {
+/// The actor must manage the users who become members and, if the list is replaced, the present ones.
+fn assigns_members<'a>(
+    org: &'a OrgState,
+    group: &str,
+    verb: Verb,
+    users: &'a [UserId],
+) -> Requirements<'a> {
     let mut all: BTreeSet<&UserId> = users.iter().collect();
     if verb == Verb::Set {
         let id = org
@@ -317,17 +334,21 @@ fn members<'a>(org: &'a OrgState, group: &str, verb: Verb, users: &'a [UserId]) 
             .or_else(|| org.named(crate::model::state::USER_GROUP, group).map(|id| &**id));
         all.extend(id.and_then(|id| org.group_users.get(id)).into_iter().flatten());
     }
-    all.into_iter().collect()
+    if all.is_empty() {
+        return of_org(AdminModule::UserGroups, Action::Edit);
+    }
+    Requirements::Manages(all.into_iter().collect(), Some(AdminModule::UserGroups))
 }
 
 fn makes_credential<'a>(kind: &CredentialKind) -> Requirements<'a> {
-    match kind {
-        CredentialKind::Operator => Requirements::Operator,
-        CredentialKind::Application { .. } if kind.role().is_some() => Requirements::Operator,
-        CredentialKind::Application { .. } => of_org(AdminModule::Applications, Action::Edit),
-        CredentialKind::User { .. }
-        | CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Invitation { .. } => Requirements::Owner,
+    match Principal::from(kind) {
+        Principal::Operator | Principal::Platform(_) => Requirements::NoUser,
+        Principal::Application { .. } | Principal::Directory { .. } => {
+            of_org(AdminModule::Applications, Action::Edit)
+        }
+        Principal::User { .. }
+        | Principal::EnforcementPoint { .. }
+        | Principal::Invitation { .. } => Requirements::Owner,
     }
 }
 
@@ -410,16 +431,14 @@ fn removes(target: &ObjectId, action: Action) -> Requirements<'_> {
 }
 
 /// Returns what an undo needs. Temporary places count as a part of their user's assignments.
-fn reverts_all<'a>(state: &State, changes: &'a [Change]) -> Requirements<'a> {
-    let of_user = |change: &'a Change| {
+fn reverts_all<'a>(changes: &'a [Delta]) -> Requirements<'a> {
+    let of_user = |change: &'a Delta| {
         let object = change.after.as_ref().or(change.before.as_ref())?;
         Some((temporary_places::user_of(object)?, change))
     };
-    let temporary: BTreeMap<UserId, &Change> = changes.iter().filter_map(of_user).collect();
-    let of_change = |change: &'a Change| {
-        if state.cluster_version >= ClusterVersion::V2
-            && let (Some(Object::User(old)), Some(Object::User(new))) =
-                (&change.before, &change.after)
+    let temporary: BTreeMap<UserId, &Delta> = changes.iter().filter_map(of_user).collect();
+    let of_change = |change: &'a Delta| {
+        if let (Some(Stored::User(old)), Some(Stored::User(new))) = (&change.before, &change.after)
             && let Some(places) = temporary.get(&new.id)
             && only_assignments(
                 &without_temporary(old, places.before.as_ref()),
@@ -441,7 +460,7 @@ fn reassigns<'a>(before: &User, after: &'a User) -> Requirements<'a> {
 }
 
 /// Returns what undoing a change needs: the same as making that change.
-fn reverts(change: &Change) -> Requirements<'_> {
+fn reverts(change: &Delta) -> Requirements<'_> {
     let Some(id) = change.id() else { return Requirements::Owner };
     let action = match (&change.before, &change.after) {
         (None, _) => Action::Create,
@@ -450,7 +469,7 @@ fn reverts(change: &Change) -> Requirements<'_> {
     };
     match (&change.before, &change.after) {
         // A changed allocation is governed by access groups, not by stores.
-        (Some(Object::Store(before)), Some(Object::Store(after)))
+        (Some(Stored::Store(before)), Some(Stored::Store(after)))
             if (&before.group, before.observe) != (&after.group, after.observe) =>
         {
             Requirements::All(vec![
@@ -462,30 +481,38 @@ fn reverts(change: &Change) -> Requirements<'_> {
                 },
             ])
         }
-        (Some(Object::Org(before)), Some(Object::Org(after)))
+        (Some(Stored::Org(before)), Some(Stored::Org(after)))
             if (&before.name, before.active) == (&after.name, after.active) =>
         {
             of_org(AdminModule::AccessGroups, Action::Edit)
         }
-        (Some(Object::User(before)), Some(Object::User(after)))
+        (Some(Stored::User(before)), Some(Stored::User(after)))
             if only_assignments(before, after) =>
         {
             reassigns(before, after)
         }
         // As with the commands for these: the places of the controls are judged by what the change leaves.
-        (Some(Object::UserGroup(before)), Some(Object::UserGroup(after)))
+        (Some(Stored::UserGroup(before)), Some(Stored::UserGroup(after)))
             if (&before.name, &before.description) == (&after.name, &after.description) =>
         {
             Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Action::Edit)])
         }
-        (Some(Object::Override(over)), None) => {
+        (Some(Stored::Override(over)), None) => {
             at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&over.store))
         }
-        (Some(Object::User(user)), None) => Requirements::Manages(vec![&user.id], None),
-        (_, Some(Object::User(_) | Object::Set(_)))
-        | (Some(Object::User(_) | Object::Set(_)), _) => Requirements::Owner,
+        (Some(Stored::User(user)), None) => Requirements::Manages(vec![&user.id], None),
+        (_, Some(Stored::User(_) | Stored::Set(_)))
+        | (Some(Stored::User(_) | Stored::Set(_)), _) => Requirements::Owner,
         // The record of a retired id is created and removed together with its object.
-        (_, Some(Object::Retired(_))) | (Some(Object::Retired(_)), _) => {
+        (_, Some(Stored::Tombstone(_))) | (Some(Stored::Tombstone(_)), _) => {
+            Requirements::Holds(Vec::new())
+        }
+        // `attachments::check` authorizes attachments, and planning refuses to undo the others.
+        _ if matches!(
+            change.object(),
+            Some(Stored::Attachment(_) | Stored::Record(_) | Stored::Erasure(_))
+        ) =>
+        {
             Requirements::Holds(Vec::new())
         }
         (_, Some(_)) | (Some(_), None) => match removes_owned(&id, action) {
@@ -499,10 +526,9 @@ fn reverts(change: &Change) -> Requirements<'_> {
 fn removes_owned<'a>(id: &ObjectId, action: Action) -> Option<Requirements<'a>> {
     match removes(id, action) {
         Requirements::Holds(all) => Some(Requirements::Holds(all)),
-        Requirements::Cluster
-        | Requirements::Operator
+        Requirements::NoUser
         | Requirements::Owner
-        | Requirements::Invitation
+        | Requirements::WhenPlanned
         | Requirements::Manages(..)
         | Requirements::AdminAt(_)
         | Requirements::MakesUsers(_)

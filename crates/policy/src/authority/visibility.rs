@@ -10,23 +10,25 @@ use crate::authority::reviews::{sees_items, sees_review};
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::decide::evaluate::people::named_place;
 use crate::decide::request::Subject;
+use crate::model::codec::{IdKind, reserved_org};
 use crate::model::command::Actor;
+use crate::model::credential::Principal;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
-use crate::model::object::{Credential, CredentialKind, Object, Platform, Secret, Store, UserType};
-use crate::model::outcome::{AuditRow, Change};
+use crate::model::mutation::Mutation;
+use crate::model::object::{CredentialKind, Platform, Secret, Store, UserType};
+use crate::model::outcome::AuditRow;
 use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::reach::{Reach, stores_in};
-use crate::model::record::{Record, RecordId, RecordValue};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, RecordId, RecordValue, Stored};
 
 /// An authenticated credential on whose behalf something is read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Viewer {
     pub credential: CredentialId,
     pub label: Arc<str>,
-    /// Who authenticates with the credential.
-    pub kind: CredentialKind,
+    pub principal: Principal,
 }
 
 impl Viewer {
@@ -39,14 +41,15 @@ impl Viewer {
     /// Like `of_secret`, by the credential's id.
     pub fn of_credential(state: &State, id: &CredentialId) -> Option<Self> {
         let credential = state.credentials.get(id)?;
+        let principal = state.principal(&credential.kind);
         let lets_in = !credential.revoked
             && credential.bounds.hold(state.clock)
-            && holder_is_active(state, credential)
+            && is_active(state, &principal)
             && !state.has_lost_issuer(credential);
         lets_in.then(|| Self {
             credential: credential.id.clone(),
             label: credential.label.as_str().into(),
-            kind: credential.kind.clone(),
+            principal,
         })
     }
 
@@ -61,8 +64,8 @@ impl Viewer {
     /// The viewer's own organisation, and the default for its requests. Only operators have none.
     /// Platform roles have the reserved code, so they are subject to quotas and match no real one.
     pub fn org(&self) -> Option<&OrgCode> {
-        match &self.kind {
-            CredentialKind::Application { org, .. } => Some(org),
+        match &self.principal {
+            Principal::Platform(_) => Some(reserved_org()),
             other => other.org(),
         }
     }
@@ -77,19 +80,20 @@ impl Viewer {
         subject: Subject<'_>,
         place: Option<&str>,
     ) -> bool {
-        if self.kind.role().is_some() || self.org().is_some_and(|own| own.as_str() != org) {
+        if self.org().is_some_and(|own| own.as_str() != org) {
             return false;
         }
-        match &self.kind {
-            CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => true,
-            CredentialKind::Application { application, .. } => {
+        match &self.principal {
+            Principal::Operator | Principal::EnforcementPoint { .. } => true,
+            Principal::Application { application, .. }
+            | Principal::Directory { id: application, .. } => {
                 matches!(subject, Subject::Application(id) if id == application.as_str())
             }
-            CredentialKind::User { .. } => self.powers(state).is_some_and(|powers| {
+            Principal::User { .. } => self.powers(state).is_some_and(|powers| {
                 powers.is_owner()
                     || (checks(&powers, subject) && place.is_none_or(|place| knows(&powers, place)))
             }),
-            CredentialKind::Invitation { .. } => false,
+            Principal::Invitation { .. } | Principal::Platform(_) => false,
         }
     }
 
@@ -102,7 +106,7 @@ impl Viewer {
     /// Returns the viewer by whom an older state is judged, since a viewer's present rights say what they may see of the past too.
     /// An owner sees what its own owners saw. `None` for those who had other rights then.
     pub fn at(&self, now: &State, then: &State) -> Option<Self> {
-        let CredentialKind::User { org, .. } = &self.kind else { return Some(self.clone()) };
+        let Principal::User { org, .. } = &self.principal else { return Some(self.clone()) };
         let rights = self.powers(now)?;
         if !rights.is_owner() {
             return self
@@ -113,74 +117,85 @@ impl Viewer {
         let owners = then.orgs.get(org).into_iter().flat_map(|of| of.users.values());
         let owner =
             owners.into_iter().find(|user| user.active && user.user_type == UserType::Owner);
-        let kind =
-            owner.map(|owner| CredentialKind::User { org: org.clone(), user: owner.id.clone() });
-        Some(Self { kind: kind.unwrap_or_else(|| self.kind.clone()), ..self.clone() })
+        let principal =
+            owner.map(|owner| Principal::User { org: org.clone(), user: owner.id.clone() });
+        Some(Self {
+            principal: principal.unwrap_or_else(|| self.principal.clone()),
+            ..self.clone()
+        })
     }
 
     /// Returns the administrative rights of the credential's user; `None` if it has no user, or the user isn't active.
     pub fn powers<'a>(&self, state: &'a State) -> Option<AdminRights<'a>> {
-        match &self.kind {
-            CredentialKind::User { org, user } => {
-                AdminRights::of(state, org.as_str(), user.as_str())
-            }
-            CredentialKind::Operator
-            | CredentialKind::EnforcementPoint { .. }
-            | CredentialKind::Application { .. }
-            | CredentialKind::Invitation { .. } => None,
+        match &self.principal {
+            Principal::User { org, user } => AdminRights::of(state, org.as_str(), user.as_str()),
+            Principal::Operator
+            | Principal::EnforcementPoint { .. }
+            | Principal::Application { .. }
+            | Principal::Directory { .. }
+            | Principal::Platform(_)
+            | Principal::Invitation { .. } => None,
         }
     }
 
     /// Whether there is anything that the viewer may change.
     pub fn administers(&self, state: &State) -> bool {
-        matches!(self.kind, CredentialKind::Operator)
+        matches!(self.principal, Principal::Operator)
             || self.powers(state).is_some_and(|powers| powers.administers())
     }
 
     /// Returns whether the viewer sees everything in an org. Only such viewers get answers about the org as a whole: its
     /// lint, diff, export and feed of denied calls.
     pub fn sees_all(&self, state: &State, org: &str) -> bool {
-        match &self.kind {
-            CredentialKind::Operator => true,
-            CredentialKind::User { org: own, .. } => {
+        match &self.principal {
+            Principal::Operator => true,
+            Principal::User { org: own, .. } => {
                 own.as_str() == org && self.powers(state).is_some_and(|powers| powers.is_owner())
             }
-            CredentialKind::EnforcementPoint { .. }
-            | CredentialKind::Application { .. }
-            | CredentialKind::Invitation { .. } => false,
+            Principal::EnforcementPoint { .. }
+            | Principal::Application { .. }
+            | Principal::Directory { .. }
+            | Principal::Platform(_)
+            | Principal::Invitation { .. } => false,
         }
     }
 
     /// Returns whether the viewer sees an org at all. To credentials of other orgs it is unknown, whatever its state. An
     /// enforcement point can list nothing.
     pub fn sees_org(&self, org: &str) -> bool {
-        match &self.kind {
-            CredentialKind::Operator => true,
-            CredentialKind::User { org: own, .. } => own.as_str() == org,
-            CredentialKind::EnforcementPoint { .. }
-            | CredentialKind::Application { .. }
-            | CredentialKind::Invitation { .. } => false,
+        match &self.principal {
+            Principal::Operator => true,
+            Principal::User { org: own, .. } => own.as_str() == org,
+            Principal::EnforcementPoint { .. }
+            | Principal::Application { .. }
+            | Principal::Directory { .. }
+            | Principal::Platform(_)
+            | Principal::Invitation { .. } => false,
         }
     }
 
     /// Whether the viewer sees the cluster: its nodes, its terms, its disks.
     pub fn sees_cluster(&self) -> bool {
-        match &self.kind {
-            CredentialKind::Operator | CredentialKind::User { .. } => true,
-            CredentialKind::EnforcementPoint { .. }
-            | CredentialKind::Application { .. }
-            | CredentialKind::Invitation { .. } => false,
+        match &self.principal {
+            Principal::Operator | Principal::User { .. } => true,
+            Principal::EnforcementPoint { .. }
+            | Principal::Application { .. }
+            | Principal::Directory { .. }
+            | Principal::Platform(_)
+            | Principal::Invitation { .. } => false,
         }
     }
 
     /// The user behind the credential.
     pub fn user(&self) -> Option<&UserId> {
-        match &self.kind {
-            CredentialKind::User { user, .. } => Some(user),
-            CredentialKind::Operator
-            | CredentialKind::EnforcementPoint { .. }
-            | CredentialKind::Application { .. }
-            | CredentialKind::Invitation { .. } => None,
+        match &self.principal {
+            Principal::User { user, .. } => Some(user),
+            Principal::Operator
+            | Principal::EnforcementPoint { .. }
+            | Principal::Application { .. }
+            | Principal::Directory { .. }
+            | Principal::Platform(_)
+            | Principal::Invitation { .. } => None,
         }
     }
 }
@@ -210,20 +225,16 @@ fn knows(powers: &AdminRights<'_>, place: &str) -> bool {
     powers.reaches(&Place::Org) || named_place(powers.org, place, true).is_ok_and(is_known)
 }
 
-fn holder_is_active(state: &State, credential: &Credential) -> bool {
-    match &credential.kind {
-        CredentialKind::Operator => true,
-        CredentialKind::EnforcementPoint { org } => state.orgs.contains_key(org),
+fn is_active(state: &State, principal: &Principal) -> bool {
+    match principal {
+        Principal::Operator => true,
+        Principal::EnforcementPoint { org } => state.orgs.contains_key(org),
         // Version 1 does not reserve the code, and an organisation's keys must not become roles.
-        CredentialKind::Application { org, .. } if credential.kind.role().is_some() => {
-            !state.orgs.contains_key(org)
+        Principal::Platform(_) => !state.orgs.contains_key(reserved_org()),
+        Principal::Application { org, application: id } | Principal::Directory { org, id } => {
+            state.orgs.get(org).and_then(|o| o.applications.get(id)).is_some_and(|a| a.active)
         }
-        CredentialKind::Application { org, application } => state
-            .orgs
-            .get(org)
-            .and_then(|o| o.applications.get(application))
-            .is_some_and(|a| a.active),
-        CredentialKind::User { org, user } | CredentialKind::Invitation { org, user } => {
+        Principal::User { org, user } | Principal::Invitation { org, user } => {
             state.orgs.get(org).and_then(|o| o.users.get(user)).is_some_and(|u| u.active)
         }
     }
@@ -232,15 +243,17 @@ fn holder_is_active(state: &State, credential: &Credential) -> bool {
 /// Whether a viewer sees an object. An owner sees all of their org; others themselves, and what their type and their sets
 /// give (UM-2, UM-3).
 pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
-    match &viewer.kind {
-        CredentialKind::Operator => match id {
+    match &viewer.principal {
+        Principal::Operator => match id {
             ObjectId::Credential(id) => state.credentials.contains_key(id),
             _any => true,
         },
-        CredentialKind::User { .. } => viewer.powers(state).is_some_and(|powers| sees(&powers, id)),
-        CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Application { .. }
-        | CredentialKind::Invitation { .. } => false,
+        Principal::User { .. } => viewer.powers(state).is_some_and(|powers| sees(&powers, id)),
+        Principal::EnforcementPoint { .. }
+        | Principal::Application { .. }
+        | Principal::Directory { .. }
+        | Principal::Platform(_)
+        | Principal::Invitation { .. } => false,
     }
 }
 
@@ -302,11 +315,12 @@ pub(crate) fn sees(powers: &AdminRights<'_>, id: &ObjectId) -> bool {
         // that it is about.
         ObjectId::Proposal(_, id) => powers.org.proposals.get(id).is_some_and(|proposal| {
             proposal.user.as_ref() == Some(&powers.user.id)
-                || crate::authority::authorize::may(powers, proposal.requested())
+                || crate::authority::authorize::may(powers, &Mutation::from(&**proposal))
         }),
-        ObjectId::Retired(..) => match id.as_record() {
-            Some(record) => sees_record(powers, &record),
-            None => id.as_attachment().is_some_and(|(_, target)| sees(powers, &target)),
+        ObjectId::Retired(..) => match id.classify() {
+            IdKind::Record(record) => sees_record(powers, &record),
+            IdKind::Attachment(_, target) => sees(powers, &target),
+            IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::Object => false,
         },
     }
 }
@@ -318,7 +332,7 @@ fn sees_record(powers: &AdminRights<'_>, id: &RecordId) -> bool {
         // A schedule is visible to the same users as a proposal.
         RecordId::Schedule(id) => powers.org.records.schedule(*id).is_some_and(|(_, schedule)| {
             schedule.user.as_ref() == Some(&powers.user.id)
-                || crate::authority::authorize::may(powers, &schedule.command)
+                || crate::authority::authorize::may(powers, &Mutation::from(&*schedule.command))
         }),
     }
 }
@@ -348,11 +362,11 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
     };
     let Some(rights) = &sight.rights else { return Some(seen) };
     seen.platform = shown.platform.clone();
-    let sees = |object: &Object| match object {
-        Object::Org(_) => true,
-        Object::Store(store) => sight.sees_store(&store.code),
-        Object::Till(till) => sight.sees_store(&till.store),
-        Object::Platform(_) | Object::Cluster(_) | Object::Clock(_) => false,
+    let sees = |object: &Stored| match object {
+        Stored::Org(_) => true,
+        Stored::Store(store) => sight.sees_store(&store.code),
+        Stored::Till(till) => sight.sees_store(&till.store),
+        Stored::Platform(_) | Stored::Cluster(_) | Stored::Clock(_) => false,
         other => sees(rights, &other.id()),
     };
     shown.objects().filter(sees).for_each(|object| seen.put(&object));
@@ -374,7 +388,7 @@ pub(crate) struct Sight<'a> {
 impl<'a> Sight<'a> {
     /// What a viewer is shown.
     pub fn of(state: &'a State, viewer: &Viewer) -> Self {
-        let user = matches!(viewer.kind, CredentialKind::User { .. });
+        let user = viewer.user().is_some();
         let rights = viewer.powers(state);
         let Some(rights) = rights.filter(|rights| !rights.is_owner()) else {
             let state = if user && rights.is_none() {
@@ -553,30 +567,32 @@ fn platform(powers: &AdminRights<'_>) -> Platform {
 /// including those by platform operators. Users with Audit View at a place see the changes of objects there, and nothing that
 /// tells of the entry's other changes. Other users see none.
 pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<AuditRow> {
-    let org = match &viewer.kind {
-        CredentialKind::Operator => return Some(row),
-        CredentialKind::User { org, .. } => org,
-        CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Application { .. }
-        | CredentialKind::Invitation { .. } => return None,
+    let org = match &viewer.principal {
+        Principal::Operator => return Some(row),
+        Principal::User { org, .. } => org,
+        Principal::EnforcementPoint { .. }
+        | Principal::Application { .. }
+        | Principal::Directory { .. }
+        | Principal::Platform(_)
+        | Principal::Invitation { .. } => return None,
     };
     row.changes = row.changes.into_iter().filter_map(without_issuer_hosts).collect();
     // A change of the platform's catalogue affects every org. Of such an entry, an org sees what concerns it.
     let concerns =
-        |change: &Change| change.org() == Some(org) || change.id() == Some(ObjectId::Platform);
+        |change: &Delta| change.org() == Some(org) || change.id() == Some(ObjectId::Platform);
     let of_org = row.org.as_ref() == Some(org)
         || (row.org.is_none() && !row.changes.is_empty() && row.changes.iter().all(concerns));
     let powers = viewer.powers(state).filter(|_| of_org)?;
     if powers.is_owner() {
         return Some(row);
     }
-    let audited_store = |change: &Change| match change.id() {
+    let audited_store = |change: &Delta| match change.id() {
         Some(ObjectId::Store(_, code)) if audits(&powers, change) => Some(code),
         _other => None,
     };
     let stores: BTreeSet<StoreCode> = row.changes.iter().filter_map(audited_store).collect();
-    let (seen, hidden): (Vec<Change>, Vec<Change>) = row.changes.into_iter().partition(|change| {
-        match change.as_attachment().map(|(_, target)| target).or_else(|| change.id()) {
+    let (seen, hidden): (Vec<Delta>, Vec<Delta>) = row.changes.into_iter().partition(|change| {
+        match change.id().map(ObjectId::subject) {
             // The state doesn't tell where a store was that has been removed with its tills and
             // its labels.
             Some(
@@ -587,28 +603,22 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
             _other => audits(&powers, change),
         }
     });
-    // The reason may name whatever was changed. These changes only go along with those of other objects.
-    let goes_along = |change: &Change| {
-        matches!(
-            change.id(),
-            Some(ObjectId::Retired(..) | ObjectId::Proposal(..) | ObjectId::Credential(_))
-        ) && change.as_attachment().is_none()
-    };
-    let reason = row.reason.filter(|_| hidden.iter().all(goes_along));
+    // The reason may name whatever was changed.
+    let reason = row.reason.filter(|_| hidden.iter().all(Delta::is_side_effect));
     (!seen.is_empty()).then_some(AuditRow { reason, changes: seen, ..row })
 }
 
 /// Returns a change as users see it. The hosts of identity providers in the platform's catalogue are left out, since they tell
 /// whose tokens other orgs believe. `None` if nothing else was changed.
-pub fn without_issuer_hosts(mut change: Change) -> Option<Change> {
+pub fn without_issuer_hosts(mut change: Delta) -> Option<Delta> {
     for side in [&mut change.before, &mut change.after] {
-        if let Some(Object::Platform(platform)) = side {
+        if let Some(Stored::Platform(platform)) = side {
             Arc::make_mut(platform).issuer_hosts.clear();
         }
     }
     let is_told = match (&change.before, &change.after) {
         // Each change raises the version.
-        (Some(Object::Platform(old)), Some(Object::Platform(new))) => {
+        (Some(Stored::Platform(old)), Some(Stored::Platform(new))) => {
             Platform { version: new.version, meta: new.meta.clone(), ..(**old).clone() } != **new
         }
         _other => true,
@@ -618,20 +628,19 @@ pub fn without_issuer_hosts(mut change: Change) -> Option<Change> {
 
 /// Returns whether the user holds Audit View where the object lies, both before and after the change. An object that was
 /// moved would otherwise reveal something about its other place.
-fn audits(powers: &AdminRights<'_>, change: &Change) -> bool {
+fn audits(powers: &AdminRights<'_>, change: &Delta) -> bool {
     let holds = |place: &Place| powers.holds(AdminModule::Audit, Action::View, place);
     // An attachment is where its store or user is now. Other targets belong to the organisation.
-    if let Some((_, ObjectId::Store(_, store))) = change.as_attachment() {
+    if let Some((_, ObjectId::Store(_, store))) = change.attachment_key() {
         return holds(&Place::Org) || holds(&Place::Store(store));
     }
-    if let Some((_, ObjectId::User(_, user))) = change.as_attachment()
+    if let Some((_, ObjectId::User(_, user))) = change.attachment_key()
         && let Some(user) = powers.org.users.get(&user)
         && !user.more().places.is_empty()
     {
         return user.more().places.iter().all(holds);
     }
-    let object = change.after.as_ref().or(change.before.as_ref());
-    match object.and_then(Record::from_object).map(|record| record.value) {
+    match change.object().and_then(Stored::record).map(|record| &record.value) {
         Some(RecordValue::Review(review)) => return holds(&review.place),
         // A decision is where its user is now.
         Some(RecordValue::ReviewedUser(reviewed)) => {
@@ -641,17 +650,17 @@ fn audits(powers: &AdminRights<'_>, change: &Change) -> bool {
         }
         _other => {}
     }
-    let lies = |object: &Object| match object {
-        Object::Zone(o) => {
+    let lies = |object: &Stored| match object {
+        Stored::Zone(o) => {
             holds(&Place::Zone(o.code.clone()))
                 || o.parent.as_ref().is_some_and(|parent| holds(&Place::Zone(parent.clone())))
         }
-        Object::Concept(o) => {
+        Stored::Concept(o) => {
             holds(&Place::Concept(o.code.clone()))
                 || o.parent.as_ref().is_some_and(|parent| holds(&Place::Concept(parent.clone())))
         }
         // The store's own record is used, since the store may have been moved or removed since.
-        Object::Store(o) => {
+        Stored::Store(o) => {
             let zone = o.zone.as_ref().is_some_and(|zone| holds(&Place::Zone(zone.clone())));
             let concept =
                 o.concept.as_ref().is_some_and(|concept| holds(&Place::Concept(concept.clone())));
@@ -659,25 +668,28 @@ fn audits(powers: &AdminRights<'_>, change: &Change) -> bool {
                 || holds(&Place::Org)
                 || powers.holds(AdminModule::Audit, Action::View, &Place::Store(o.code.clone()))
         }
-        Object::Till(o) => holds(&Place::Store(o.store.clone())),
-        Object::Override(o) => holds(&Place::Store(o.store.clone())),
-        Object::User(o) => !o.more().places.is_empty() && o.more().places.iter().all(holds),
-        Object::Org(_)
-        | Object::Resource(_)
-        | Object::Endpoint(_)
-        | Object::Group(_)
-        | Object::Credential(_)
-        | Object::Retired(_)
-        | Object::Scope(_)
-        | Object::Entity(_)
-        | Object::Control(_)
-        | Object::UserGroup(_)
-        | Object::Set(_)
-        | Object::Role(_)
-        | Object::Application(_)
-        | Object::Proposal(_)
-        | Object::Settings(_) => holds(&Place::Org),
-        Object::Cluster(_) | Object::Platform(_) | Object::Clock(_) => false,
+        Stored::Till(o) => holds(&Place::Store(o.store.clone())),
+        Stored::Override(o) => holds(&Place::Store(o.store.clone())),
+        Stored::User(o) => !o.more().places.is_empty() && o.more().places.iter().all(holds),
+        Stored::Org(_)
+        | Stored::Resource(_)
+        | Stored::Endpoint(_)
+        | Stored::Group(_)
+        | Stored::Credential(_)
+        | Stored::Tombstone(_)
+        | Stored::Attachment(_)
+        | Stored::Record(_)
+        | Stored::Erasure(_)
+        | Stored::Scope(_)
+        | Stored::Entity(_)
+        | Stored::Control(_)
+        | Stored::UserGroup(_)
+        | Stored::Set(_)
+        | Stored::Role(_)
+        | Stored::Application(_)
+        | Stored::Proposal(_)
+        | Stored::Settings(_) => holds(&Place::Org),
+        Stored::Cluster(_) | Stored::Platform(_) | Stored::Clock(_) => false,
     };
     [&change.before, &change.after].into_iter().flatten().all(lies)
 }

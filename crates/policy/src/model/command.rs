@@ -1,8 +1,10 @@
-//! The commands: every change that a client can ask for. What a command then changes is a `Change` (see `outcome`).
+//! The released commands, in which every change travels and is stored. They are frozen: the engine
+//! works with [`Mutation`](super::mutation::Mutation), which can grow.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 
 use crate::model::access::{Class, Grant};
 use crate::model::ids::*;
@@ -13,14 +15,11 @@ use crate::model::permission::{ModuleGrant, Permission};
 use crate::model::place::Bounds;
 use crate::model::platform::Platform;
 
-mod extended;
 mod parts;
-mod words;
-mod wrapped;
 
-pub use extended::Extended;
 pub use parts::*;
-pub use wrapped::{Compound, Idempotency};
+
+pub use crate::model::codec::released::{Compound, Extended};
 
 /// Who sends a command. What the actor may do isn't stored here: `plan` reads it from the state when the command is applied.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -56,8 +55,25 @@ pub struct Envelope {
     pub command: Command,
 }
 
-/// Every command there is. A proposal stores a command with its fields by position: new fields go to a command's end, with a
-/// default.
+/// Hashes of a client's idempotency key, and of the request that it was sent with.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Idempotency {
+    pub key: u128,
+    pub request: u128,
+}
+
+impl Idempotency {
+    /// `request` is whatever must be the same when the client repeats the key.
+    pub fn new(key: &[u8], request: &[u8]) -> Self {
+        let hash = |bytes: &[u8]| {
+            Sha256::digest(bytes).iter().take(16).fold(0, |all, byte| all << 8 | u128::from(*byte))
+        };
+        Self { key: hash(key), request: hash(request) }
+    }
+}
+
+/// A change as a client sends it. Changes without a variant here are encoded in an `Apply`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {

@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::model::command::Actor;
 use crate::model::erasure::{Erased, Erasure};
 use crate::model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
-use crate::model::object::Object;
-use crate::model::outcome::{AuditRow, Change, Recorded};
+use crate::model::outcome::{AuditRow, Recorded};
 use crate::model::state::State;
+use crate::model::stored::{Delta, Stored};
 use crate::model::version::ClusterVersion;
 
 /// The random ID of a log entry with effects.
@@ -75,20 +75,20 @@ pub struct AuditHeader {
     pub command: Arc<str>,
 }
 
-/// A [`Change`] without the previous object.
+/// A [`Delta`] without the previous object.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Write {
     /// Creates or replaces an object.
-    Put(Object),
+    Put(Stored),
     /// Removes an object.
     Remove(ObjectId),
 }
 
 impl Write {
     /// The writes that make some changes.
-    pub fn from_changes(changes: &[Change]) -> Vec<Self> {
-        let to_write = |change: &Change| match &change.after {
+    pub fn from_changes(changes: &[Delta]) -> Vec<Self> {
+        let to_write = |change: &Delta| match &change.after {
             Some(object) => Some(Self::Put(object.clone())),
             None => change.id().map(Self::Remove),
         };
@@ -143,11 +143,11 @@ impl State {
         // Like planning, this reads all previous objects before the first write.
         let to_change = |write: &Write| match write {
             Write::Put(object) => {
-                Some(Change { before: self.get(&object.id()), after: Some(object.clone()) })
+                Some(Delta { before: self.get(&object.id()), after: Some(object.clone()) })
             }
-            Write::Remove(id) => Some(Change { before: Some(self.get(id)?), after: None }),
+            Write::Remove(id) => Some(Delta { before: Some(self.get(id)?), after: None }),
         };
-        let changes: Vec<Change> = writes.iter().filter_map(to_change).collect();
+        let changes: Vec<Delta> = writes.iter().filter_map(to_change).collect();
         changes.iter().for_each(|change| self.apply(change));
         self.revision = Revision(self.revision.0 + 1);
         let AuditHeader { org, actor, actor_label, request_id, job, reason, command } = header;

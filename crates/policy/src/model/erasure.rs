@@ -4,7 +4,6 @@
 //! carries an [`Erasure`] instead, and every node derives the same [`Redactor`] from its state. The
 //! result of redacting is therefore part of cluster version 2, and must never change.
 
-mod commands;
 mod redactor;
 mod terms;
 
@@ -13,17 +12,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::attachment::AttachmentKind;
-use crate::model::command::{Command, Extended};
 use crate::model::ids::{OrgCode, RequestId, Revision, UserId};
-use crate::model::object::{Meta, Object, Retired};
-use crate::model::outcome::{Change, Recorded};
+use crate::model::mutation::Mutation;
+use crate::model::object::Meta;
+use crate::model::outcome::Recorded;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, ErasureMarker, Stored};
 
 pub use redactor::Redactor;
-
-/// Starts the `Retired` record that an erasure leaves. The pseudonym follows.
-const MARKER_PREFIX: &str = "erasure:";
+pub(super) use redactor::erased_name;
 
 /// An erasure as the Raft log carries it. It locates the user without naming them.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -37,7 +34,7 @@ pub struct Erasure {
     /// The redacted form of the objects that mention values which only the audit log still has, such
     /// as a removed user's name. Nodes retain different entries, so the leader supplies these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub rewritten: Vec<Object>,
+    pub rewritten: Vec<Stored>,
 }
 
 /// What an erasure rewrote in the state.
@@ -45,7 +42,7 @@ pub struct Erasure {
 pub struct Erased {
     pub redactor: Redactor,
     /// The rewritten objects. These changes are in no audit entry.
-    pub changes: Vec<Change>,
+    pub changes: Vec<Delta>,
     /// The rewritten outcomes.
     pub requests: Vec<(RequestId, Arc<Recorded>)>,
 }
@@ -72,12 +69,12 @@ impl Erasure {
         let Some(user) = self.user(org) else { return };
         let plain = Redactor::new(state, &self.org, &user, self.pseudonym.clone());
         let Some(full) = plain.with_terms_of(informed) else { return };
-        let has_text = |object: &Object| {
-            object.is_record()
-                || matches!(object.id().as_attachment(), Some((AttachmentKind::Labels, _)))
-                || !matches!(object, Object::User(_) | Object::Retired(_))
+        let has_text = |object: &Stored| match object {
+            Stored::Attachment(attachment) => attachment.labels().is_some(),
+            Stored::User(_) | Stored::Tombstone(_) | Stored::Erasure(_) => false,
+            _other => true,
         };
-        let rewrite = |mut object: Object| {
+        let rewrite = |mut object: Stored| {
             let mut without = object.clone();
             plain.object(&mut without);
             full.object(&mut object);
@@ -86,10 +83,9 @@ impl Erasure {
         self.rewritten = org.objects().filter(has_text).filter_map(rewrite).collect();
     }
 
-    /// The record that marks the erasure in the state and in its audit entry.
-    pub(crate) fn marker(&self, meta: Meta) -> Object {
-        let what = format!("{MARKER_PREFIX}{}", self.pseudonym).into();
-        Object::Retired(Arc::new(Retired { org: self.org.clone(), what, meta }))
+    pub(crate) fn marker(&self, meta: Meta) -> Stored {
+        let (org, pseudonym) = (self.org.clone(), self.pseudonym.clone());
+        Stored::Erasure(Arc::new(ErasureMarker { org, pseudonym, meta }))
     }
 
     fn user(&self, org: &OrgState) -> Option<UserId> {
@@ -108,50 +104,13 @@ fn known_users(org: &OrgState) -> impl Iterator<Item = (&str, Revision)> {
     current.chain(removed)
 }
 
-impl Object {
-    /// The pseudonym, if this is the marker of an erasure.
-    pub fn as_erasure_marker(&self) -> Option<&str> {
-        let Self::Retired(record) = self else { return None };
-        record.what.strip_prefix(MARKER_PREFIX)
-    }
-}
-
-impl Change {
-    /// Whether this changes the marker of an erasure.
-    pub fn is_erasure(&self) -> bool {
-        self.before.iter().chain(&self.after).any(|object| object.as_erasure_marker().is_some())
-    }
-}
-
-impl Command {
-    /// The user whom this command erases.
-    pub fn as_erasure(&self) -> Option<UserId> {
-        match self.as_extended()? {
-            Extended::EraseUser { id } => Some(id),
+impl State {
+    /// The user whose erasure a mutation makes, proposes or approves.
+    pub fn erasure_target(&self, mutation: &Mutation) -> Option<(OrgCode, UserId)> {
+        match &*self.effective_mutation(mutation) {
+            Mutation::EraseUser { org, id } => Some((org.clone(), id.clone())),
             _other => None,
         }
-    }
-}
-
-impl OrgState {
-    /// Whether an ID is the pseudonym of an erased user.
-    pub fn is_pseudonym(&self, id: &UserId) -> bool {
-        self.retired.contains_key(format!("{MARKER_PREFIX}{id}").as_str())
-    }
-}
-
-impl State {
-    /// The user whose erasure a command makes, proposes or approves.
-    pub fn erasure_target(&self, command: &Command) -> Option<(OrgCode, UserId)> {
-        let command = command.without_idempotency();
-        let user = match &*command {
-            Command::Propose { command, .. } => command.as_erasure(),
-            Command::Approve { org, proposal } => {
-                self.orgs.get(org)?.proposals.get(proposal)?.requested().as_erasure()
-            }
-            other => other.as_erasure(),
-        }?;
-        Some((command.org()?.clone(), user))
     }
 
     /// Redacts every object and outcome of the user's organisation. Returns `None` and changes
@@ -160,7 +119,7 @@ impl State {
         let org = self.orgs.get(&erasure.org)?;
         let redactor =
             Redactor::new(self, &erasure.org, &erasure.user(org)?, erasure.pseudonym.clone());
-        let credentials = self.credentials.values().cloned().map(Object::Credential);
+        let credentials = self.credentials.values().cloned().map(Stored::Credential);
         let (mut changes, mut removals) = (Vec::new(), Vec::new());
         let mut supplied: BTreeMap<_, _> =
             erasure.rewritten.iter().map(|object| (object.id(), object.clone())).collect();
@@ -173,10 +132,10 @@ impl State {
                 continue;
             }
             if new.id() == old.id() {
-                changes.push(Change { before: Some(old), after: Some(new) });
+                changes.push(Delta { before: Some(old), after: Some(new) });
             } else {
-                changes.push(Change { before: None, after: Some(new) });
-                removals.push(Change { before: Some(old), after: None });
+                changes.push(Delta { before: None, after: Some(new) });
+                removals.push(Delta { before: Some(old), after: None });
             }
         }
         changes.iter().for_each(|change| self.apply(change));

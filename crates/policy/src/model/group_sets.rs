@@ -6,13 +6,13 @@
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
-use crate::model::command::{Assign, Command, Extended, Reference, Verb};
-use crate::model::ids::{ATTACHMENT_PREFIX, ObjectId, SetId, Tick, UserGroupId, UserId};
-use crate::model::object::{Membership, Object, SetGrant, User};
+use crate::model::command::{Assign, Reference, Verb};
+use crate::model::ids::{SetId, Tick, UserGroupId, UserId};
+use crate::model::object::{Membership, SetGrant, User};
 use crate::model::place::Bounds;
 use crate::model::scopes::tighter;
 use crate::model::state::OrgState;
+use crate::model::stored::{Grants, Stored};
 
 /// Changes the permission sets of a user group, as `Command::AssignSets` does for a user.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -86,37 +86,17 @@ impl OrgState {
 }
 
 /// The user group whose permission sets a stored object holds, if it is such an attachment.
-pub fn group_of_sets(object: &Object) -> Option<UserGroupId> {
-    let Object::Retired(record) = object else { return None };
-    // This runs for every stored record, so other kinds are ruled out before any parsing.
-    let kind = record.what.strip_prefix(ATTACHMENT_PREFIX)?;
-    if !kind.starts_with(AttachmentKind::PermissionSets.as_str()) {
-        return None;
-    }
-    match object.id().as_attachment()? {
-        (AttachmentKind::PermissionSets, ObjectId::UserGroup(_, group)) => Some(group),
-        _other => None,
-    }
+pub fn group_of_sets(object: &Stored) -> Option<UserGroupId> {
+    let Grants::GroupSets(group, _) = object.attached_grants() else { return None };
+    Some(group.clone())
 }
 
 /// The permission sets in a stored object. Empty unless it is a user group's attachment of them.
-pub fn stored_sets(object: Option<&Object>) -> Vec<SetGrant> {
-    let object = object.filter(|object| group_of_sets(object).is_some());
-    match object.and_then(Attachment::from_object) {
-        Some(Attachment { value: AttachmentValue::PermissionSets(sets), .. }) => sets,
-        _other => Vec::new(),
+pub fn stored_sets(object: Option<&Stored>) -> &[SetGrant] {
+    match object.map(Stored::attached_grants) {
+        Some(Grants::GroupSets(_, sets)) => sets,
+        _other => &[],
     }
-}
-
-/// Whether a command, a part of it or a policy file gives permission sets to a user group.
-pub fn assigns_group_sets(command: &Command) -> bool {
-    let assigns = |command: &Command| {
-        let Command::Apply { changes, .. } = command else { return false };
-        let mut objects = changes.iter().filter_map(|change| change.after.as_ref());
-        objects.any(|object| group_of_sets(object).is_some())
-            || matches!(command.as_extended(), Some(Extended::AssignGroupSets(_)))
-    };
-    assigns(command) || command.as_compound().is_some_and(|all| all.commands.iter().any(assigns))
 }
 
 /// Brings assignments into their stored form: sorted, and without repetitions.

@@ -11,11 +11,6 @@ use serde::{Deserialize, Serialize};
 use crate::limits::{CODE_CHARS_MAX, EXTERNAL_ID_CHARS_MAX, NAME_CHARS_MAX};
 use crate::model::name::shown;
 
-/// Starts the IDs of attachments, which share [`ObjectId::Retired`] with retired IDs.
-pub(crate) const ATTACHMENT_PREFIX: &str = "attachment:";
-/// Starts the IDs of records, which use [`ObjectId::Retired`] too.
-pub(crate) const RECORD_PREFIX: &str = "record:";
-
 /// Why a text is not the identifier it was given for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadId {
@@ -375,7 +370,8 @@ pub enum ObjectId {
     Group(OrgCode, GroupId),
     User(OrgCode, UserId),
     Credential(CredentialId),
-    /// An ID that the organisation never uses again, as `kind:id`, or the ID of an attachment.
+    /// An ID that the organisation never uses again, as `kind:id`, or the ID of an attachment or a
+    /// record.
     Retired(OrgCode, Arc<str>),
     /// A scope that the org defined.
     Scope(OrgCode, ScopeId),
@@ -444,8 +440,7 @@ impl ObjectId {
             Self::Group(..) => "access-group",
             Self::User(..) => "user",
             Self::Credential(_) => "credential",
-            Self::Retired(_, what) if what.starts_with(ATTACHMENT_PREFIX) => "attachment",
-            Self::Retired(..) => self.as_record().map_or("retired", |id| id.kind()),
+            Self::Retired(..) => self.encoded_kind(),
             Self::Scope(..) => "scope",
             Self::Entity(..) => "entity",
             Self::Control(..) => "access-control",
@@ -478,11 +473,7 @@ impl fmt::Display for ObjectId {
             Self::Group(_, id) => write!(f, "{kind}:{id}"),
             Self::User(_, id) => write!(f, "{kind}:{id}"),
             Self::Credential(id) => write!(f, "{kind}:{id}"),
-            Self::Retired(_, what) if what.starts_with(ATTACHMENT_PREFIX) => f.write_str(what),
-            Self::Retired(_, what) => match self.as_record() {
-                Some(id) => id.fmt(f),
-                None => write!(f, "{kind}:{what}"),
-            },
+            Self::Retired(..) => self.fmt_encoded(f),
             Self::Scope(_, id) => write!(f, "{kind}:{id}"),
             Self::Entity(_, id) => write!(f, "{kind}:{id}"),
             Self::Control(_, id) => write!(f, "{kind}:{id}"),

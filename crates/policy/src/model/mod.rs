@@ -1,13 +1,16 @@
 //! The objects of the policy, the commands that change them, and the state that holds them. The rules are in `plan` and
 //! `decide`.
 //!
-//! Read in this order: `ids`, `name`, `access`, `path`, `place` and `object` define what exists; `command` defines the
-//! requests, `outcome` their results, and `state` the data that they change.
+//! Read in this order: `ids`, `name`, `access`, `path`, `place`, `object` and `stored` define what
+//! exists; `mutation` defines the requests, `outcome` their results, and `state` the data that they
+//! change. `codec` converts between these types and the released encodings.
 
 pub mod access;
 pub mod action_table;
-pub mod attachment;
+
 pub mod bundles;
+#[doc(hidden)]
+pub mod codec;
 pub mod command;
 pub mod credential;
 pub mod directory;
@@ -18,6 +21,8 @@ pub mod ids;
 pub mod issuer;
 pub mod labels;
 pub mod moment;
+#[doc(hidden)]
+pub mod mutation;
 pub mod name;
 pub(crate) mod not_found;
 pub mod object;
@@ -30,12 +35,16 @@ pub(crate) mod place_set;
 pub mod platform;
 pub mod proposal;
 pub mod reach;
-pub mod record;
+
 pub mod review;
 pub mod schedule;
 pub mod scopes;
 pub mod sign_in;
 pub mod state;
+#[doc(hidden)]
+pub mod stored;
 pub mod temporary_places;
 pub mod tree;
 pub mod version;
+
+pub use codec::released::{attachment, record};

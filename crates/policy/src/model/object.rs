@@ -13,6 +13,7 @@ use crate::model::name::{Name, shown};
 use crate::model::permission::Permission;
 use crate::model::place::Bounds;
 
+pub use crate::model::codec::released::Object;
 pub use crate::model::people::*;
 pub use crate::model::platform::Platform;
 pub use crate::model::proposal::Proposal;
@@ -369,18 +370,6 @@ pub enum CredentialKind {
 }
 
 impl CredentialKind {
-    /// The organisation that the credential belongs to. Platform operators and roles have none.
-    pub fn org(&self) -> Option<&OrgCode> {
-        match self {
-            Self::Operator => None,
-            Self::Application { .. } if self.role().is_some() => None,
-            Self::User { org, .. }
-            | Self::EnforcementPoint { org }
-            | Self::Application { org, .. }
-            | Self::Invitation { org, .. } => Some(org),
-        }
-    }
-
     /// Returns who holds such a credential: a user, an application, the org for its enforcement points, the cluster for its
     /// operators. An invitation belongs to its user.
     pub fn holder(&self) -> ObjectId {
@@ -439,8 +428,7 @@ pub struct Credential {
 /// The id of a deleted object. No other object of the org can get it, so that a new object can't inherit what still refers
 /// to the old one. The content hash leaves these records out.
 ///
-/// This type also encodes an [`Attachment`](crate::model::attachment::Attachment) and a
-/// [`Record`](crate::model::record::Record).
+/// On disk and on the wire, this type also encodes attachments and records.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Retired {
     pub org: OrgCode,
@@ -449,81 +437,6 @@ pub struct Retired {
     pub meta: Meta,
 }
 
-impl Retired {
-    /// The part of `what` that identifies the record: all of it, except for an encoded value.
-    fn key(&self) -> Arc<str> {
-        match self.what.split_once('\n') {
-            Some((key, _))
-                if key.starts_with(ATTACHMENT_PREFIX) || key.starts_with(RECORD_PREFIX) =>
-            {
-                key.into()
-            }
-            _whole => self.what.clone(),
-        }
-    }
-}
-
 pub(crate) fn is_unset(flag: &bool) -> bool {
     !flag
-}
-
-/// One row for each kind of object: its type, its id, and the org it is about.
-macro_rules! objects {
-    ($($kind:ident($type:ty), $object:ident => $id:expr, $org:expr;)*) => {
-        /// Any object.
-        #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-        #[serde(rename_all = "snake_case")]
-        pub enum Object {
-            $($kind(Arc<$type>),)*
-        }
-
-        impl Object {
-            /// Its id.
-            pub fn id(&self) -> ObjectId {
-                match self { $(Self::$kind($object) => $id,)* }
-            }
-
-            /// Returns the org that the object is about. For a credential, this is its holder's org.
-            pub fn org(&self) -> Option<&OrgCode> {
-                match self { $(Self::$kind($object) => $org,)* }
-            }
-
-            /// Returns who changed the object, and when.
-            pub fn meta(&self) -> &Meta {
-                match self { $(Self::$kind(object) => &object.meta,)* }
-            }
-
-            /// Returns the record of who changed the object, to be updated.
-            pub fn meta_mut(&mut self) -> &mut Meta {
-                match self { $(Self::$kind(object) => &mut Arc::make_mut(object).meta,)* }
-            }
-        }
-    };
-}
-
-objects! {
-    Cluster(Cluster), _o => ObjectId::Cluster, None;
-    Org(Org), o => ObjectId::Org(o.org.clone()), Some(&o.org);
-    Zone(Zone), o => ObjectId::Zone(o.org.clone(), o.code.clone()), Some(&o.org);
-    Concept(Concept), o => ObjectId::Concept(o.org.clone(), o.code.clone()), Some(&o.org);
-    Store(Store), o => ObjectId::Store(o.org.clone(), o.code.clone()), Some(&o.org);
-    Till(Till), o => ObjectId::Till(o.org.clone(), o.store.clone(), o.code.clone()), Some(&o.org);
-    Resource(Resource), o => ObjectId::Resource(o.org.clone(), o.id.clone()), Some(&o.org);
-    Endpoint(Endpoint), o => ObjectId::Endpoint(o.org.clone(), o.id.clone()), Some(&o.org);
-    Group(Group), o => ObjectId::Group(o.org.clone(), o.id.clone()), Some(&o.org);
-    User(User), o => ObjectId::User(o.org.clone(), o.id.clone()), Some(&o.org);
-    Credential(Credential), o => ObjectId::Credential(o.id.clone()), o.kind.org();
-    Retired(Retired), o => ObjectId::Retired(o.org.clone(), o.key()), Some(&o.org);
-    Scope(Scope), o => ObjectId::Scope(o.org.clone(), o.id.clone()), Some(&o.org);
-    Entity(Entity), o => ObjectId::Entity(o.org.clone(), o.id.clone()), Some(&o.org);
-    Control(Control), o => ObjectId::Control(o.org.clone(), o.id.clone()), Some(&o.org);
-    UserGroup(UserGroup), o => ObjectId::UserGroup(o.org.clone(), o.id.clone()), Some(&o.org);
-    Set(PermissionSet), o => ObjectId::Set(o.org.clone(), o.id.clone()), Some(&o.org);
-    Role(Role), o => ObjectId::Role(o.org.clone(), o.id.clone()), Some(&o.org);
-    Application(Application), o => ObjectId::Application(o.org.clone(), o.id.clone()), Some(&o.org);
-    Override(Override), o => ObjectId::Override(o.org.clone(), o.store.clone()), Some(&o.org);
-    Settings(Settings), o => ObjectId::Settings(o.org.clone()), Some(&o.org);
-    Platform(Platform), _o => ObjectId::Platform, None;
-    Clock(Clock), _o => ObjectId::Clock, None;
-    Proposal(Proposal), o => ObjectId::Proposal(o.org.clone(), o.id), Some(&o.org);
 }

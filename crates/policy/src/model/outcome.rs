@@ -6,36 +6,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{EXAMPLES_MAX, OUTCOME_BYTES_MAX};
+pub use crate::model::codec::released::Change;
 use crate::model::command::{Actor, Idempotency};
 use crate::model::ids::*;
-use crate::model::object::Object;
-
-/// An object before and after a change. The audit log, undo, diffs and older revisions are all computed from changes.
-/// Applying a change can't fail, and applying it twice has the same effect as once.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Change {
-    /// The object before the change; `None` if it was created.
-    pub before: Option<Object>,
-    /// The object after the change; `None` if it was removed.
-    pub after: Option<Object>,
-}
-
-impl Change {
-    /// Returns the org that the change is about. For a credential, this is its holder's org.
-    pub fn org(&self) -> Option<&OrgCode> {
-        self.after.as_ref().or(self.before.as_ref())?.org()
-    }
-
-    /// Returns the change that undoes this one.
-    pub fn inverse(&self) -> Self {
-        Self { before: self.after.clone(), after: self.before.clone() }
-    }
-
-    /// Returns the id of the changed object. `None` only if both sides are absent, which no planned change has.
-    pub fn id(&self) -> Option<ObjectId> {
-        self.after.as_ref().or(self.before.as_ref()).map(Object::id)
-    }
-}
+use crate::model::stored::Delta;
 
 macro_rules! codes {
     ($(#[$doc:meta])* $name:ident { $($(#[$vdoc:meta])* $variant:ident = $text:literal,)* }) => {
@@ -449,7 +423,7 @@ pub struct AuditRow {
     /// Name of the command.
     pub command: Arc<str>,
     /// The changed objects, before and after.
-    pub changes: Vec<Change>,
+    pub changes: Vec<Delta>,
 }
 
 #[cfg(test)]

@@ -159,16 +159,17 @@ impl<'a> PlaceSet<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::object::{Concept, Meta, Object, Org, Zone};
+    use crate::model::object::{Concept, Meta, Org, Zone};
     use crate::model::reach::intersection;
     use crate::model::state::State;
+    use crate::model::stored::Stored;
 
     /// Zones and concepts in trees, and a store for each way to lie in them.
     fn state() -> State {
         let (org, name, meta) =
             ("acme".parse().unwrap(), "Some name".parse().unwrap(), Meta::default());
         let mut state = State::default();
-        state.put(&Object::Org(Arc::new(Org {
+        state.put(&Stored::Org(Arc::new(Org {
             org,
             name,
             active: true,
@@ -179,7 +180,7 @@ mod tests {
         let (org, name) = (|| "acme".parse().unwrap(), || "Some name".parse().unwrap());
         for (code, parent) in [("a", None), ("a-1", Some("a")), ("a-2", Some("a-1")), ("b", None)] {
             let parent = parent.map(|parent| parent.parse().unwrap());
-            state.put(&Object::Zone(Arc::new(Zone {
+            state.put(&Stored::Zone(Arc::new(Zone {
                 org: org(),
                 code: code.parse().unwrap(),
                 name: name(),
@@ -190,7 +191,7 @@ mod tests {
         }
         for (code, parent) in [("c", None), ("c-1", Some("c")), ("d", None)] {
             let parent = parent.map(|parent| parent.parse().unwrap());
-            state.put(&Object::Concept(Arc::new(Concept {
+            state.put(&Stored::Concept(Arc::new(Concept {
                 org: org(),
                 code: code.parse().unwrap(),
                 name: name(),
@@ -204,7 +205,7 @@ mod tests {
                 let (details, group) = (None, None);
                 let code = format!("s{zone}{concept}").replace('-', "").parse().unwrap();
                 let (zone, concept) = (zone.parse().ok(), concept.parse().ok());
-                state.put(&Object::Store(Arc::new(Store {
+                state.put(&Stored::Store(Arc::new(Store {
                     org: org(),
                     code,
                     name: name(),

@@ -17,9 +17,8 @@ pub(crate) use scope::ReviewScope;
 use serde::{Deserialize, Serialize};
 
 use crate::model::ids::{ReviewId, Revision, Tick, UserId};
-use crate::model::outcome::Change;
 use crate::model::place::Place;
-use crate::model::record::{Record, RecordValue};
+use crate::model::stored::{Delta, Record, RecordValue};
 
 /// A campaign. The record's `Meta` says who opened it, and who set its status.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -166,11 +165,11 @@ impl Note {
     }
 }
 
-impl Change {
+impl Delta {
     /// If this stores a user's items: the record, with only the decisions that this change made.
     pub fn review_decisions(&self) -> Option<ReviewedUser> {
-        let Record { value, meta, .. } = Record::from_object(self.after.as_ref()?)?;
-        let RecordValue::ReviewedUser(mut user) = value else { return None };
+        let Record { value, meta, .. } = self.after.as_ref()?.record()?;
+        let RecordValue::ReviewedUser(mut user) = value.clone() else { return None };
         user.rights
             .retain(|it| it.decision.as_ref().is_some_and(|it| it.revision == meta.revision));
         Some(user)

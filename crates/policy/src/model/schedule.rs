@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::command::{Command, Extended};
-use crate::model::ids::{CredentialId, OrgCode, Tick, UserId};
+use crate::model::command::Command;
+use crate::model::credential::Principal;
+use crate::model::ids::{CredentialId, Tick, UserId};
 use crate::model::name::shown;
 use crate::model::object::CredentialKind;
-use crate::model::outcome::Change;
-use crate::model::record::Record;
+use crate::model::stored::Delta;
 
 /// The code with which a run is refused if it comes too early. The leader then retries.
 pub const NOT_DUE: &str = "schedule_not_due";
@@ -95,13 +95,11 @@ impl Schedule {
     /// Whether the holder of a credential of the schedule's organisation, or an operator, is the
     /// author. All operators count as one person.
     pub fn is_by(&self, kind: &CredentialKind) -> bool {
-        match kind {
-            CredentialKind::Operator => self.user.is_none(),
-            CredentialKind::User { user, .. } => self.user.as_ref() == Some(user),
-            CredentialKind::EnforcementPoint { .. }
-            | CredentialKind::Application { .. }
-            | CredentialKind::Invitation { .. } => false,
-        }
+        self.is_made_by(&kind.into())
+    }
+
+    pub(crate) fn is_made_by(&self, principal: &Principal) -> bool {
+        principal.is_person(self.user.as_ref())
     }
 }
 
@@ -121,47 +119,10 @@ impl ScheduleStatus {
     }
 }
 
-impl ScheduleCommand {
-    pub fn into_command(self, org: &OrgCode) -> Command {
-        Extended::Schedule(self).into_command(org)
-    }
-
-    /// See [`Command::name`].
-    pub fn name(&self) -> &'static str {
-        match self {
-            Self::Create(_) => "schedule",
-            Self::Cancel { .. } => "schedule cancel",
-            Self::Run { .. } => "schedule run",
-            Self::Fail { .. } => "schedule fail",
-        }
-    }
-}
-
-impl Command {
-    /// Reverses [`ScheduleCommand::into_command`]. Returns `None` for any other command.
-    pub fn as_schedule_command(&self) -> Option<ScheduleCommand> {
-        match self.as_extended()? {
-            Extended::Schedule(command) => Some(command),
-            _other => None,
-        }
-    }
-
-    /// The request, if this command schedules another. A nested schedule is invalid and yields
-    /// `None`, which bounds the recursion of callers.
-    pub fn as_new_schedule(&self) -> Option<NewSchedule> {
-        match self.as_schedule_command()? {
-            ScheduleCommand::Create(new) if new.command.as_schedule_command().is_none() => {
-                Some(new)
-            }
-            _other => None,
-        }
-    }
-}
-
 /// The author's credential, if these changes are the run of a schedule. The audit log attributes
 /// the run to it.
-pub(crate) fn author_of_run(changes: &[Change]) -> Option<CredentialId> {
-    let record = changes.iter().rev().find_map(|it| Record::from_object(it.after.as_ref()?))?;
+pub(crate) fn author_of_run(changes: &[Delta]) -> Option<CredentialId> {
+    let record = changes.iter().rev().find_map(|it| it.after.as_ref()?.record())?;
     let schedule = record.as_schedule()?;
     (schedule.status == ScheduleStatus::Done).then(|| schedule.credential.clone())
 }

@@ -6,13 +6,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::attachment::{AttachmentKind, AttachmentValue};
-use crate::model::command::{Actor, Command, Extended};
 use crate::model::ids::{CredentialId, IssuerId, ObjectId, Revision, Tick, UserId};
-use crate::model::object::{Credential, Object, Secret};
-use crate::model::outcome::{AuditRow, Change};
+use crate::model::object::{Credential, Secret};
+use crate::model::outcome::AuditRow;
 use crate::model::place::Bounds;
 use crate::model::state::State;
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// The rejection code for an ID token that is not newer than the user's last one.
 pub const ID_TOKEN_USED: &str = "id_token_used";
@@ -95,15 +94,12 @@ pub fn is_sign_in_entry(row: &AuditRow) -> bool {
     [START, REFRESH, END].contains(&&*row.command)
 }
 
-/// The actor to record for a sign-in command: the credential that it changed, so that the entry is
-/// attributed to the user. Returns `None` for any other command.
-pub(crate) fn recorded_actor(command: &Command, changes: &[Change]) -> Option<Actor> {
-    let first = changes.first()?;
-    let id = match first.as_attachment().map(|(_, target)| target).or_else(|| first.id())? {
-        ObjectId::Credential(id) => id,
-        _other => return None,
-    };
-    matches!(command.as_extended(), Some(Extended::SignIn(_))).then_some(Actor::Credential(id))
+/// The credential that a sign-in command changed. The audit log attributes the entry to it.
+pub(crate) fn changed_credential(changes: &[Delta]) -> Option<CredentialId> {
+    match changes.first()?.id()?.subject() {
+        ObjectId::Credential(id) => Some(id),
+        _other => None,
+    }
 }
 
 impl State {
@@ -148,7 +144,7 @@ impl State {
         let bounds = Bounds { not_before: None, not_after: Some(Tick(u64::MAX)) };
         let deferred = Credential { revoked, bounds, ..Credential::clone(credential) };
         let mut state = self.clone();
-        state.put(&Object::Credential(Arc::new(deferred)));
+        state.put(&Stored::Credential(Arc::new(deferred)));
         Cow::Owned(state)
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
-use crate::model::attachment::Attachment;
+use crate::model::codec::IdKind;
 use crate::model::directory::Directory;
 use crate::model::effects::EntryId;
 use crate::model::ids::*;
@@ -17,6 +17,7 @@ use crate::model::issuer::{Issuer, IssuerOptions, SignIn, TokenSubject};
 use crate::model::object::*;
 use crate::model::outcome::Recorded;
 use crate::model::schedule::ScheduleId;
+use crate::model::stored::{ErasureMarker, Stored, Tombstone};
 use crate::model::version::ClusterVersion;
 
 mod attachments;
@@ -131,7 +132,9 @@ pub struct OrgState {
     /// Users.
     pub users: OrdMap<UserId, Arc<User>>,
     /// Ids that are never given again, as `kind:id`.
-    pub retired: OrdMap<Arc<str>, Arc<Retired>>,
+    pub retired: OrdMap<Arc<str>, Arc<Tombstone>>,
+    /// The markers of erasures, by pseudonym.
+    pub erasures: OrdMap<UserId, Arc<ErasureMarker>>,
     /// Scopes that the org defined.
     pub scopes: OrdMap<ScopeId, Arc<Scope>>,
     /// Custom entities.
@@ -212,6 +215,7 @@ impl OrgState {
             groups: OrdMap::new(),
             users: OrdMap::new(),
             retired: OrdMap::new(),
+            erasures: OrdMap::new(),
             scopes: OrdMap::new(),
             entities: OrdMap::new(),
             controls: OrdMap::new(),
@@ -242,27 +246,28 @@ impl OrgState {
 
     /// Returns every object of the org. An object comes after those that it refers to, so that they can be loaded in this
     /// order.
-    pub fn objects(&self) -> impl Iterator<Item = Object> + '_ {
-        std::iter::once(Object::Org(self.org.clone()))
-            .chain(self.zones.values().cloned().map(Object::Zone))
-            .chain(self.concepts.values().cloned().map(Object::Concept))
-            .chain(self.resources.values().cloned().map(Object::Resource))
-            .chain(self.endpoints.values().cloned().map(Object::Endpoint))
-            .chain(self.groups.values().cloned().map(Object::Group))
-            .chain(self.users.values().cloned().map(Object::User))
-            .chain(self.retired.values().cloned().map(Object::Retired))
-            .chain(self.settings.clone().map(Object::Settings))
-            .chain(self.scopes.values().cloned().map(Object::Scope))
-            .chain(self.entities.values().cloned().map(Object::Entity))
-            .chain(self.controls.values().cloned().map(Object::Control))
-            .chain(self.user_groups.values().cloned().map(Object::UserGroup))
-            .chain(self.sets.values().cloned().map(Object::Set))
-            .chain(self.roles.values().cloned().map(Object::Role))
-            .chain(self.applications.values().cloned().map(Object::Application))
-            .chain(self.overrides.values().cloned().map(Object::Override))
-            .chain(self.proposals.values().cloned().map(Object::Proposal))
-            .chain(self.stores.values().cloned().map(Object::Store))
-            .chain(self.tills.values().cloned().map(Object::Till))
+    pub fn objects(&self) -> impl Iterator<Item = Stored> + '_ {
+        std::iter::once(Stored::Org(self.org.clone()))
+            .chain(self.zones.values().cloned().map(Stored::Zone))
+            .chain(self.concepts.values().cloned().map(Stored::Concept))
+            .chain(self.resources.values().cloned().map(Stored::Resource))
+            .chain(self.endpoints.values().cloned().map(Stored::Endpoint))
+            .chain(self.groups.values().cloned().map(Stored::Group))
+            .chain(self.users.values().cloned().map(Stored::User))
+            .chain(self.retired.values().cloned().map(Stored::Tombstone))
+            .chain(self.erasures.values().cloned().map(Stored::Erasure))
+            .chain(self.settings.clone().map(Stored::Settings))
+            .chain(self.scopes.values().cloned().map(Stored::Scope))
+            .chain(self.entities.values().cloned().map(Stored::Entity))
+            .chain(self.controls.values().cloned().map(Stored::Control))
+            .chain(self.user_groups.values().cloned().map(Stored::UserGroup))
+            .chain(self.sets.values().cloned().map(Stored::Set))
+            .chain(self.roles.values().cloned().map(Stored::Role))
+            .chain(self.applications.values().cloned().map(Stored::Application))
+            .chain(self.overrides.values().cloned().map(Stored::Override))
+            .chain(self.proposals.values().cloned().map(Stored::Proposal))
+            .chain(self.stores.values().cloned().map(Stored::Store))
+            .chain(self.tills.values().cloned().map(Stored::Till))
             .chain(self.attachments.objects())
             .chain(self.records.objects())
     }
@@ -384,62 +389,62 @@ impl OrgState {
 
 impl State {
     /// The object with this id.
-    pub fn get(&self, id: &ObjectId) -> Option<Object> {
+    pub fn get(&self, id: &ObjectId) -> Option<Stored> {
         let org = || id.org().and_then(|org| self.orgs.get(org));
         match id {
-            ObjectId::Cluster => self.cluster.clone().map(Object::Cluster),
-            ObjectId::Org(_) => org().map(|o| Object::Org(o.org.clone())),
-            ObjectId::Zone(_, code) => org()?.zones.get(code).cloned().map(Object::Zone),
-            ObjectId::Concept(_, code) => org()?.concepts.get(code).cloned().map(Object::Concept),
-            ObjectId::Store(_, code) => org()?.stores.get(code).cloned().map(Object::Store),
+            ObjectId::Cluster => self.cluster.clone().map(Stored::Cluster),
+            ObjectId::Org(_) => org().map(|o| Stored::Org(o.org.clone())),
+            ObjectId::Zone(_, code) => org()?.zones.get(code).cloned().map(Stored::Zone),
+            ObjectId::Concept(_, code) => org()?.concepts.get(code).cloned().map(Stored::Concept),
+            ObjectId::Store(_, code) => org()?.stores.get(code).cloned().map(Stored::Store),
             ObjectId::Till(_, store, code) => {
-                org()?.tills.get(&(store.clone(), code.clone())).cloned().map(Object::Till)
+                org()?.tills.get(&(store.clone(), code.clone())).cloned().map(Stored::Till)
             }
-            ObjectId::Resource(_, id) => org()?.resources.get(id).cloned().map(Object::Resource),
-            ObjectId::Endpoint(_, id) => org()?.endpoints.get(id).cloned().map(Object::Endpoint),
-            ObjectId::Group(_, id) => org()?.groups.get(id).cloned().map(Object::Group),
-            ObjectId::User(_, id) => org()?.users.get(id).cloned().map(Object::User),
-            ObjectId::Credential(id) => self.credentials.get(id).cloned().map(Object::Credential),
-            ObjectId::Retired(_, what) => match id.as_attachment() {
-                Some((kind, target)) => {
-                    org()?.attachments.get(&target, kind).map(Attachment::to_object)
+            ObjectId::Resource(_, id) => org()?.resources.get(id).cloned().map(Stored::Resource),
+            ObjectId::Endpoint(_, id) => org()?.endpoints.get(id).cloned().map(Stored::Endpoint),
+            ObjectId::Group(_, id) => org()?.groups.get(id).cloned().map(Stored::Group),
+            ObjectId::User(_, id) => org()?.users.get(id).cloned().map(Stored::User),
+            ObjectId::Credential(id) => self.credentials.get(id).cloned().map(Stored::Credential),
+            ObjectId::Retired(..) => match id.classify() {
+                IdKind::Tombstone(what) => {
+                    org()?.retired.get(&what).cloned().map(Stored::Tombstone)
                 }
-                None => match id.as_record() {
-                    Some(record) => org()?.records.get(&record).map(|record| record.to_object()),
-                    None => org()?.retired.get(what).cloned().map(Object::Retired),
-                },
+                IdKind::Attachment(kind, target) => org()?.attachments.object(&target, kind),
+                IdKind::Record(id) => org()?.records.get(&id).cloned().map(Stored::Record),
+                IdKind::Erasure(id) => org()?.erasures.get(&id).cloned().map(Stored::Erasure),
+                IdKind::Object => None,
             },
-            ObjectId::Scope(_, id) => org()?.scopes.get(id).cloned().map(Object::Scope),
-            ObjectId::Entity(_, id) => org()?.entities.get(id).cloned().map(Object::Entity),
-            ObjectId::Control(_, id) => org()?.controls.get(id).cloned().map(Object::Control),
+            ObjectId::Scope(_, id) => org()?.scopes.get(id).cloned().map(Stored::Scope),
+            ObjectId::Entity(_, id) => org()?.entities.get(id).cloned().map(Stored::Entity),
+            ObjectId::Control(_, id) => org()?.controls.get(id).cloned().map(Stored::Control),
             ObjectId::UserGroup(_, id) => {
-                org()?.user_groups.get(id).cloned().map(Object::UserGroup)
+                org()?.user_groups.get(id).cloned().map(Stored::UserGroup)
             }
-            ObjectId::Set(_, id) => org()?.sets.get(id).cloned().map(Object::Set),
-            ObjectId::Role(_, id) => org()?.roles.get(id).cloned().map(Object::Role),
+            ObjectId::Set(_, id) => org()?.sets.get(id).cloned().map(Stored::Set),
+            ObjectId::Role(_, id) => org()?.roles.get(id).cloned().map(Stored::Role),
             ObjectId::Application(_, id) => {
-                org()?.applications.get(id).cloned().map(Object::Application)
+                org()?.applications.get(id).cloned().map(Stored::Application)
             }
             ObjectId::Override(_, store) => {
-                org()?.overrides.get(store).cloned().map(Object::Override)
+                org()?.overrides.get(store).cloned().map(Stored::Override)
             }
-            ObjectId::Settings(_) => org()?.settings.clone().map(Object::Settings),
+            ObjectId::Settings(_) => org()?.settings.clone().map(Stored::Settings),
             // The initial catalogue with version 0 isn't stored as an object.
             ObjectId::Platform => {
-                (self.platform.version > 0).then(|| Object::Platform(self.platform.clone()))
+                (self.platform.version > 0).then(|| Stored::Platform(self.platform.clone()))
             }
-            ObjectId::Clock => self.clock_record.clone().map(Object::Clock),
-            ObjectId::Proposal(_, id) => org()?.proposals.get(id).cloned().map(Object::Proposal),
+            ObjectId::Clock => self.clock_record.clone().map(Stored::Clock),
+            ObjectId::Proposal(_, id) => org()?.proposals.get(id).cloned().map(Stored::Proposal),
         }
     }
 
     /// Returns every object, in an order in which they can be loaded: an org before its objects, a store before its tills.
-    pub fn objects(&self) -> impl Iterator<Item = Object> + '_ {
-        let cluster = self.cluster.clone().map(Object::Cluster).into_iter();
+    pub fn objects(&self) -> impl Iterator<Item = Stored> + '_ {
+        let cluster = self.cluster.clone().map(Stored::Cluster).into_iter();
         let cluster =
             cluster.chain(self.get(&ObjectId::Platform)).chain(self.get(&ObjectId::Clock));
         let orgs = self.orgs.values().flat_map(|org| org.objects());
-        let credentials = self.credentials.values().cloned().map(Object::Credential);
+        let credentials = self.credentials.values().cloned().map(Stored::Credential);
         cluster.chain(orgs).chain(credentials)
     }
 

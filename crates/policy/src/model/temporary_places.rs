@@ -9,15 +9,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
-use crate::model::command::{Assign, Command, Extended, Reference, Verb};
-use crate::model::ids::{
-    ATTACHMENT_PREFIX, ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId,
-};
-use crate::model::object::{Meta, Object, User, UserMore};
+use crate::model::command::{Assign, Command, Reference, Verb};
+use crate::model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
+use crate::model::object::{Meta, User, UserMore};
 use crate::model::place::{Bounds, Place};
 use crate::model::scopes::tighter;
 use crate::model::state::OrgState;
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Grants, Stored};
 
 /// Whether a warning says that a permission set lies outside its user's own places, which a
 /// [`Widening`] would remedy. Warnings have no codes.
@@ -69,10 +67,6 @@ pub enum Widening {
 }
 
 impl Widening {
-    pub fn into_command(self, org: &OrgCode) -> Command {
-        Extended::Widen(self).into_command(org)
-    }
-
     /// The command that makes the same assignment, but adds no places.
     pub fn assignment(&self, org: &OrgCode) -> Command {
         let (org, verb) = (org.clone(), Verb::Add);
@@ -110,15 +104,6 @@ impl Widening {
             Self::Roles { .. } => "user roles",
             Self::Members { .. } => "user-group members",
         }
-    }
-}
-
-impl Command {
-    /// Reverses [`Widening::into_command`], and also returns the assignment on its own.
-    pub fn as_widening(&self) -> Option<(Widening, Self)> {
-        let Extended::Widen(widening) = self.as_extended()? else { return None };
-        let assignment = widening.assignment(self.org()?);
-        Some((widening, assignment))
     }
 }
 
@@ -217,60 +202,31 @@ pub fn attachment_id(org: &OrgCode, user: &UserId) -> ObjectId {
 }
 
 /// The object that stores a user's temporary places; `None` if there are none.
-pub fn to_object(user: &User, temporary: Vec<TemporaryPlace>, meta: Meta) -> Option<Object> {
+pub fn to_stored(user: &User, temporary: Vec<TemporaryPlace>, meta: Meta) -> Option<Stored> {
     if temporary.is_empty() {
         return None;
     }
     let target = ObjectId::User(user.org.clone(), user.id.clone());
     let value = AttachmentValue::TemporaryPlaces(temporary);
-    Some(Attachment { org: user.org.clone(), target, value, meta }.to_object())
+    Some(Attachment { org: user.org.clone(), target, value, meta }.into())
 }
 
 /// The user whose temporary places a stored object holds, if it is such an attachment.
-pub fn user_of(object: &Object) -> Option<UserId> {
-    let Object::Retired(record) = object else { return None };
-    // This runs for every stored record, so other kinds are ruled out before any parsing.
-    let kind = record.what.strip_prefix(ATTACHMENT_PREFIX)?;
-    if !kind.starts_with(AttachmentKind::TemporaryPlaces.as_str()) {
-        return None;
-    }
-    match object.id().as_attachment()? {
-        (AttachmentKind::TemporaryPlaces, ObjectId::User(_, user)) => Some(user),
-        _other => None,
-    }
+pub fn user_of(object: &Stored) -> Option<UserId> {
+    let Grants::TemporaryPlaces(user, _) = object.attached_grants() else { return None };
+    Some(user.clone())
 }
 
 /// The temporary places in a stored object. Empty unless it is a user's attachment of them.
-pub fn from_object(object: Option<&Object>) -> Vec<TemporaryPlace> {
-    let object = object.filter(|object| user_of(object).is_some());
-    match object.and_then(Attachment::from_object) {
-        Some(Attachment { value: AttachmentValue::TemporaryPlaces(all), .. }) => all,
-        _other => Vec::new(),
+pub fn stored_places(object: Option<&Stored>) -> &[TemporaryPlace] {
+    match object.map(Stored::attached_grants) {
+        Some(Grants::TemporaryPlaces(_, all)) => all,
+        _other => &[],
     }
 }
 
 /// A version of a user without the temporary places that the same version of their attachment has.
-pub fn without_temporary(user: &User, attachment: Option<&Object>) -> User {
-    let places = permanent(&user.more().places, &from_object(attachment));
+pub fn without_temporary(user: &User, attachment: Option<&Stored>) -> User {
+    let places = permanent(&user.more().places, stored_places(attachment));
     user.with_more(UserMore { places, ..user.more().clone() })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_stored_form_of_the_command_never_changes() {
-        let bounds = r#""bounds":{"not_before":null,"not_after":7}"#;
-        let assign = |places: &str| format!(r#"[{{"bundle":"a","places":[{places}],{bounds}}}]"#);
-        for stored in [
-            format!(r#"{{"sets":{{"user":"u","sets":{}}}}}"#, assign(r#""org""#)),
-            format!(r#"{{"roles":{{"user":"u","roles":{},"places":["org"]}}}}"#, assign("")),
-            format!(r#"{{"members":{{"group":"g","users":["u"],{bounds},"places":["org"]}}}}"#),
-        ] {
-            let stored = format!(r#"{{"widen":{stored}}}"#);
-            let command: Extended = serde_json::from_str(&stored).unwrap();
-            assert_eq!(serde_json::to_string(&command).unwrap(), stored);
-        }
-    }
 }

@@ -5,6 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::outcome::Rejection;
+
 /// A cluster version. Only `bailiwick cluster upgrade` raises it, and nothing lowers it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -27,6 +29,46 @@ impl Default for ClusterVersion {
 impl fmt::Display for ClusterVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
+    }
+}
+
+/// Something that only clusters from a version on can store or run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub struct Feature {
+    pub version: ClusterVersion,
+    /// The subject of "… requires cluster version 2".
+    pub name: &'static str,
+    /// What to do instead of upgrading.
+    pub alternative: &'static str,
+}
+
+impl Feature {
+    pub const IDEMPOTENCY: Self = Self::v2("an idempotency key", "omit the key");
+    pub const ERASURE: Self = Self::v2("erasing a user", "only remove the user");
+    pub const SCHEDULES: Self = Self::v2("a scheduled change", "make it directly");
+    pub const REVIEWS: Self = Self::v2("an access review", "review an export of the users");
+
+    pub const fn v2(name: &'static str, alternative: &'static str) -> Self {
+        Self { version: ClusterVersion::V2, name, alternative }
+    }
+
+    /// The first of the features that need the highest version.
+    pub fn newest(all: impl IntoIterator<Item = Self>) -> Option<Self> {
+        all.into_iter().min_by_key(|feature| std::cmp::Reverse(feature.version))
+    }
+
+    /// Rejects the feature if a cluster at this version lacks it.
+    pub fn check(self, cluster: ClusterVersion) -> Result<(), Rejection> {
+        let Self { version, name, alternative } = self;
+        if version <= cluster {
+            return Ok(());
+        }
+        let message = format!(
+            "{name} requires cluster version {version}, but the cluster is at version {cluster}: \
+             upgrade every node, then raise the cluster version, or {alternative}"
+        );
+        Err(Rejection::with_code("version_required", message))
     }
 }
 

@@ -6,12 +6,12 @@ use super::law::Transition;
 use super::scopes;
 use crate::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX, NAME_CHARS_MAX};
 use crate::model::action_table::{ActionRow, ActionTable, Scalar};
-use crate::model::attachment::{AttachmentKind, AttachmentValue};
 use crate::model::ids::{ObjectId, ScopeId};
 use crate::model::name::shown;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::scopes::canonical;
 use crate::model::state::OrgState;
+use crate::model::stored::{AttachmentKind, AttachmentValue};
 
 /// Gives the scopes of each row their canonical names, and sorts them.
 pub(super) fn normalise(org: &OrgState, table: &mut ActionTable) {

@@ -10,12 +10,12 @@ use super::{credentials, groups, org as org_of};
 use crate::limits::{KEY_MS_MAX, KEY_MS_MIN};
 use crate::model::command::{Assign, Command, Field, NewKey, Verb};
 use crate::model::ids::*;
-use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Bounds;
-use crate::model::scopes;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
+use crate::model::{not_found, scopes};
 
 /// Registers an application (APP-1, APP-12, APP-13). If roles are given, it gets exactly these. Otherwise it gets the
 /// default role and, for compatibility, internal roles that grant it nothing, unless the org's settings say that it gets
@@ -90,7 +90,7 @@ pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
     if let Some(key) = key {
         put_key(draft, &application, key)?;
     }
-    draft.put(Object::Application(Arc::new(application)));
+    draft.put(Stored::Application(Arc::new(application)));
     Ok(())
 }
 
@@ -123,7 +123,7 @@ pub(super) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejec
     if !group.is_keep() {
         warn(draft, state, &record);
     }
-    draft.put(Object::Application(Arc::new(record)));
+    draft.put(Stored::Application(Arc::new(record)));
     Ok(())
 }
 
@@ -153,12 +153,11 @@ pub(super) fn assign(
     let changed =
         Application { roles: Arc::new(granted), inert_roles: Arc::default(), ..(**record).clone() };
     warn(draft, state, &changed);
-    draft.put(Object::Application(Arc::new(changed)));
+    draft.put(Stored::Application(Arc::new(changed)));
     Ok(())
 }
 
-/// Warns about an access group that doesn't narrow what the default role grants, and about an application that has nothing
-/// and so is denied everything.
+/// Warns about an access group that doesn't narrow what the default role grants.
 fn warn(draft: &mut Draft<'_>, org: &OrgState, application: &Application) {
     let default = draft.state.platform.default_role.as_ref();
     if let Some(group) = &application.group {
@@ -171,16 +170,24 @@ fn warn(draft: &mut Draft<'_>, org: &OrgState, application: &Application) {
                  role to restrict the application"
             ));
         }
-    } else if application.roles.is_empty()
-        && application.scopes.is_empty()
-        && org.attachments.directory(&application.org, &application.id).is_none()
-    {
-        draft.warn(no_access_warning(&application.id));
     }
 }
 
-pub(super) fn no_access_warning(id: &ApplicationId) -> String {
-    format!("application `{id}` has no roles, scopes or access group, so all its calls are denied")
+/// Warns of the applications that the changes create without any access, or leave without it.
+pub(super) fn warn_of_no_access(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
+    let has_none =
+        |it: &Application| it.roles.is_empty() && it.scopes.is_empty() && it.group.is_none();
+    let warning = |change: &Delta| {
+        let Some(Stored::Application(new)) = &change.after else { return None };
+        let had_none = matches!(&change.before, Some(Stored::Application(old)) if has_none(old));
+        let is_directory =
+            after.orgs.get(&new.org)?.attachments.directory(&new.org, &new.id).is_some();
+        let id = &new.id;
+        (has_none(new) && !had_none && !is_directory).then(|| {
+        format!("application `{id}` has no roles, scopes or access group, so all its calls are denied").into()
+    })
+    };
+    changes.iter().filter_map(warning).collect()
 }
 
 /// Scopes under their proper names, sorted, each once.
@@ -206,7 +213,7 @@ fn put_key(
             return Err(Rejection::new(RejectionCode::KeyLifetime, message));
         }
     };
-    draft.put(Object::Credential(Arc::new(Credential {
+    draft.put(Stored::Credential(Arc::new(Credential {
         id: key.id.clone(),
         label: application.name.clone(),
         kind: CredentialKind::Application {
@@ -267,7 +274,7 @@ pub(super) fn rotate_key(
             let not_after = Some(old.bounds.not_after.map_or(until, |end| end.min(until)));
             Credential { bounds: Bounds { not_after, ..old.bounds }, ..(**old).clone() }
         };
-        draft.put(Object::Credential(Arc::new(ended)));
+        draft.put(Stored::Credential(Arc::new(ended)));
     }
     put_key(draft, record, key)
 }
@@ -281,7 +288,7 @@ pub(super) fn remove(
     let state = org_of(draft.state, org)?;
     let record = state.applications.get(id).ok_or_else(|| not_found::application(id))?;
     for key in draft.state.keys_of(record).filter(|key| !key.revoked) {
-        draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..(**key).clone() })));
+        draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**key).clone() })));
     }
     Ok(())
 }

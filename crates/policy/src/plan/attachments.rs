@@ -8,15 +8,17 @@ use super::{
     action_tables, directories, group_sets, issuer_options, labels, org as org_of, temporary_places,
 };
 use crate::authority::visibility::{Viewer, visible};
-use crate::model::attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 use crate::model::command::Actor;
 use crate::model::group_sets::normalise;
 use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::name::shown;
 use crate::model::not_found;
-use crate::model::object::{CredentialKind, Meta, Object};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::{CredentialKind, Meta};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{
+    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
+};
 
 /// Applies an edit to a scratch state, and returns the ID of the attachment. The resulting change
 /// is authorized and validated with the whole plan.
@@ -64,7 +66,7 @@ pub(super) fn edit(
                 _other => {}
             }
             let attachment = Attachment { org: org.clone(), target: target.clone(), value, meta };
-            state.put(&attachment.to_object());
+            state.put(&attachment.into());
         }
     }
     Ok(id)
@@ -81,7 +83,7 @@ pub(super) fn remove_with_targets(draft: &mut Draft<'_>) {
     if orphans.is_empty() {
         return;
     }
-    for id in draft.changes().iter().filter_map(Change::id) {
+    for id in draft.changes().iter().filter_map(Delta::id) {
         orphans.remove(&id);
     }
     orphans.iter().for_each(|id| draft.remove(id));
@@ -93,9 +95,9 @@ pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
         .changes()
         .iter()
         .filter(|change| change.after.is_none())
-        .filter_map(Change::id)
+        .filter_map(Delta::id)
         .collect();
-    let warning = |change: &Change| match change.as_attachment()? {
+    let warning = |change: &Delta| match change.attachment_key()? {
         (_, target) if removed.contains(&target) => None,
         (AttachmentKind::ActionTable, target) => Some(format!(
             "this changes the scopes that AuthZEN requests about `{target}` require, which the \
@@ -145,7 +147,7 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         AttachmentValue::TemporaryPlaces(all) => temporary_places::validate(org, target, all),
         AttachmentValue::ActionTable(table) => action_tables::validate(org, target, table),
         AttachmentValue::SearchRight => match org.after.get(target) {
-            Some(Object::Credential(credential))
+            Some(Stored::Credential(credential))
                 if matches!(credential.kind, CredentialKind::EnforcementPoint { .. }) =>
             {
                 Ok(())
@@ -161,13 +163,13 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
 }
 
 /// Rejects a user or an application whose ID or email address is another one's external ID.
-pub(super) fn check_identifiers(org: &OrgState, object: &Object) -> Result<(), Rejection> {
+pub(super) fn check_identifiers(org: &OrgState, object: &Stored) -> Result<(), Rejection> {
     if org.attachments.is_empty() {
         return Ok(());
     }
     let (id, email) = match object {
-        Object::User(user) => (user.id.as_str(), user.more().email.as_deref()),
-        Object::Application(application) => (application.id.as_str(), None),
+        Stored::User(user) => (user.id.as_str(), user.more().email.as_deref()),
+        Stored::Application(application) => (application.id.as_str(), None),
         _other => return Ok(()),
     };
     let own = object.id();

@@ -12,8 +12,9 @@ use crate::model::command::*;
 use crate::model::ids::*;
 use crate::model::name::check_text;
 use crate::model::object::*;
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::OrgState;
+use crate::model::stored::{Delta, Stored};
 
 pub(super) fn resource_unknown<'a>(ids: impl Iterator<Item = &'a ResourceId>) -> Rejection {
     let ids: Vec<&ResourceId> = ids.collect();
@@ -46,7 +47,7 @@ pub(super) fn create_resource(
         description: description.clone(),
         meta: draft.new_meta(),
     };
-    draft.put(Object::Resource(Arc::new(resource)));
+    draft.put(Stored::Resource(Arc::new(resource)));
     Ok(())
 }
 
@@ -54,8 +55,8 @@ pub(super) fn create_resource(
 /// next one of its name.
 pub(super) fn warn_of_cells(draft: &mut Draft<'_>) {
     let state = draft.state;
-    let created = |change: &Change| match (&change.before, &change.after) {
-        (None, Some(Object::Resource(resource))) => Some(resource.clone()),
+    let created = |change: &Delta| match (&change.before, &change.after) {
+        (None, Some(Stored::Resource(resource))) => Some(resource.clone()),
         _other => None,
     };
     let created: Vec<Arc<Resource>> = draft.changes().iter().filter_map(created).collect();
@@ -109,7 +110,7 @@ pub(super) fn put_endpoints(
                 description: "".into(),
                 meta: draft.new_meta(),
             };
-            draft.put(Object::Resource(Arc::new(resource)));
+            draft.put(Stored::Resource(Arc::new(resource)));
         }
         let unknown: Vec<ScopeId> = routes::unknown_scopes(draft.state, state, row)
             .filter(|scope| !was_named(state, &id, scope))
@@ -124,7 +125,7 @@ pub(super) fn put_endpoints(
                 own,
                 meta: draft.new_meta(),
             };
-            draft.put(Object::Scope(Arc::new(scope)));
+            draft.put(Stored::Scope(Arc::new(scope)));
         }
         // An import reports these notes itself, for the whole file.
         if mode != PutMode::Import {
@@ -169,7 +170,7 @@ pub(super) fn put_endpoints(
         endpoint.class = row.class.unwrap_or(endpoint.class);
         endpoint.level = row.level.unwrap_or(endpoint.level);
         endpoint.routes = routes::after(state, &endpoint, row);
-        draft.put(Object::Endpoint(Arc::new(endpoint)));
+        draft.put(Stored::Endpoint(Arc::new(endpoint)));
     }
     Ok(())
 }

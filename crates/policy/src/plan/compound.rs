@@ -3,47 +3,46 @@
 use std::collections::BTreeSet;
 
 use super::draft::Draft;
-use super::{Origin, applications, attachments, planned, proposals};
+use super::{Origin, attachments, planned};
 use crate::limits::{ATTACHMENT_EDITS_MAX, COMPOUND_PARTS_MAX};
-use crate::model::attachment::{AttachmentEdit, AttachmentValue};
-use crate::model::command::{Command, Compound, Envelope};
 use crate::model::ids::{ObjectId, OrgCode, Revision};
+use crate::model::mutation::{Mutation, Nesting, Operation, Submission};
 use crate::model::not_found;
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
+use crate::model::stored::{AttachmentEdit, Delta};
 
 /// Plans each part on the result of the previous one, and adds the net changes to the draft. The
-/// caller then authorizes and validates those like the changes of any other command.
+/// caller then authorizes and validates those like the changes of any other mutation.
 pub(super) fn plan(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
-    compound: &Compound,
+    submission: Submission<'_>,
+    org: &OrgCode,
+    parts: &[Mutation],
+    edits: &[AttachmentEdit],
 ) -> Result<(), Rejection> {
-    check_size(compound)?;
-    let mut parts = Parts::new(draft);
-    for command in &compound.commands {
-        check_combinable(&compound.org, command)?;
-        parts
-            .plan(draft, envelope, command, |warning| !is_about_new_directory(compound, warning))?;
+    check_size(parts.len(), edits.len())?;
+    let mut result = Parts::new(draft);
+    for part in parts {
+        check_combinable(org, part)?;
+        result.plan(draft, submission.nested(part))?;
     }
-    for edit in &compound.attachments {
-        let (state, meta) = (&mut parts.state, draft.new_meta());
-        parts.changed.push(attachments::edit(state, &envelope.actor, &compound.org, edit, meta)?);
+    for edit in edits {
+        let (state, meta) = (&mut result.state, draft.new_meta());
+        result.changed.push(attachments::edit(state, submission.actor, org, edit, meta)?);
     }
-    parts.finish(draft)
+    result.finish(draft)
 }
 
-/// Like [`plan`], for commands that planning itself has derived.
+/// Like [`plan`], for parts that planning itself has derived.
 pub(super) fn plan_in_order(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
-    commands: &[Command],
+    submission: Submission<'_>,
+    parts: &[Mutation],
 ) -> Result<(), Rejection> {
-    let mut parts = Parts::new(draft);
-    for command in commands {
-        parts.plan(draft, envelope, command, |_| true)?;
-    }
-    parts.finish(draft)
+    let mut result = Parts::new(draft);
+    parts.iter().try_for_each(|part| result.plan(draft, submission.nested(part)))?;
+    result.finish(draft)
 }
 
 /// The result of the parts that have been planned so far.
@@ -57,30 +56,16 @@ impl Parts {
         Self { state: draft.state.clone(), changed: Vec::new() }
     }
 
-    fn plan(
-        &mut self,
-        draft: &mut Draft<'_>,
-        envelope: &Envelope,
-        command: &Command,
-        keeps_warning: impl Fn(&str) -> bool,
-    ) -> Result<(), Rejection> {
+    fn plan(&mut self, draft: &mut Draft<'_>, part: Submission<'_>) -> Result<(), Rejection> {
         let before = draft.state;
-        let part = Envelope {
-            request_id: envelope.request_id,
-            actor: envelope.actor.clone(),
-            proposed_at: envelope.proposed_at,
-            reads: Vec::new(),
-            reason: envelope.reason.clone(),
-            job: envelope.job,
-            command: command.clone(),
-        };
-        let mut plan = planned(&self.state, &part, draft.now(), Origin::Part)?;
-        self.changed.extend(plan.changes.iter().filter_map(Change::id));
+
+        let mut plan = planned(&self.state, part, draft.now(), Origin::Part)?;
+        self.changed.extend(plan.changes.iter().filter_map(Delta::id));
         // Reads of what an earlier part has written are not reads of the state.
         plan.reads.retain(|(id, read)| {
             before.get(id).map_or(Revision(0), |object| object.meta().revision) == *read
         });
-        plan.warnings.retain(|warning| keeps_warning(warning));
+
         draft.depend_on(plan.reads, plan.warnings);
         if let Some(after) = plan.after {
             self.state = after;
@@ -100,51 +85,27 @@ impl Parts {
     }
 }
 
-/// The part that registers a directory's application cannot know that it needs no access.
-fn is_about_new_directory(compound: &Compound, warning: &str) -> bool {
-    compound.attachments.iter().any(|edit| match edit {
-        AttachmentEdit::Set {
-            target: ObjectId::Application(_, id),
-            value: AttachmentValue::Directory(_),
-        } => warning == applications::no_access_warning(id),
-        _other => false,
-    })
-}
-
-fn check_size(compound: &Compound) -> Result<(), Rejection> {
-    if compound.commands.is_empty() && compound.attachments.is_empty() {
+fn check_size(parts: usize, edits: usize) -> Result<(), Rejection> {
+    if parts + edits == 0 {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no changes specified"));
     }
-    for (parts, max) in [
-        (compound.commands.len(), COMPOUND_PARTS_MAX),
-        (compound.attachments.len(), ATTACHMENT_EDITS_MAX),
-    ] {
-        if parts > max {
+    for (count, max) in [(parts, COMPOUND_PARTS_MAX), (edits, ATTACHMENT_EDITS_MAX)] {
+        if count > max {
             let message =
-                format!("the change has {parts} parts, but the maximum is {max}: split it");
+                format!("the change has {count} parts, but the maximum is {max}: split it");
             return Err(Rejection::new(RejectionCode::TooMany, message));
         }
     }
     Ok(())
 }
 
-/// An undo cannot be a part, because the audit log would not record what it undid.
-fn check_combinable(org: &OrgCode, command: &Command) -> Result<(), Rejection> {
-    if let Some(other) = command.org().filter(|other| *other != org) {
-        return Err(not_found::org(other));
+fn check_combinable(own: &OrgCode, part: &Mutation) -> Result<(), Rejection> {
+    match part.operation() {
+        Operation { org: Some(org), .. } if org != own => Err(not_found::org(org)),
+        Operation { org: Some(_), nesting: Nesting::Compound, .. } => Ok(()),
+        Operation { name, .. } => Err(Rejection::new(
+            RejectionCode::WrongKind,
+            format!("`{name}` cannot be combined with other changes: submit it separately"),
+        )),
     }
-    if command.is_wrapped()
-        || matches!(command, Command::Revert { .. })
-        || command.as_erasure().is_some()
-        || command.as_schedule_command().is_some()
-        || command.as_review_command().is_some()
-        || proposals::proposable(org, command).is_err()
-    {
-        let message = format!(
-            "`{}` cannot be combined with other changes: submit it separately",
-            command.name()
-        );
-        return Err(Rejection::new(RejectionCode::WrongKind, message));
-    }
-    Ok(())
 }

@@ -16,6 +16,7 @@ use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::scopes::find as find_scope;
 use crate::model::state::{CONTROL, OrgState, State};
+use crate::model::stored::Stored;
 
 /// The control that a reference means: the org's own or a predefined one.
 pub(super) fn find(
@@ -75,7 +76,7 @@ pub(super) fn create(
         scopes: Arc::new(scopes::known(draft.state, state, named, &[])?),
         meta: draft.new_meta(),
     };
-    draft.put(Object::Control(Arc::new(control)));
+    draft.put(Stored::Control(Arc::new(control)));
     Ok(())
 }
 
@@ -120,7 +121,7 @@ pub(super) fn edit(
         }
         control.scopes = Arc::new(sorted(kept));
     }
-    draft.put(Object::Control(Arc::new(control)));
+    draft.put(Stored::Control(Arc::new(control)));
     Ok(())
 }
 
@@ -150,7 +151,7 @@ pub(super) fn remove(
     {
         let controls =
             group.controls.iter().filter(|grant| grant.control != *id).cloned().collect();
-        draft.put(Object::UserGroup(Arc::new(UserGroup {
+        draft.put(Stored::UserGroup(Arc::new(UserGroup {
             controls: Arc::new(controls),
             ..(**group).clone()
         })));

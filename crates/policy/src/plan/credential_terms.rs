@@ -7,24 +7,20 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use crate::authority::visibility::Viewer;
-use crate::model::command::{Actor, Envelope};
-use crate::model::credential::{CertificateName, PLATFORM_ORG};
+use crate::model::codec::{platform_role, reserved_org};
+use crate::model::command::Actor;
+use crate::model::credential::{CertificateName, Principal};
 use crate::model::ids::{CredentialId, OrgCode, Tick};
 use crate::model::moment::moment;
 use crate::model::name::Name;
-use crate::model::object::{CredentialKind, Object, Secret};
+use crate::model::object::{CredentialKind, Secret};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
+use crate::model::stored::Stored;
 use crate::model::version::ClusterVersion;
 
 /// The first time that RFC 3339 cannot express.
 const YEAR_10000: Tick = Tick(253_402_300_800_000);
-
-/// Separates the expiry of a new credential from the command that creates it.
-pub(super) fn split_expiry(state: &State, envelope: &Envelope) -> Option<(Envelope, Tick)> {
-    let (command, until) = envelope.command.split_expiry().filter(|_| are_supported(state))?;
-    Some((Envelope { command, ..envelope.clone() }, until))
-}
 
 /// Makes the credential that the draft creates expire.
 pub(super) fn set_expiry(draft: &mut Draft<'_>, until: Tick) -> Result<(), Rejection> {
@@ -41,7 +37,7 @@ pub(super) fn set_expiry(draft: &mut Draft<'_>, until: Tick) -> Result<(), Rejec
     }
     for change in draft.take_changes() {
         let Some(mut object) = change.after else { continue };
-        if let (None, Object::Credential(credential)) = (&change.before, &mut object) {
+        if let (None, Stored::Credential(credential)) = (&change.before, &mut object) {
             Arc::make_mut(credential).bounds.not_after = Some(until);
         }
         draft.put(object);
@@ -51,12 +47,14 @@ pub(super) fn set_expiry(draft: &mut Draft<'_>, until: Tick) -> Result<(), Rejec
 
 /// Whether a credential of this kind can be created as a platform role.
 pub(super) fn is_role(state: &State, kind: &CredentialKind) -> bool {
-    are_supported(state) && kind.role().is_some() && !state.orgs.contains_key(PLATFORM_ORG)
+    are_supported(state)
+        && platform_role(kind).is_some()
+        && !state.orgs.contains_key(reserved_org())
 }
 
 /// Rejects the organisation code under which platform roles are stored.
 pub(super) fn check_not_reserved(state: &State, org: &OrgCode) -> Result<(), Rejection> {
-    if are_supported(state) && org.as_str() == PLATFORM_ORG {
+    if are_supported(state) && org == reserved_org() {
         let message = format!("organisation code `{org}` is reserved: choose another one");
         return Err(Rejection::new(RejectionCode::OrgExists, message));
     }
@@ -68,12 +66,12 @@ pub(super) fn check_not_reserved(state: &State, org: &OrgCode) -> Result<(), Rej
 pub(super) fn check_bindings(draft: &Draft<'_>, actor: &Actor) -> Result<(), Rejection> {
     let mut created = draft.changes().iter().filter(|change| change.before.is_none());
     let name = created.find_map(|change| match &change.after {
-        Some(Object::Credential(new)) => CertificateName::bound_by(&new.label, &new.secret),
+        Some(Stored::Credential(new)) => CertificateName::bound_by(&new.label, &new.secret),
         _ => None,
     });
     let Some(name) = name.filter(|_| are_supported(draft.state)) else { return Ok(()) };
     match Viewer::of_actor(draft.state, actor) {
-        Some(viewer) if viewer.kind != CredentialKind::Operator => {
+        Some(viewer) if viewer.principal != Principal::Operator => {
             let message = format!(
                 "only a platform operator can bind a credential to `{name}`, because all \
                  organisations share the CA: ask an operator, or register the certificate itself"

@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::credential_terms;
 use super::draft::Draft;
 use super::objects::few;
-use super::{org as org_of, schedules};
+use super::{credential_terms, org as org_of, schedules};
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::EXAMPLES_MAX;
@@ -16,9 +15,10 @@ use crate::model::ids::{CredentialId, ObjectId, OrgCode, UserId};
 use crate::model::name::Name;
 use crate::model::not_found;
 use crate::model::object::*;
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Bounds;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
 
 /// Users whose credentials a warning names. Of the others it says how many they are.
 const USERS_NAMED: usize = 5;
@@ -81,7 +81,7 @@ pub(super) fn put(
         meta: draft.new_meta(),
         bounds,
     };
-    draft.put(Object::Credential(Arc::new(credential)));
+    draft.put(Stored::Credential(Arc::new(credential)));
     Ok(())
 }
 
@@ -132,7 +132,7 @@ pub(super) fn revoke(
         ));
     }
     schedules::warn_of_revocation(draft, credential);
-    draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..(**credential).clone() })));
+    draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**credential).clone() })));
     Ok(())
 }
 
@@ -144,10 +144,10 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
     let (mut users, mut trusted) = (BTreeSet::new(), BTreeSet::new());
     for change in draft.changes() {
         match (&change.before, &change.after) {
-            (Some(Object::User(old)), Some(Object::User(new))) if new.user_type < old.user_type => {
+            (Some(Stored::User(old)), Some(Stored::User(new))) if new.user_type < old.user_type => {
                 trusted.extend(change.id())
             }
-            (_, Some(Object::Settings(new))) if new.approval_required => {
+            (_, Some(Stored::Settings(new))) if new.approval_required => {
                 let Some(org) = state.orgs.get(&new.org).filter(|org| !org.approval_required())
                 else {
                     continue;
@@ -184,18 +184,18 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
 /// known only by the label of their credential. So invitations by others with the same label end too, if the actor sees them.
 pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     let state = draft.state;
-    let stops = |change: &&Change| match (&change.before, &change.after) {
-        (Some(Object::User(old)), Some(Object::User(new))) => {
+    let stops = |change: &&Delta| match (&change.before, &change.after) {
+        (Some(Stored::User(old)), Some(Stored::User(new))) => {
             (old.active && !new.active) || new.user_type > old.user_type
         }
-        (Some(Object::User(_)), None) => true,
-        (Some(Object::Credential(old)), Some(Object::Credential(new))) => {
+        (Some(Stored::User(_)), None) => true,
+        (Some(Stored::Credential(old)), Some(Stored::Credential(new))) => {
             new.revoked && !old.revoked
         }
         _other => false,
     };
     let stopped: BTreeSet<ObjectId> =
-        draft.changes().iter().filter(stops).filter_map(Change::id).collect();
+        draft.changes().iter().filter(stops).filter_map(Delta::id).collect();
     let theirs = stopped.iter().flat_map(|id| match id {
         ObjectId::Credential(id) => state.credentials.get(id).into_iter().collect::<Vec<_>>(),
         holder => state.credentials_of(holder.clone()).collect(),
@@ -286,13 +286,13 @@ fn revoke_invitations<'a>(
     draft: &mut Draft<'_>,
     open: impl Iterator<Item = &'a Arc<Credential>>,
 ) -> Vec<String> {
-    let done: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Change::id).collect();
+    let done: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
     let mut ended = Vec::new();
     for invitation in open.filter(|one| !done.contains(&ObjectId::Credential(one.id.clone()))) {
         if invitation.bounds.hold(draft.state.clock) {
             ended.push(invitation.kind.holder().to_string());
         }
-        draft.put(Object::Credential(Arc::new(Credential {
+        draft.put(Stored::Credential(Arc::new(Credential {
             revoked: true,
             ..(**invitation).clone()
         })));
@@ -329,8 +329,8 @@ pub(super) fn warn_of_credentials(draft: &mut Draft<'_>, users: BTreeSet<ObjectI
 
 /// Tells whoever gives a user more that somebody else has invited that user: who has the code gets it too.
 pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>) {
-    let gains = |change: &Change| match (&change.before, &change.after) {
-        (Some(Object::User(old)), Some(Object::User(new))) => {
+    let gains = |change: &Delta| match (&change.before, &change.after) {
+        (Some(Stored::User(old)), Some(Stored::User(new))) => {
             let (old, new) = (old.more(), new.more());
             let sets = |of: &UserMore| {
                 of.sets.iter().map(|grant| grant.set.clone()).collect::<BTreeSet<_>>()
@@ -348,7 +348,7 @@ pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>) {
         _other => false,
     };
     let (state, by) = (draft.state, draft.new_meta().created_by);
-    let gaining = draft.changes().iter().filter(|change| gains(change)).filter_map(Change::id);
+    let gaining = draft.changes().iter().filter(|change| gains(change)).filter_map(Delta::id);
     let members = draft.changes().iter().flat_map(|change| members_gaining_sets(state, change));
     let open = gaining
         .chain(members)
@@ -373,7 +373,7 @@ pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>) {
 }
 
 /// The members of the user group to which a change gives another permission set.
-fn members_gaining_sets(state: &State, change: &Change) -> Vec<ObjectId> {
+fn members_gaining_sets(state: &State, change: &Delta) -> Vec<ObjectId> {
     let Some(group) = change.after.as_ref().and_then(group_of_sets) else { return Vec::new() };
     let Some(org) = change.org().and_then(|org| state.orgs.get(org)) else { return Vec::new() };
     let had = org.attachments.group_sets(&group);

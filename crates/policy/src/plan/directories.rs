@@ -7,16 +7,15 @@ use super::draft::Draft;
 use super::law::Transition;
 use super::users;
 use crate::limits::{PLACES_MAX, USER_NAME_CHARS_MAX};
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
-use crate::model::command::Command;
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::name::{check_text, is_visible, shown};
 use crate::model::not_found;
-use crate::model::object::{Audience, Object, User};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::{Audience, User};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// Fills in what an owner's request to link an object leaves to the state. Linking again to the
 /// same directory keeps the attributes that the request omits.
@@ -28,7 +27,7 @@ pub(super) fn complete_link(state: &State, org: &OrgCode, target: &ObjectId, lin
             external_id: link.external_id.take().or_else(|| current.external_id.clone()),
             ..current.clone()
         };
-    } else if let Some(Object::User(user)) = state.get(target) {
+    } else if let Some(Stored::User(user)) = state.get(target) {
         *link = Link {
             user_name: link.user_name.take().or_else(|| user.more().email.clone()),
             external_id: link.external_id.take(),
@@ -40,9 +39,9 @@ pub(super) fn complete_link(state: &State, org: &OrgCode, target: &ObjectId, lin
 
 /// Records local suspensions of linked users in their links, so that the directory cannot lift
 /// them. This follows the draft's changes, so it also covers undo, imports and policy files.
-pub(super) fn track_suspensions(draft: &mut Draft<'_>, command: &Command) {
-    let flipped = |change: &Change| match (&change.before, &change.after) {
-        (Some(Object::User(before)), Some(after @ Object::User(user)))
+pub(super) fn track_suspensions(draft: &mut Draft<'_>, requested: Vec<ObjectId>) {
+    let flipped = |change: &Delta| match (&change.before, &change.after) {
+        (Some(Stored::User(before)), Some(after @ Stored::User(user)))
             if before.active != user.active =>
         {
             Some((after.id(), !user.active))
@@ -50,17 +49,14 @@ pub(super) fn track_suspensions(draft: &mut Draft<'_>, command: &Command) {
         _other => None,
     };
     // Suspending a deactivated user changes only the link.
-    let requested = match command {
-        Command::Suspend { target } => Some((target.clone(), true)),
-        _other => None,
-    };
+    let requested = requested.into_iter().map(|target| (target, true));
     let flips: Vec<(ObjectId, bool)> =
         draft.changes().iter().filter_map(flipped).chain(requested).collect();
     if flips.is_empty() {
         return;
     }
     let state = draft.state;
-    let mut done: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Change::id).collect();
+    let mut done: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
     for (target, suspended) in flips {
         let Some(org) = target.org().and_then(|org| state.orgs.get(org)) else { continue };
         let Some(link) = org.attachments.link(&target) else { continue };
@@ -72,7 +68,7 @@ pub(super) fn track_suspensions(draft: &mut Draft<'_>, command: &Command) {
 
 pub(super) fn put_link(draft: &mut Draft<'_>, org: &OrgCode, target: ObjectId, link: Link) {
     let (org, value, meta) = (org.clone(), AttachmentValue::Link(link), draft.new_meta());
-    draft.put(Attachment { org, target, value, meta }.to_object());
+    draft.put(Attachment { org, target, value, meta }.into());
 }
 
 /// Validates new or changed settings of a directory.
@@ -111,11 +107,11 @@ pub(super) fn validate_link(
         return Err(not_found::directory(&link.directory));
     }
     let audience = match org.after.get(target) {
-        Some(Object::User(user)) => {
+        Some(Stored::User(user)) => {
             validate_user_link(org.new, &user, link)?;
             user.audience()
         }
-        Some(Object::UserGroup(group)) => {
+        Some(Stored::UserGroup(group)) => {
             let external_id = link.external_id.clone();
             if *link != (Link { external_id, ..Link::new(link.directory.clone()) }) {
                 return Err(invalid(format!("`{target}` cannot have a user name: omit it")));
@@ -164,20 +160,20 @@ fn validate_user_link(org: &OrgState, user: &User, link: &Link) -> Result<(), Re
 /// Checks what the changes leave of directories and linked users.
 pub(super) fn check(
     org: Transition<'_>,
-    changes: &[Change],
+    changes: &[Delta],
     removed_places: &BTreeSet<Place>,
 ) -> Result<(), Rejection> {
     let attachments = &org.new.attachments;
     for change in changes {
         match &change.after {
-            Some(object @ Object::User(user)) => {
+            Some(object @ Stored::User(user)) => {
                 attachments.link(&object.id()).map_or(Ok(()), |link| check_active(user, link))?;
             }
             Some(_) => {}
             None => check_removal(org.new, change)?,
         }
     }
-    let is_application = |change: &Change| matches!(change.after, Some(Object::Application(_)));
+    let is_application = |change: &Delta| matches!(change.after, Some(Stored::Application(_)));
     if removed_places.is_empty() && !changes.iter().any(is_application) {
         return Ok(());
     }
@@ -201,8 +197,8 @@ pub(super) fn check(
     Ok(())
 }
 
-fn check_removal(org: &OrgState, change: &Change) -> Result<(), Rejection> {
-    let Some((AttachmentKind::Directory, ObjectId::Application(_, id))) = change.as_attachment()
+fn check_removal(org: &OrgState, change: &Delta) -> Result<(), Rejection> {
+    let Some((AttachmentKind::Directory, ObjectId::Application(_, id))) = change.attachment_key()
     else {
         return Ok(());
     };

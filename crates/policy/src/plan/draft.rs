@@ -8,16 +8,17 @@ use super::Plan;
 use crate::limits::REVERT_CHANGES_MAX;
 use crate::model::erasure::Erasure;
 use crate::model::ids::{ObjectId, Revision, Tick};
-use crate::model::object::{Meta, Object};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::Meta;
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
+use crate::model::stored::{Delta, Stored};
 
 pub(super) struct Draft<'a> {
     pub(super) state: &'a State,
     now: Tick,
     by: Arc<str>,
     revision: Revision,
-    changes: Vec<Change>,
+    changes: Vec<Delta>,
     reads: Vec<(ObjectId, Revision)>,
     warnings: Vec<Arc<str>>,
     erasure: Option<Erasure>,
@@ -67,8 +68,8 @@ impl<'a> Draft<'a> {
 
     /// Adds or replaces an object. Does nothing if only its `Meta` differs. Settings that all have their defaults are
     /// removed instead, whichever command sets them. Otherwise two orgs with the same settings could differ in content.
-    pub(super) fn put(&mut self, mut object: Object) {
-        if let Object::Settings(settings) = &object
+    pub(super) fn put(&mut self, mut object: Stored) {
+        if let Stored::Settings(settings) = &object
             && settings.is_blank()
         {
             return self.remove(&object.id());
@@ -84,21 +85,21 @@ impl<'a> Draft<'a> {
             meta.updated_at = self.now;
             meta.revision = self.revision;
         }
-        self.changes.push(Change { before, after: Some(object) });
+        self.changes.push(Delta { before, after: Some(object) });
     }
 
     /// Removes an object.
     pub(super) fn remove(&mut self, id: &ObjectId) {
         if let Some(before) = self.state.get(id) {
-            self.changes.push(Change { before: Some(before), after: None });
+            self.changes.push(Delta { before: Some(before), after: None });
         }
     }
 
     /// Sets or removes objects, whatever the plan has done to them so far. An object that was
     /// already changed keeps its position among the changes.
-    pub(super) fn rewrite(&mut self, mut objects: BTreeMap<ObjectId, Option<Object>>) {
+    pub(super) fn rewrite(&mut self, mut objects: BTreeMap<ObjectId, Option<Stored>>) {
         let rewritten: BTreeSet<ObjectId> = objects.keys().cloned().collect();
-        let set = |draft: &mut Self, id: ObjectId, object: Option<Object>| match object {
+        let set = |draft: &mut Self, id: ObjectId, object: Option<Stored>| match object {
             Some(object) => draft.put(object),
             None => draft.remove(&id),
         };
@@ -122,12 +123,12 @@ impl<'a> Draft<'a> {
     }
 
     /// The changes so far.
-    pub(super) fn changes(&self) -> &[Change] {
+    pub(super) fn changes(&self) -> &[Delta] {
         &self.changes
     }
 
     /// Removes and returns the changes so far.
-    pub(super) fn take_changes(&mut self) -> Vec<Change> {
+    pub(super) fn take_changes(&mut self) -> Vec<Delta> {
         std::mem::take(&mut self.changes)
     }
 

@@ -10,7 +10,7 @@ use crate::model::state::{OrgState, State};
 
 pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
-    if org.is_pseudonym(id) {
+    if org.erasures.contains_key(id) {
         let message = format!("`user:{id}` is the pseudonym of a user who has been erased already");
         return Err(Rejection::with_code("user_erased", message));
     }

@@ -5,19 +5,19 @@
 use std::sync::Arc;
 
 use crate::limits::{REQUEST_KEPT_MS, REQUEST_TRAVEL_MS, REQUESTS_KEPT_MAX, STAMP_BACK_MS};
-use crate::model::command::{Actor, Command, Envelope, Idempotency};
+use crate::model::codec;
+use crate::model::command::{Actor, Command, Envelope};
 use crate::model::effects::{AuditHeader, Step, Write};
 use crate::model::erasure::Erasure;
-use crate::model::ids::{RequestId, Revision, Tick};
-use crate::model::outcome::{
-    AuditRow, Change, Outcome, Recorded, Rejection, RejectionCode, few_warnings,
-};
+use crate::model::ids::{CredentialId, OrgCode, RequestId, Revision, Tick};
+use crate::model::mutation::{Mutation, Submission};
+use crate::model::outcome::{AuditRow, Outcome, Recorded, Rejection, RejectionCode, few_warnings};
 use crate::model::schedule::author_of_run;
-use crate::model::sign_in::recorded_actor;
+use crate::model::sign_in::changed_credential;
 use crate::model::state::State;
-use crate::model::version::ClusterVersion;
+use crate::model::stored::Delta;
 use crate::plan::time::is_ahead;
-use crate::plan::{Plan, erasure, plan};
+use crate::plan::{Plan, erasure, plan_submission, version_gate};
 
 /// The result of executing an envelope.
 #[derive(Clone, Debug)]
@@ -25,7 +25,7 @@ pub struct Executed {
     /// What became of the command.
     pub outcome: Outcome,
     /// The changes that were applied.
-    pub changes: Vec<Change>,
+    pub changes: Vec<Delta>,
     /// The entry for the audit log; `None` if nothing changed.
     pub row: Option<AuditRow>,
     /// The request whose outcome was stored; `None` for a repeated request, and for an id that was refused.
@@ -75,15 +75,15 @@ fn header_of(row: &AuditRow) -> AuditHeader {
 ///
 /// The audit chain (`history`, `audit_rows`) is advanced by storage, which knows the bytes it runs over.
 pub fn execute(state: &mut State, envelope: &Envelope) -> Executed {
-    execute_with(state, envelope, plan)
+    execute_with(state, envelope, plan_submission)
 }
 
-/// Like [`execute`], with a function that wraps [`plan`], for example to reject a plan that is too
+/// Like [`execute`], with a function that wraps [`plan_submission`], for example to reject a plan that is too
 /// large. If that function panics, only `tick` and `requests_floor` of the state have moved.
 pub fn execute_with(
     state: &mut State,
     envelope: &Envelope,
-    plan: impl FnOnce(&State, &Envelope, Tick) -> Result<Plan, Rejection>,
+    plan: impl FnOnce(&State, Submission<'_>, Tick) -> Result<Plan, Rejection>,
 ) -> Executed {
     // If a stamp is far behind the last one, the last one was wrong. Time then continues from the new stamp.
     let is_back = envelope.proposed_at.0.saturating_add(STAMP_BACK_MS) < state.tick.0;
@@ -126,23 +126,30 @@ pub fn execute_with(
         executed.outcome = refused_id(RejectionCode::RequestAhead);
         return executed;
     }
-    let keyed = split_idempotency(state, envelope);
-    let envelope = keyed.as_ref().map_or(envelope, |(_, plain)| plain);
-    let idempotency = keyed.as_ref().map(|(idempotency, _)| *idempotency);
+    let version = state.cluster_version;
+    let decoded = codec::decode(&envelope.command, version);
+    let idempotency = decoded.as_ref().ok().and_then(|decoded| decoded.idempotency);
     let replayed = match (&envelope.actor, &idempotency) {
         (Actor::Credential(id), Some(idempotency)) => state.outcome_for_key(id, idempotency),
         _without => None,
     };
     let is_replay = replayed.is_some();
-    executed.outcome = replayed.unwrap_or_else(|| match plan(state, envelope, now) {
-        Err(rejection) => Outcome::Rejected(rejection),
-        Ok(mut plan) => {
+    let planned = |state: &State| {
+        let mutation = decoded?.mutation;
+        Ok((plan(state, Submission::new(envelope, &mutation), now)?, mutation))
+    };
+    executed.outcome = replayed.unwrap_or_else(|| match planned(state) {
+        Err(rejection) => {
+            Outcome::Rejected(version_gate::explain(version, &envelope.command, rejection))
+        }
+        Ok((mut plan, mutation)) => {
             let redactor = erasure::redact(state, &mut plan);
             let changed = plan.after.is_some();
             if let Some(after) = plan.after {
                 *state = after;
                 state.revision = Revision(state.revision.0 + 1);
-                let mut row = row(state.revision, now, envelope, plan.actor_label, &plan.changes);
+                let mut row =
+                    row(state.revision, now, envelope, &mutation, plan.actor_label, &plan.changes);
                 if let (Some(redactor), Some(reason)) = (&redactor, &mut row.reason) {
                     redactor.text(reason);
                 }
@@ -175,60 +182,56 @@ pub fn execute_with(
 /// Whether executing an envelope would only return the outcome of an earlier attempt.
 pub fn is_retry(state: &State, envelope: &Envelope) -> bool {
     let has_key = |id| {
-        let keyed = envelope.command.split_idempotency();
-        keyed.is_some_and(|(idempotency, _)| state.outcome_for_key(id, &idempotency).is_some())
+        let decoded = codec::decode(&envelope.command, state.cluster_version).ok();
+        decoded.and_then(|decoded| state.outcome_for_key(id, &decoded.idempotency?)).is_some()
     };
     state.requests.contains_key(&envelope.request_id)
         || matches!(&envelope.actor, Actor::Credential(id) if has_key(id))
-}
-
-/// Separates the idempotency key from a command. At cluster version 1, planning rejects it instead.
-fn split_idempotency(state: &State, envelope: &Envelope) -> Option<(Idempotency, Envelope)> {
-    let (idempotency, command) = envelope.command.split_idempotency()?;
-    (state.cluster_version >= ClusterVersion::V2)
-        .then(|| (idempotency, Envelope { command, ..envelope.clone() }))
 }
 
 fn row(
     revision: Revision,
     at: Tick,
     envelope: &Envelope,
+    mutation: &Mutation,
     actor_label: Arc<str>,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> AuditRow {
     AuditRow {
         revision,
         at,
-        org: of_org(envelope, changes),
-        actor: actor_of(envelope, changes),
+        org: org_of(mutation, changes),
+        actor: on_behalf_of(mutation, changes)
+            .map_or_else(|| envelope.actor.clone(), Actor::Credential),
         actor_label,
         request_id: envelope.request_id,
         job: envelope.job,
         reason: envelope.reason.clone(),
-        command: match &envelope.command {
-            Command::Revert { of, .. } => format!("undo {of}").into(),
-            other => other.name().into(),
+        command: match mutation {
+            Mutation::Revert { of, .. } => format!("undo {of}").into(),
+            other => other.operation().name.into(),
         },
         changes: changes.to_vec(),
     }
 }
 
-/// The actor of an entry. Nodes submit sign-ins and due schedules on behalf of a credential.
-fn actor_of(envelope: &Envelope, changes: &[Change]) -> Actor {
-    let on_behalf = match envelope.actor {
-        Actor::System => author_of_run(changes).map(Actor::Credential),
-        Actor::Credential(_) => recorded_actor(&envelope.command, changes),
-    };
-    on_behalf.unwrap_or_else(|| envelope.actor.clone())
+/// The credential to which the entry of a sign-in or of a due schedule is attributed.
+fn on_behalf_of(mutation: &Mutation, changes: &[Delta]) -> Option<CredentialId> {
+    match mutation {
+        Mutation::RunSchedule { .. } => author_of_run(changes),
+        Mutation::SignIn { .. } => changed_credential(changes),
+        _own => None,
+    }
 }
 
-/// Returns the org of an entry. Changes of the platform's catalogue and of time belong to the whole cluster, whichever orgs
-/// they affect.
-fn of_org(envelope: &Envelope, changes: &[Change]) -> Option<crate::model::ids::OrgCode> {
-    match &envelope.command {
-        Command::SetPlatform { .. } | Command::Tick { .. } | Command::RestoreCluster { .. } => None,
-        other if other.split_expiry().is_some() => changes.iter().find_map(Change::org).cloned(),
-        other => other.org().or_else(|| changes.iter().find_map(Change::org)).cloned(),
+/// The organisation of an entry. Changes of the platform's catalogue and of time belong to the whole
+/// cluster, whichever organisations they affect.
+fn org_of(mutation: &Mutation, changes: &[Delta]) -> Option<OrgCode> {
+    match mutation.command() {
+        Some(
+            Command::SetPlatform { .. } | Command::Tick { .. } | Command::RestoreCluster { .. },
+        ) => None,
+        _ => mutation.operation().org.or_else(|| changes.iter().find_map(Delta::org)).cloned(),
     }
 }
 

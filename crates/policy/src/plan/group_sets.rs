@@ -9,15 +9,15 @@ use super::objects::few;
 use super::{org as org_of, sets, user_groups, users};
 use crate::authority::rights::reserved;
 use crate::limits::{GROUP_SETS_MAX, MEMBER_PERMISSIONS_MAX, SETS_ASSIGNED_MAX};
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
 use crate::model::bundles::grants_of_set;
 use crate::model::group_sets::{AssignGroupSets, group_of_sets, normalise};
 use crate::model::ids::{ObjectId, OrgCode, SetId, UserGroupId};
 use crate::model::not_found;
-use crate::model::object::{Audience, Object, SetGrant, User};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::{Audience, SetGrant, User};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
 pub(super) fn assign(
     draft: &mut Draft<'_>,
@@ -51,14 +51,14 @@ pub(super) fn stored(
     org: &OrgCode,
     group: &UserGroupId,
     mut sets: Vec<SetGrant>,
-) -> Option<Object> {
+) -> Option<Stored> {
     if sets.is_empty() {
         return None;
     }
     normalise(&mut sets);
     let target = ObjectId::UserGroup(org.clone(), group.clone());
     let value = AttachmentValue::PermissionSets(sets);
-    Some(Attachment { org: org.clone(), target, value, meta: draft.new_meta() }.to_object())
+    Some(Attachment { org: org.clone(), target, value, meta: draft.new_meta() }.into())
 }
 
 /// Takes a set from every group that has it.
@@ -190,15 +190,15 @@ pub(super) fn check_not_reserved(
 }
 
 /// Checks the designations of new members, and the limits on all groups together.
-pub(super) fn check(org: Transition<'_>, changes: &[Change]) -> Result<(), Rejection> {
+pub(super) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
     if org.new.attachments.all_group_sets().next().is_none() {
         return Ok(());
     }
     let mut may_grow = false;
     for object in changes.iter().filter_map(|change| change.after.as_ref()) {
         may_grow |= match object {
-            Object::User(user) => check_member(org, user)?,
-            Object::Set(_) => true,
+            Stored::User(user) => check_member(org, user)?,
+            Stored::Set(_) => true,
             other => group_of_sets(other).is_some(),
         };
     }

@@ -15,8 +15,9 @@ use crate::model::ids::*;
 use crate::model::name::Name;
 use crate::model::not_found;
 use crate::model::object::*;
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{GROUP, OrgState};
+use crate::model::stored::{Delta, Stored};
 
 fn known<'a>(org: &'a OrgState, reference: &GroupRef) -> Result<&'a Arc<Group>, Rejection> {
     org.group(&reference.0).ok_or_else(|| {
@@ -60,7 +61,7 @@ pub(super) fn create(
         grants: Arc::new(grants),
         meta: draft.new_meta(),
     };
-    draft.put(Object::Group(Arc::new(group)));
+    draft.put(Stored::Group(Arc::new(group)));
     Ok(())
 }
 
@@ -106,7 +107,7 @@ pub(super) fn edit(
             .collect();
         group.grants = Arc::new(merged(state, &wide, cells)?);
     }
-    draft.put(Object::Group(Arc::new(group)));
+    draft.put(Stored::Group(Arc::new(group)));
     Ok(())
 }
 
@@ -123,7 +124,7 @@ pub(super) fn deactivate(
             format!("access group `{}` is built-in and cannot be deactivated", group.name);
         return Err(Rejection::new(RejectionCode::BuiltinImmutable, message));
     }
-    draft.put(Object::Group(Arc::new(Group { active: false, ..(**group).clone() })));
+    draft.put(Stored::Group(Arc::new(Group { active: false, ..(**group).clone() })));
     Ok(())
 }
 
@@ -134,7 +135,7 @@ pub(super) fn reactivate(
     reference: &GroupRef,
 ) -> Result<(), Rejection> {
     let group = known(org_of(draft.state, org)?, reference)?;
-    draft.put(Object::Group(Arc::new(Group { active: true, ..(**group).clone() })));
+    draft.put(Stored::Group(Arc::new(Group { active: true, ..(**group).clone() })));
     Ok(())
 }
 
@@ -259,7 +260,7 @@ pub(super) fn allocate(
         stores.iter().filter(|s| done.insert((*s).clone())).filter_map(|s| state.stores.get(s))
     {
         let observe = observe && group.is_some();
-        draft.put(Object::Store(Arc::new(Store {
+        draft.put(Stored::Store(Arc::new(Store {
             group: group.clone(),
             observe,
             ..(**store).clone()
@@ -296,7 +297,7 @@ pub(super) fn put_allocations(
         if let Some(id) = &group {
             draft.read(ObjectId::Group(org.clone(), id.clone()));
         }
-        draft.put(Object::Store(Arc::new(Store { group, observe: false, ..(**store).clone() })));
+        draft.put(Stored::Store(Arc::new(Store { group, observe: false, ..(**store).clone() })));
         super::time::settle(draft, org, &store.code);
     }
     Ok(())
@@ -349,10 +350,10 @@ fn merged(org: &OrgState, present: &[Grant], cells: &[Grant]) -> Result<Vec<Gran
 pub(super) fn invalid_cell_warnings(
     old: &OrgState,
     new: &OrgState,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> Vec<Arc<str>> {
     let changed = changes.iter().filter_map(|change| {
-        if let Some(Object::Group(group)) = &change.after { Some(group) } else { None }
+        if let Some(Stored::Group(group)) = &change.after { Some(group) } else { None }
     });
     let strange = changed.flat_map(|group| {
         let before = old.groups.get(&group.id).map_or(&[][..], |group| &group.grants);

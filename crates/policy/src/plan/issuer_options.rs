@@ -7,13 +7,13 @@ use std::sync::Arc;
 use super::draft::Draft;
 use super::issuers::is_text;
 use crate::limits::{ISSUER_LIST_MAX, TEXT_CHARS_MAX};
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
 use crate::model::ids::{IssuerId, ObjectId, OrgCode};
 use crate::model::issuer::*;
 use crate::model::not_found;
-use crate::model::object::{Meta, Object};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::Meta;
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 use crate::model::version::ClusterVersion;
 
 /// Updates the options of an issuer that the draft adds or replaces.
@@ -39,7 +39,7 @@ pub(super) fn edit(
     let mut all = stored(current);
     all.insert(issuer.clone(), edit.applied_to(current.issuer_options(issuer).clone()));
     match Attachment::of_issuer_options(org, all, meta) {
-        Some(attachment) => state.put(&attachment.to_object()),
+        Some(attachment) => state.put(&attachment.into()),
         None => state.remove(&id(org)),
     }
     Ok(())
@@ -50,7 +50,7 @@ pub(super) fn edit(
 pub(super) fn follow_issuers(draft: &mut Draft<'_>) {
     let state = draft.state;
     let Some(settings) = draft.changes().iter().find_map(|change| match &change.after {
-        Some(Object::Settings(settings)) => Some(settings.clone()),
+        Some(Stored::Settings(settings)) => Some(settings.clone()),
         _other => None,
     }) else {
         return;
@@ -82,13 +82,13 @@ pub(super) fn validate(org: &OrgState, all: &OptionsByIssuer) -> Result<(), Reje
 }
 
 /// Warns of the effects that the options have on the issuers that a plan changes.
-pub(super) fn warnings(before: &State, after: &State, changes: &[Change]) -> Vec<Arc<str>> {
-    let is_about_issuers = |change: &&Change| {
-        matches!(change.after, Some(Object::Settings(_)))
-            || matches!(change.as_attachment(), Some((AttachmentKind::IssuerOptions, _)))
+pub(super) fn warnings(before: &State, after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
+    let is_about_issuers = |change: &&Delta| {
+        matches!(change.after, Some(Stored::Settings(_)))
+            || matches!(change.attachment_key(), Some((AttachmentKind::IssuerOptions, _)))
     };
     let orgs: BTreeSet<&OrgCode> =
-        changes.iter().filter(is_about_issuers).filter_map(Change::org).collect();
+        changes.iter().filter(is_about_issuers).filter_map(Delta::org).collect();
     let mut warnings = Vec::new();
     for org in orgs {
         let (Some(old), Some(new)) = (before.orgs.get(org), after.orgs.get(org)) else { continue };
@@ -152,9 +152,9 @@ fn id(org: &OrgCode) -> ObjectId {
 }
 
 /// The options that a stored object holds. Any other object holds none.
-pub(super) fn decode(object: Option<&Object>) -> OptionsByIssuer {
-    match object.and_then(Attachment::from_object) {
-        Some(Attachment { value: AttachmentValue::IssuerOptions(all), .. }) => all,
+pub(super) fn stored_options(object: Option<&Stored>) -> OptionsByIssuer {
+    match object.and_then(Stored::attachment) {
+        Some(Attachment { value: AttachmentValue::IssuerOptions(all), .. }) => all.clone(),
         _other => OptionsByIssuer::new(),
     }
 }
@@ -165,7 +165,7 @@ fn stored(org: &OrgState) -> OptionsByIssuer {
 
 fn put(draft: &mut Draft<'_>, org: &OrgCode, all: OptionsByIssuer) {
     match Attachment::of_issuer_options(org, all, draft.new_meta()) {
-        Some(attachment) => draft.put(attachment.to_object()),
+        Some(attachment) => draft.put(attachment.into()),
         None => draft.remove(&id(org)),
     }
 }

@@ -12,7 +12,8 @@ use crate::model::ids::*;
 use crate::model::issuer::*;
 use crate::model::not_found;
 use crate::model::object::*;
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::stored::{Delta, Stored};
 use crate::model::version::ClusterVersion;
 
 /// Adds an issuer, or replaces the one with its id.
@@ -23,7 +24,7 @@ pub(super) fn put(draft: &mut Draft<'_>, org: &OrgCode, issuer: &Issuer) -> Resu
         Ok(at) => settings.issuers.splice(at..=at, [stored]).for_each(drop),
         Err(at) => settings.issuers.insert(at, stored),
     }
-    draft.put(Object::Settings(Arc::new(settings)));
+    draft.put(Stored::Settings(Arc::new(settings)));
     let state = draft.state;
     issuer_options::initialise(draft, org_of(state, org)?, issuer);
     Ok(())
@@ -36,7 +37,7 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &IssuerId) -> Res
         return Err(not_found::issuer(id));
     }
     settings.issuers.retain(|there| there.id != *id);
-    draft.put(Object::Settings(Arc::new(settings)));
+    draft.put(Stored::Settings(Arc::new(settings)));
     Ok(())
 }
 
@@ -171,9 +172,9 @@ fn fault(issuer: &Issuer) -> Option<String> {
 
 /// Returns warnings for a preview. A changed issuer doesn't change the decisions about a caller, but it changes who counts
 /// as that caller.
-pub(super) fn warnings(changes: &[Change]) -> impl Iterator<Item = Arc<str>> + '_ {
-    let issuers = |object: &Option<Object>| match object {
-        Some(Object::Settings(settings)) => settings.issuers.clone(),
+pub(super) fn warnings(changes: &[Delta]) -> impl Iterator<Item = Arc<str>> + '_ {
+    let issuers = |object: &Option<Stored>| match object {
+        Some(Stored::Settings(settings)) => settings.issuers.clone(),
         Some(_) | None => Vec::new(),
     };
     changes.iter().flat_map(move |change| {

@@ -1,12 +1,12 @@
 //! The rules for the labels of stores.
 
 use crate::limits::{LABELS_BYTES_MAX, LABELS_MAX};
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
 use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::labels::{LabelEdits, Labels, edited, size_in_bytes};
-use crate::model::object::{Meta, Object};
+use crate::model::object::Meta;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
 
 /// Applies edits to the labels of a store in a scratch state.
 pub(super) fn edit(
@@ -17,31 +17,28 @@ pub(super) fn edit(
     meta: Meta,
 ) {
     let id = AttachmentKind::Labels.id(org, target);
-    match encode(org, target, edited(&decode(state.get(&id).as_ref()), edits), meta) {
+    match to_stored(org, target, edited(&stored_labels(state.get(&id).as_ref()), edits), meta) {
         Some(object) => state.put(&object),
         None => state.remove(&id),
     }
 }
 
 /// The stored form of labels; `None` if there are none.
-pub(super) fn encode(
+pub(super) fn to_stored(
     org: &OrgCode,
     target: &ObjectId,
     labels: Labels,
     meta: Meta,
-) -> Option<Object> {
+) -> Option<Stored> {
     (!labels.is_empty()).then(|| {
         let value = AttachmentValue::Labels(labels);
-        Attachment { org: org.clone(), target: target.clone(), value, meta }.to_object()
+        Attachment { org: org.clone(), target: target.clone(), value, meta }.into()
     })
 }
 
-/// Reverses [`encode`].
-pub(super) fn decode(object: Option<&Object>) -> Labels {
-    match object.and_then(Attachment::from_object) {
-        Some(Attachment { value: AttachmentValue::Labels(labels), .. }) => labels,
-        _other => Labels::new(),
-    }
+/// The labels in a stored object. Empty unless it is a store's attachment of them.
+pub(super) fn stored_labels(object: Option<&Stored>) -> Labels {
+    object.and_then(|object| object.attachment()?.labels()).cloned().unwrap_or_default()
 }
 
 pub(super) fn validate(target: &ObjectId, labels: &Labels) -> Result<(), Rejection> {

@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 use crate::limits::CODE_CHARS_MAX;
 use crate::model::ids::BadId;
 use crate::model::name::{Name, confusable, fold, is_visible};
-use crate::model::object::{GroupKind, Object};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::GroupKind;
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::platform::Platform;
 use crate::model::state::{
     APPLICATION, CONTROL, EMAIL, GROUP, OrgState, ROLE, SET, State, USER_GROUP, shown_name,
     unique_name,
 };
+use crate::model::stored::{Delta, Stored};
 
 /// The highest number at the end of an id.
 const NUMBER_MAX: u32 = 99_999;
@@ -202,12 +203,12 @@ fn is_held(org: &OrgState, kind: &str, id: &str) -> bool {
 pub(super) fn check_new(
     before: &OrgState,
     platform: &Platform,
-    object: &Object,
+    object: &Stored,
 ) -> Result<(), Rejection> {
     let (kind, id, is_there) = match object {
-        Object::Set(o) => (SET, o.id.as_str(), platform.set(o.id.as_str()).is_some()),
-        Object::Role(o) => (ROLE, o.id.as_str(), platform.role(o.id.as_str()).is_some()),
-        Object::Control(o) => (CONTROL, o.id.as_str(), platform.control(o.id.as_str()).is_some()),
+        Stored::Set(o) => (SET, o.id.as_str(), platform.set(o.id.as_str()).is_some()),
+        Stored::Role(o) => (ROLE, o.id.as_str(), platform.role(o.id.as_str()).is_some()),
+        Stored::Control(o) => (CONTROL, o.id.as_str(), platform.control(o.id.as_str()).is_some()),
         _never_dropped => return Ok(()),
     };
     if is_there || !is_held(before, kind, id) {
@@ -222,7 +223,7 @@ pub(super) fn check_new(
 }
 
 /// Checks the new names in a plan. Unchanged names are not checked, since they may be older than these rules.
-pub(super) fn check(after: &State, changes: &[Change]) -> Result<(), Rejection> {
+pub(super) fn check(after: &State, changes: &[Delta]) -> Result<(), Rejection> {
     let mut known = BTreeMap::new();
     for change in changes {
         let (Some(object), before) = (&change.after, change.before.as_ref()) else { continue };

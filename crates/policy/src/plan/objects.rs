@@ -13,31 +13,34 @@ use super::{removals, time};
 use crate::limits::REVERT_CHANGES_MAX;
 use crate::model::command::Command;
 use crate::model::ids::*;
+use crate::model::mutation::Mutation;
 use crate::model::object::*;
-use crate::model::outcome::{AuditRow, Change, Rejection, RejectionCode};
+use crate::model::outcome::{AuditRow, Rejection, RejectionCode};
 use crate::model::place::Bounds;
 use crate::model::state::{State, bounds_of};
-use crate::model::version::ClusterVersion;
+use crate::model::stored::{Delta, Stored};
 
 /// Returns the command that undoes an entry of the audit log: its inverted changes, the last one first. For an approval
 /// these are the changes that it made; the proposal itself isn't restored, nor is an invitation that ended, nor are users who were
 /// removed beside other things. A store that was removed during break-glass comes back with the group that it had before.
 pub fn inverse(row: &AuditRow) -> Command {
-    Command::Revert { of: row.revision, changes: inverted(&row.changes, undoes(row).is_some()) }
+    Mutation::Revert { of: row.revision, changes: inverse_changes(row) }.into_command()
+}
+
+/// The changes of [`inverse`].
+pub fn inverse_changes(row: &AuditRow) -> Vec<Delta> {
+    inverted(&row.changes, undoes(row).is_some())
 }
 
 /// Returns whether the entry that a command makes with these changes can be undone, as long as nobody changes the same objects again.
-pub fn is_undoable(command: &Command, changes: &[Change]) -> bool {
+pub fn is_undoable(command: &Command, changes: &[Delta]) -> bool {
     let is_undo = matches!(command, Command::Revert { .. }) || approved_undo(changes).is_some();
-    !changes.iter().any(Change::is_erasure)
-        && inverted(changes, is_undo)
-            .iter()
-            .all(|change| !change.is_record() && undoable(Revision(0), change).is_ok())
+    inverted(changes, is_undo).iter().all(|change| undoable(Revision(0), change).is_ok())
 }
 
 /// Returns the changes that undo those of an entry. `is_undo` says whether that entry undid another one: then all of it is
 /// inverted, since undoing a part of it would leave what neither entry takes back.
-fn inverted(changes: &[Change], is_undo: bool) -> Vec<Change> {
+fn inverted(changes: &[Delta], is_undo: bool) -> Vec<Delta> {
     // If nothing else was changed, the command has these changes, and is refused with the reason.
     let lost = Some(lost(changes))
         .filter(|lost| !is_undo && !changes.iter().all(|change| is_settled(change, lost)))
@@ -49,24 +52,24 @@ fn inverted(changes: &[Change], is_undo: bool) -> Vec<Change> {
         .filter_map(|change| change.before.as_ref());
     let stores: BTreeSet<&StoreCode> = gone
         .clone()
-        .filter_map(|gone| if let Object::Store(store) = gone { Some(&store.code) } else { None })
+        .filter_map(|gone| if let Stored::Store(store) = gone { Some(&store.code) } else { None })
         .collect();
     let lent = gone.filter_map(|gone| {
-        if let Object::Override(lent) = gone { Some((&lent.store, lent)) } else { None }
+        if let Stored::Override(lent) = gone { Some((&lent.store, lent)) } else { None }
     });
     let lent: BTreeMap<&StoreCode, _> = lent.filter(|(store, _)| stores.contains(store)).collect();
-    let back = |change: &Change| match (&change.before, &change.after) {
-        (Some(Object::Override(ended)), None) if lent.contains_key(&ended.store) => None,
-        (Some(Object::Store(store)), None) => {
+    let back = |change: &Delta| match (&change.before, &change.after) {
+        (Some(Stored::Override(ended)), None) if lent.contains_key(&ended.store) => None,
+        (Some(Stored::Store(store)), None) => {
             let lent =
                 lent.get(&store.code).filter(|lent| store.group.as_ref() == Some(&lent.group));
             let before = lent.map(|lent| {
                 lent.before.clone().map_or((None, false), |(group, observe)| (Some(group), observe))
             });
             let (group, observe) = before.unwrap_or_else(|| (store.group.clone(), store.observe));
-            Some(Change {
+            Some(Delta {
                 before: None,
-                after: Some(Object::Store(Arc::new(Store { group, observe, ..(**store).clone() }))),
+                after: Some(Stored::Store(Arc::new(Store { group, observe, ..(**store).clone() }))),
             })
         }
         _other => Some(change.inverse()),
@@ -88,9 +91,9 @@ pub fn undoes(row: &AuditRow) -> Option<Revision> {
 }
 
 /// Returns the entry that is undone if these changes come from the approval of a proposed undo.
-fn approved_undo(changes: &[Change]) -> Option<Revision> {
+fn approved_undo(changes: &[Delta]) -> Option<Revision> {
     changes.iter().find_map(|change| match (&change.before, &change.after) {
-        (Some(Object::Proposal(settled)), None) => match &**settled.requested() {
+        (Some(Stored::Proposal(settled)), None) => match &**settled.requested() {
             Command::Revert { of, .. } => Some(*of),
             _other => None,
         },
@@ -100,11 +103,11 @@ fn approved_undo(changes: &[Change]) -> Option<Revision> {
 
 /// Returns the ids of those who don't come back when an entry is undone: removed users, and removed applications whose keys were
 /// revoked.
-fn lost(changes: &[Change]) -> BTreeSet<String> {
+fn lost(changes: &[Delta]) -> BTreeSet<String> {
     let gone: BTreeSet<ObjectId> =
-        changes.iter().filter(|change| change.after.is_none()).filter_map(Change::id).collect();
+        changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id).collect();
     let shut_out = changes.iter().filter_map(|change| match &change.after {
-        Some(Object::Credential(credential)) if credential.revoked => {
+        Some(Stored::Credential(credential)) if credential.revoked => {
             Some(credential.kind.holder())
         }
         _other => None,
@@ -115,19 +118,19 @@ fn lost(changes: &[Change]) -> BTreeSet<String> {
 
 /// Whether a change stays when its entry is undone: a proposal is settled, a record has advanced,
 /// an invitation has ended, or somebody is lost.
-fn is_settled(change: &Change, lost: &BTreeSet<String>) -> bool {
-    if change.is_record() {
+fn is_settled(change: &Delta, lost: &BTreeSet<String>) -> bool {
+    if change.changes_record() {
         return true;
     }
-    if let Some((_, target)) = change.as_attachment() {
+    if let Some((_, target)) = change.attachment_key() {
         return lost.contains(&target.to_string());
     }
     match (&change.before, &change.after) {
-        (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
+        (Some(Stored::Credential(before)), Some(Stored::Credential(after))) => {
             after.revoked
                 && (is_open_invitation(before) || lost.contains(&before.kind.holder().to_string()))
         }
-        (None, Some(Object::Retired(retired))) => lost.contains(&*retired.what),
+        (None, Some(Stored::Tombstone(retired))) => lost.contains(&*retired.what),
         (_, after) => change.id().is_some_and(|id| {
             matches!(id, ObjectId::Proposal(..))
                 || (after.is_none() && lost.contains(&id.to_string()))
@@ -139,20 +142,11 @@ fn is_settled(change: &Change, lost: &BTreeSet<String>) -> bool {
 pub(super) fn revert(
     draft: &mut Draft<'_>,
     of: Revision,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> Result<(), Rejection> {
-    if draft.state.cluster_version >= ClusterVersion::V2 && changes.iter().any(Change::is_erasure) {
-        let message = format!("entry {of} cannot be undone: an erasure is permanent");
-        return Err(Rejection::new(RejectionCode::NotUndoable, message));
-    }
-    if draft.state.cluster_version >= ClusterVersion::V2 && changes.iter().any(Change::is_record) {
-        let message = format!(
-            "entry {of} cannot be undone: it changes only a schedule or a review; use their own commands"
-        );
-        return Err(Rejection::new(RejectionCode::NotUndoable, message));
-    }
     // This is checked first, so that an entry that can never be undone is reported as such, whatever has changed since.
-    changes.iter().try_for_each(|change| undoable(of, change))?;
+    let erasure = changes.iter().find(|change| change.marks_erasure());
+    erasure.into_iter().chain(changes).try_for_each(|change| undoable(of, change))?;
     let org = one_org(changes)?;
     check_unchanged(
         draft.state,
@@ -164,7 +158,7 @@ pub(super) fn revert(
     )?;
     // A removed user still appears in the audit log as an actor, so nobody else may get that id. Ids of other objects can be
     // used again.
-    put(draft, changes, |gone| matches!(gone, Object::User(_)));
+    put(draft, changes, |gone| matches!(gone, Stored::User(_)));
     stores_ending_break_glass(changes)
         .into_iter()
         .for_each(|store| time::settle(draft, &org, store));
@@ -174,17 +168,16 @@ pub(super) fn revert(
 }
 
 /// Warns of those whom the entry removed and who stay away. The ids that it retired come back with all others.
-fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, changes: &[Change]) {
+fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, changes: &[Delta]) {
     let state = draft.state;
-    let back: BTreeSet<ObjectId> = changes.iter().filter_map(Change::id).collect();
+    let back: BTreeSet<ObjectId> = changes.iter().filter_map(Delta::id).collect();
     let retired = state
         .orgs
         .get(org)
         .into_iter()
         .flat_map(|org| org.retired.values())
         .filter(|retired| retired.meta.revision == of);
-    let lost = retired
-        .filter(|retired| !back.contains(&ObjectId::Retired(org.clone(), retired.what.clone())));
+    let lost = retired.filter(|retired| !back.contains(&retired.id()));
     let lost: Vec<&str> = lost.map(|retired| &*retired.what).collect();
     if !lost.is_empty() {
         draft.warn(format!(
@@ -199,11 +192,9 @@ fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, change
 pub(super) fn apply(
     draft: &mut Draft<'_>,
     org: &OrgCode,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> Result<(), Rejection> {
-    let has_attachments = draft.state.cluster_version >= ClusterVersion::V2;
-    let is_attachment = |change: &&Change| has_attachments && change.as_attachment().is_some();
-    changes.iter().filter(|change| !is_attachment(change)).try_for_each(documented)?;
+    changes.iter().try_for_each(documented)?;
     if one_org(changes)? != *org {
         return Err(Rejection::new(
             RejectionCode::WrongKind,
@@ -216,20 +207,20 @@ pub(super) fn apply(
         "the policy has changed since the differences were computed: compute them again",
     )?;
     // Ids of removed objects are retired, except for kinds that nothing refers to after the removal.
-    let unnamed = |gone: &Object| {
+    let unnamed = |gone: &Stored| {
         matches!(
             gone,
-            Object::Resource(_)
-                | Object::Endpoint(_)
-                | Object::Group(_)
-                | Object::Settings(_)
-                | Object::Override(_)
-                | Object::Retired(_)
+            Stored::Resource(_)
+                | Stored::Endpoint(_)
+                | Stored::Group(_)
+                | Stored::Settings(_)
+                | Stored::Override(_)
+                | Stored::Attachment(_)
         )
     };
     // A till that only goes to another store may come back, as after `till move`.
-    let till = |object: &Object| {
-        if let Object::Till(till) = object { Some(till.code.clone()) } else { None }
+    let till = |object: &Stored| {
+        if let Stored::Till(till) = object { Some(till.code.clone()) } else { None }
     };
     let come: BTreeSet<TillCode> = changes
         .iter()
@@ -245,11 +236,11 @@ pub(super) fn apply(
     let shut_out = shut_out(draft.state, changes);
     tell(draft, changes, &shut_out);
     warn_of_elapsed_bounds(draft, changes);
-    shut_out.into_iter().for_each(|credential| draft.put(Object::Credential(credential)));
+    shut_out.into_iter().for_each(|credential| draft.put(Stored::Credential(credential)));
     Ok(())
 }
 
-fn put(draft: &mut Draft<'_>, changes: &[Change], retires: impl Fn(&Object) -> bool) {
+fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&Stored) -> bool) {
     for change in changes {
         match (&change.after, &change.before) {
             (Some(object), before) => {
@@ -273,7 +264,7 @@ fn put(draft: &mut Draft<'_>, changes: &[Change], retires: impl Fn(&Object) -> b
 
 /// Returns the org that the changes are about. Fails if there are several orgs, or if a change is about two different
 /// objects.
-fn one_org(changes: &[Change]) -> Result<OrgCode, Rejection> {
+fn one_org(changes: &[Delta]) -> Result<OrgCode, Rejection> {
     match changes.len() {
         0 => return Err(Rejection::new(RejectionCode::NothingNamed, "no changes specified")),
         n if n > REVERT_CHANGES_MAX => {
@@ -284,12 +275,12 @@ fn one_org(changes: &[Change]) -> Result<OrgCode, Rejection> {
         }
         _fits => {}
     }
-    let is_whole = |change: &Change| match (&change.before, &change.after) {
+    let is_whole = |change: &Delta| match (&change.before, &change.after) {
         (Some(before), Some(after)) => before.id() == after.id(),
         (Some(_), None) | (None, Some(_)) => true,
         (None, None) => false,
     };
-    let first = changes.first().and_then(Change::org);
+    let first = changes.first().and_then(Delta::org);
     match first.filter(|_| changes.iter().all(|change| is_whole(change) && change.org() == first)) {
         Some(org) => Ok(org.clone()),
         None => Err(Rejection::new(
@@ -300,8 +291,8 @@ fn one_org(changes: &[Change]) -> Result<OrgCode, Rejection> {
 }
 
 /// Checks that every object is as the changes expect it, no matter who changed it when.
-fn check_unchanged(state: &State, changes: &[Change], otherwise: &str) -> Result<(), Rejection> {
-    let blank = |object: Option<Object>| {
+fn check_unchanged(state: &State, changes: &[Delta], otherwise: &str) -> Result<(), Rejection> {
+    let blank = |object: Option<Stored>| {
         object.map(|mut object| {
             *object.meta_mut() = Meta::default();
             object
@@ -314,7 +305,7 @@ fn check_unchanged(state: &State, changes: &[Change], otherwise: &str) -> Result
     Rejection::new(RejectionCode::Conflict, otherwise).if_any(moved)
 }
 
-fn undoable(of: Revision, change: &Change) -> Result<(), Rejection> {
+fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
     let no = |why: &str| {
         Err(Rejection::new(
             RejectionCode::NotUndoable,
@@ -322,49 +313,54 @@ fn undoable(of: Revision, change: &Change) -> Result<(), Rejection> {
         ))
     };
     match change.after.as_ref().or(change.before.as_ref()) {
-        Some(Object::Cluster(_)) => no("it changes the cluster itself"),
-        Some(Object::Credential(_)) => {
+        Some(Stored::Cluster(_)) => no("it changes the cluster itself"),
+        Some(Stored::Credential(_)) => {
             no("it creates or revokes a key or credential, which is permanent; revert its other \
                  changes manually")
         }
-        Some(Object::Platform(_)) => {
+        Some(Stored::Platform(_)) => {
             no("the platform catalogue cannot be rolled back; apply the older catalogue as a \
                  new version")
         }
-        Some(Object::Clock(_)) => no("it advances the cluster's clock"),
-        Some(Object::Proposal(_)) => {
+        Some(Stored::Erasure(_)) => no("an erasure is permanent"),
+        Some(Stored::Record(_)) => {
+            no("it changes only a schedule or a review; use their own commands")
+        }
+        Some(Stored::Clock(_)) => no("it advances the cluster's clock"),
+        Some(Stored::Proposal(_)) => {
             no("it changes a proposal; withdraw the proposal or propose the change again")
         }
         // The inverted change has no reason, and could allocate the group for ever.
-        Some(Object::Override(_)) if change.after.is_some() => {
+        Some(Stored::Override(_)) if change.after.is_some() => {
             no("break-glass access requires a new reason; start it again instead")
         }
-        Some(Object::Org(_)) if change.after.is_none() || change.before.is_none() => {
+        Some(Stored::Org(_)) if change.after.is_none() || change.before.is_none() => {
             no("an organisation cannot be removed; suspend it instead")
         }
-        Some(Object::User(_)) if change.before.is_none() => {
+        Some(Stored::User(_)) if change.before.is_none() => {
             no("a removed user cannot be restored; create a new user")
         }
         Some(
-            Object::Org(_)
-            | Object::User(_)
-            | Object::Zone(_)
-            | Object::Concept(_)
-            | Object::Store(_)
-            | Object::Till(_)
-            | Object::Resource(_)
-            | Object::Endpoint(_)
-            | Object::Group(_)
-            | Object::Scope(_)
-            | Object::Entity(_)
-            | Object::Control(_)
-            | Object::UserGroup(_)
-            | Object::Set(_)
-            | Object::Role(_)
-            | Object::Application(_)
-            | Object::Override(_)
-            | Object::Settings(_)
-            | Object::Retired(_),
+            Stored::Org(_)
+            | Stored::User(_)
+            | Stored::Zone(_)
+            | Stored::Concept(_)
+            | Stored::Store(_)
+            | Stored::Till(_)
+            | Stored::Resource(_)
+            | Stored::Endpoint(_)
+            | Stored::Group(_)
+            | Stored::Scope(_)
+            | Stored::Entity(_)
+            | Stored::Control(_)
+            | Stored::UserGroup(_)
+            | Stored::Set(_)
+            | Stored::Role(_)
+            | Stored::Application(_)
+            | Stored::Override(_)
+            | Stored::Settings(_)
+            | Stored::Attachment(_)
+            | Stored::Tombstone(_),
         )
         | None => Ok(()),
     }
@@ -372,8 +368,8 @@ fn undoable(of: Revision, change: &Change) -> Result<(), Rejection> {
 
 /// Returns the credentials of removed users and applications, revoked. They are revoked as with any other removal. Other
 /// users and applications keep their keys, since no file contains keys.
-fn shut_out(state: &State, changes: &[Change]) -> Vec<Arc<Credential>> {
-    let gone = changes.iter().filter(|change| change.after.is_none()).filter_map(Change::id);
+fn shut_out(state: &State, changes: &[Delta]) -> Vec<Arc<Credential>> {
+    let gone = changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id);
     let let_in = gone
         .flat_map(|holder| state.credentials_of(holder))
         .filter(|credential| !credential.revoked);
@@ -384,15 +380,15 @@ fn shut_out(state: &State, changes: &[Change]) -> Vec<Arc<Credential>> {
 }
 
 /// Adds warnings about keys and credentials, which the file itself can't mention.
-fn tell(draft: &mut Draft<'_>, changes: &[Change], shut_out: &[Arc<Credential>]) {
+fn tell(draft: &mut Draft<'_>, changes: &[Delta], shut_out: &[Arc<Credential>]) {
     if !shut_out.is_empty() {
         let names: Vec<&str> = shut_out.iter().map(|credential| credential.id.as_str()).collect();
         let message = "this change revokes the credentials of the users and applications that it \
                        removes, and an undo does not restore them";
         draft.warn(format!("{message}; revoked: {}", few(&names)));
     }
-    let come = |change: &'_ Change| match (&change.before, &change.after) {
-        (None, Some(Object::Application(application))) => Some(application.id.to_string()),
+    let come = |change: &'_ Delta| match (&change.before, &change.after) {
+        (None, Some(Stored::Application(application))) => Some(application.id.to_string()),
         (Some(_) | None, Some(_) | None) => None,
     };
     let come: Vec<String> = changes.iter().filter_map(come).collect();
@@ -404,16 +400,16 @@ fn tell(draft: &mut Draft<'_>, changes: &[Change], shut_out: &[Arc<Credential>])
 
 /// Warns of new assignments that have ended already, and of those that begin too early, because the clock that judges them is ahead. They
 /// are made all the same: an export can have them, and makes an equal org.
-fn warn_of_elapsed_bounds(draft: &mut Draft<'_>, changes: &[Change]) {
-    let limits = |object: &Option<Object>| object.as_ref().map(bounds_of).unwrap_or_default();
+fn warn_of_elapsed_bounds(draft: &mut Draft<'_>, changes: &[Delta]) {
+    let limits = |object: &Option<Stored>| object.as_ref().map(bounds_of).unwrap_or_default();
     let (now, clock) = (draft.now(), draft.later(0));
     let mut tell = |message: &str, is_meant: &dyn Fn(&Bounds) -> bool| {
-        let is_new = |change: &&Change| {
+        let is_new = |change: &&Delta| {
             let had = limits(&change.before);
             limits(&change.after).iter().any(|bounds| is_meant(bounds) && !had.contains(bounds))
         };
         let ids: Vec<String> =
-            changes.iter().filter(is_new).filter_map(Change::id).map(|id| id.to_string()).collect();
+            changes.iter().filter(is_new).filter_map(Delta::id).map(|id| id.to_string()).collect();
         if !ids.is_empty() {
             let names: Vec<&str> = ids.iter().map(String::as_str).collect();
             draft.warn(format!("{message} {}", few(&names)));
@@ -444,20 +440,20 @@ pub(super) fn few(names: &[&str]) -> String {
 
 /// Returns the stores at which break-glass ends: removed stores, and those whose group changes. That ends break-glass
 /// just as allocating a group does.
-fn stores_ending_break_glass(changes: &[Change]) -> BTreeSet<&StoreCode> {
-    let ends = |change: &&Change| match (&change.before, &change.after) {
-        (Some(Object::Store(before)), Some(Object::Store(after))) => {
+fn stores_ending_break_glass(changes: &[Delta]) -> BTreeSet<&StoreCode> {
+    let ends = |change: &&Delta| match (&change.before, &change.after) {
+        (Some(Stored::Store(before)), Some(Stored::Store(after))) => {
             (&before.group, before.observe) != (&after.group, after.observe)
         }
-        (Some(Object::Store(_) | Object::Override(_)), None) => true,
+        (Some(Stored::Store(_) | Stored::Override(_)), None) => true,
         (Some(_) | None, Some(_) | None) => false,
     };
     changes
         .iter()
         .filter(ends)
         .filter_map(|change| match &change.before {
-            Some(Object::Store(store)) => Some(&store.code),
-            Some(Object::Override(running)) => Some(&running.store),
+            Some(Stored::Store(store)) => Some(&store.code),
+            Some(Stored::Override(running)) => Some(&running.store),
             Some(_) | None => None,
         })
         .collect()
@@ -465,39 +461,42 @@ fn stores_ending_break_glass(changes: &[Change]) -> BTreeSet<&StoreCode> {
 
 /// Checks that a policy file may contain a change. A file can't create or remove orgs, and contains neither credentials nor
 /// objects that end by themselves.
-fn documented(change: &Change) -> Result<(), Rejection> {
+fn documented(change: &Delta) -> Result<(), Rejection> {
     let both = change.before.is_some() && change.after.is_some();
     match change.after.as_ref().or(change.before.as_ref()) {
-        Some(Object::Org(_)) if both => Ok(()),
+        Some(Stored::Org(_)) if both => Ok(()),
         // The file describes the store with the group from break-glass, so the group stays and break-glass ends.
-        Some(Object::Override(_)) if change.after.is_none() => Ok(()),
+        Some(Stored::Override(_)) if change.after.is_none() => Ok(()),
         Some(
-            Object::Zone(_)
-            | Object::Concept(_)
-            | Object::Store(_)
-            | Object::Till(_)
-            | Object::Resource(_)
-            | Object::Endpoint(_)
-            | Object::Group(_)
-            | Object::User(_)
-            | Object::Scope(_)
-            | Object::Entity(_)
-            | Object::Control(_)
-            | Object::UserGroup(_)
-            | Object::Set(_)
-            | Object::Role(_)
-            | Object::Application(_)
-            | Object::Settings(_),
+            Stored::Zone(_)
+            | Stored::Concept(_)
+            | Stored::Store(_)
+            | Stored::Till(_)
+            | Stored::Resource(_)
+            | Stored::Endpoint(_)
+            | Stored::Group(_)
+            | Stored::User(_)
+            | Stored::Scope(_)
+            | Stored::Entity(_)
+            | Stored::Control(_)
+            | Stored::UserGroup(_)
+            | Stored::Set(_)
+            | Stored::Role(_)
+            | Stored::Application(_)
+            | Stored::Settings(_)
+            | Stored::Attachment(_),
         ) => Ok(()),
         Some(
-            other @ (Object::Org(_)
-            | Object::Cluster(_)
-            | Object::Credential(_)
-            | Object::Retired(_)
-            | Object::Override(_)
-            | Object::Platform(_)
-            | Object::Clock(_)
-            | Object::Proposal(_)),
+            other @ (Stored::Org(_)
+            | Stored::Cluster(_)
+            | Stored::Credential(_)
+            | Stored::Tombstone(_)
+            | Stored::Record(_)
+            | Stored::Erasure(_)
+            | Stored::Override(_)
+            | Stored::Platform(_)
+            | Stored::Clock(_)
+            | Stored::Proposal(_)),
         ) => Err(Rejection::new(
             RejectionCode::WrongKind,
             format!("`{}` cannot be set by a policy file", other.id()),

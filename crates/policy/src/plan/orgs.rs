@@ -13,6 +13,7 @@ use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
+use crate::model::stored::Stored;
 
 /// The id of the first operator's credential.
 pub(crate) const FIRST_OPERATOR: &str = "operator-1";
@@ -29,14 +30,14 @@ pub(super) fn init_cluster(
         ));
     }
     let meta = draft.new_meta();
-    draft.put(Object::Cluster(Arc::new(Cluster {
+    draft.put(Stored::Cluster(Arc::new(Cluster {
         id: cluster.clone(),
         incarnation: 1,
         catalogue: catalogue::VERSION,
         meta,
         retired_nodes: Vec::new(),
     })));
-    draft.put(Object::Platform(Arc::new(Platform {
+    draft.put(Stored::Platform(Arc::new(Platform {
         meta: draft.new_meta_by(catalogue::VENDOR.into()),
         ..catalogue::authored()
     })));
@@ -47,7 +48,7 @@ pub(super) fn init_cluster(
 fn put_operator(draft: &mut Draft<'_>, id: &str, label: &str, secret: &Secret) {
     let meta = draft.new_meta();
     if let (Ok(id), Ok(label)) = (id.parse(), label.parse()) {
-        draft.put(Object::Credential(Arc::new(Credential {
+        draft.put(Stored::Credential(Arc::new(Credential {
             id,
             label,
             kind: CredentialKind::Operator,
@@ -76,13 +77,13 @@ pub(super) fn restore_cluster(
     // The incarnation is made from a clock, which may be behind.
     let incarnation = incarnation.max(cluster.incarnation.saturating_add(1));
     let retired: std::collections::BTreeSet<u64> = retired_nodes.iter().copied().collect();
-    draft.put(Object::Cluster(Arc::new(Cluster {
+    draft.put(Stored::Cluster(Arc::new(Cluster {
         incarnation,
         retired_nodes: retired.into_iter().collect(),
         ..(**cluster).clone()
     })));
     for invitation in draft.state.credentials.values().filter(|one| is_open_invitation(one)) {
-        draft.put(Object::Credential(Arc::new(Credential {
+        draft.put(Stored::Credential(Arc::new(Credential {
             revoked: true,
             ..(**invitation).clone()
         })));
@@ -116,7 +117,7 @@ pub(super) fn create(
         ));
     }
     let meta = draft.new_meta();
-    draft.put(Object::Org(Arc::new(Org {
+    draft.put(Stored::Org(Arc::new(Org {
         org: org.clone(),
         name: name.clone(),
         active: true,
@@ -129,9 +130,9 @@ pub(super) fn create(
         org,
         &draft.new_meta_by(catalogue::VENDOR.into()),
     ) {
-        draft.put(Object::Group(Arc::new(group)));
+        draft.put(Stored::Group(Arc::new(group)));
     }
-    draft.put(Object::User(Arc::new(User {
+    draft.put(Stored::User(Arc::new(User {
         org: org.clone(),
         id: owner.clone(),
         name: owner_name.clone(),
@@ -146,7 +147,7 @@ pub(super) fn create(
 pub(super) fn edit(draft: &mut Draft<'_>, org: &OrgCode, name: &Name) -> Result<(), Rejection> {
     let mut record = (*org_of(draft.state, org)?.org).clone();
     record.name = name.clone();
-    draft.put(Object::Org(Arc::new(record)));
+    draft.put(Stored::Org(Arc::new(record)));
     Ok(())
 }
 
@@ -174,7 +175,7 @@ pub(super) fn set_default(
             None
         }
     };
-    draft.put(Object::Org(Arc::new(record)));
+    draft.put(Stored::Org(Arc::new(record)));
     Ok(())
 }
 
@@ -190,36 +191,36 @@ pub(super) fn set_active(
     }
     let object = match (target, draft.state.get(target)) {
         (ObjectId::Org(org), None) => return Err(not_found::org(org)),
-        (ObjectId::Org(_), Some(Object::Org(o))) => {
-            Object::Org(Arc::new(Org { active, ..(*o).clone() }))
+        (ObjectId::Org(_), Some(Stored::Org(o))) => {
+            Stored::Org(Arc::new(Org { active, ..(*o).clone() }))
         }
         (ObjectId::Zone(_, code), None) => {
             return Err(not_found::place(&Place::Zone(code.clone())));
         }
-        (ObjectId::Zone(..), Some(Object::Zone(o))) => {
-            Object::Zone(Arc::new(Zone { suspended: !active, ..(*o).clone() }))
+        (ObjectId::Zone(..), Some(Stored::Zone(o))) => {
+            Stored::Zone(Arc::new(Zone { suspended: !active, ..(*o).clone() }))
         }
         (ObjectId::Concept(_, code), None) => {
             return Err(not_found::place(&Place::Concept(code.clone())));
         }
-        (ObjectId::Concept(..), Some(Object::Concept(o))) => {
-            Object::Concept(Arc::new(Concept { suspended: !active, ..(*o).clone() }))
+        (ObjectId::Concept(..), Some(Stored::Concept(o))) => {
+            Stored::Concept(Arc::new(Concept { suspended: !active, ..(*o).clone() }))
         }
         (ObjectId::Store(_, code), None) => return Err(not_found::store(code)),
-        (ObjectId::Store(..), Some(Object::Store(o))) => {
-            Object::Store(Arc::new(Store { active, ..(*o).clone() }))
+        (ObjectId::Store(..), Some(Stored::Store(o))) => {
+            Stored::Store(Arc::new(Store { active, ..(*o).clone() }))
         }
         (ObjectId::Till(_, store, code), None) => return Err(not_found::till(store, code)),
-        (ObjectId::Till(..), Some(Object::Till(o))) => {
-            Object::Till(Arc::new(Till { active, ..(*o).clone() }))
+        (ObjectId::Till(..), Some(Stored::Till(o))) => {
+            Stored::Till(Arc::new(Till { active, ..(*o).clone() }))
         }
         (ObjectId::User(_, user), None) => return Err(not_found::user(user)),
-        (ObjectId::User(..), Some(Object::User(o))) => {
-            Object::User(Arc::new(User { active, ..(*o).clone() }))
+        (ObjectId::User(..), Some(Stored::User(o))) => {
+            Stored::User(Arc::new(User { active, ..(*o).clone() }))
         }
         (ObjectId::Application(_, id), None) => return Err(not_found::application(id)),
-        (ObjectId::Application(..), Some(Object::Application(o))) => {
-            Object::Application(Arc::new(Application { active, ..(*o).clone() }))
+        (ObjectId::Application(..), Some(Stored::Application(o))) => {
+            Stored::Application(Arc::new(Application { active, ..(*o).clone() }))
         }
         (other, _) => {
             return Err(Rejection::new(
@@ -247,7 +248,7 @@ pub(super) fn retire_node(draft: &mut Draft<'_>, node: u64) -> Result<(), Reject
     if let Err(at) = record.retired_nodes.binary_search(&node) {
         record.retired_nodes.insert(at, node);
     }
-    draft.put(Object::Cluster(Arc::new(record)));
+    draft.put(Stored::Cluster(Arc::new(record)));
     Ok(())
 }
 
@@ -266,7 +267,7 @@ pub(super) fn set_stores_active(
         .into_iter()
         .filter_map(|s| state.stores.get(s))
     {
-        draft.put(Object::Store(Arc::new(Store { active, ..(**store).clone() })));
+        draft.put(Stored::Store(Arc::new(Store { active, ..(**store).clone() })));
     }
     Ok(())
 }

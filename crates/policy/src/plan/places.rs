@@ -10,6 +10,7 @@ use crate::model::ids::*;
 use crate::model::name::Name;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::stored::Stored;
 
 /// Checks all rows before any change is planned: either all rows are applied, or none.
 fn judged(draft: &Draft<'_>, command: &Command, count: usize) -> Result<(), Rejection> {
@@ -52,7 +53,7 @@ pub(super) fn put_zones(
             zone.name = name.clone();
         }
         row.parent.clone().apply(&mut zone.parent);
-        draft.put(Object::Zone(Arc::new(zone)));
+        draft.put(Stored::Zone(Arc::new(zone)));
     }
     Ok(())
 }
@@ -86,7 +87,7 @@ pub(super) fn put_concepts(
             concept.name = name.clone();
         }
         row.parent.clone().apply(&mut concept.parent);
-        draft.put(Object::Concept(Arc::new(concept)));
+        draft.put(Stored::Concept(Arc::new(concept)));
     }
     Ok(())
 }
@@ -126,7 +127,7 @@ pub(super) fn put_stores(
         row.zone.clone().apply(&mut store.zone);
         row.concept.clone().apply(&mut store.concept);
         put_details(&mut store, row);
-        draft.put(Object::Store(Arc::new(store)));
+        draft.put(Stored::Store(Arc::new(store)));
     }
     if state.org.default_group.is_none() {
         // Several new stores need a default group first; a single one only causes a warning (AG-26).
@@ -193,7 +194,7 @@ pub(super) fn put_tills(
             },
         };
         row.name.clone().apply(&mut till.name);
-        draft.put(Object::Till(Arc::new(till)));
+        draft.put(Stored::Till(Arc::new(till)));
     }
     Ok(())
 }

@@ -13,6 +13,7 @@ use crate::model::issuer::{KeySource, host_of};
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{CONTROL, GROUP, OrgState, ROLE, SET, State};
+use crate::model::stored::Stored;
 
 /// Replaces the catalogue, and every org's built-in groups. What bundles refer to and the catalogue no longer has stays in
 /// them without effect, until they are edited.
@@ -95,12 +96,12 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
         return Err(if faults.len() > 1 { rejection.with_examples(faults) } else { rejection });
     }
     if let Some(cluster) = &state.cluster {
-        draft.put(Object::Cluster(Arc::new(Cluster {
+        draft.put(Stored::Cluster(Arc::new(Cluster {
             catalogue: platform.version,
             ..(**cluster).clone()
         })));
     }
-    draft.put(Object::Platform(Arc::new(Platform {
+    draft.put(Stored::Platform(Arc::new(Platform {
         meta: draft.new_meta_by(catalogue::VENDOR.into()),
         ..platform.clone()
     })));
@@ -110,7 +111,7 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
             &org.org.org,
             &draft.new_meta_by(catalogue::VENDOR.into()),
         ) {
-            draft.put(Object::Group(Arc::new(group)));
+            draft.put(Stored::Group(Arc::new(group)));
         }
     }
     Ok(())

@@ -1,8 +1,7 @@
 //! Proposals: in an org that requires it, a change takes effect only when a second person approves it.
 //!
 //! A command is planned when it is proposed, so that its proposer learns at once if it would be refused. It is planned again
-//! when it is approved, on the state at that moment, with both the proposer's and the approver's rights (see `patch`). `needs_approval` lists the
-//! commands that need no approval, with the reasons.
+//! when it is approved, on the state at that moment, with both the proposer's and the approver's rights (see `patch`).
 
 use std::sync::Arc;
 
@@ -11,12 +10,15 @@ use super::{Origin, Plan, org as org_of, patch, planned};
 use crate::authority::authorize;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX, PROPOSALS_MAX, PROPOSALS_OF_ONE_MAX};
-use crate::model::command::{Actor, Command, Envelope};
+use crate::model::command::{Actor, Command};
+use crate::model::credential::Principal;
 use crate::model::ids::*;
-use crate::model::not_found;
+use crate::model::mutation::{Approval, Deferred, Mutation, Nesting, Operation, Submission};
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::Stored;
+use crate::model::{codec, not_found};
 
 /// How to recover if no owner of an organisation can use their credentials.
 const LOST_CREDENTIALS_HINT: &str = "if the organisation's owners have lost their credentials, revoke those \
@@ -25,26 +27,25 @@ const LOST_CREDENTIALS_HINT: &str = "if the organisation's owners have lost thei
 /// Refuses a command that needs approval and doesn't come from a proposal.
 pub(super) fn check_approval_not_required(
     state: &State,
-    envelope: &Envelope,
+    submission: Submission<'_>,
 ) -> Result<(), Rejection> {
-    let command = &envelope.command;
-    let Some(org) = command.org().and_then(|org| state.orgs.get(org)) else { return Ok(()) };
-    if !org.approval_required() || !needs_approval(state, command) {
+    let Operation { name, org, approval, .. } = submission.mutation.operation();
+    let Some(org) = org.and_then(|org| state.orgs.get(org)) else { return Ok(()) };
+    if !org.approval_required() || approval == Approval::Exempt {
         return Ok(());
     }
     let is_operator = || {
-        Viewer::of_actor(state, &envelope.actor)
-            .is_some_and(|actor| actor.kind == CredentialKind::Operator)
+        Viewer::of_actor(state, submission.actor)
+            .is_some_and(|actor| actor.principal == Principal::Operator)
     };
     let mut message = format!(
-        "organisation `{}` requires approval for `{}`: submit the change as a proposal",
-        org.org.org,
-        command.name()
+        "organisation `{}` requires approval for `{name}`: submit the change as a proposal",
+        org.org.org
     );
-    if restores_owner_access(org, command) && is_operator() {
+    if restores_owner_access(org, submission.mutation) && is_operator() {
         // Nobody is left who could approve it.
         if state.owners_who_sign_in(org).next().is_none() {
-            return match envelope.reason.as_deref() {
+            return match submission.reason {
                 Some(reason) if !reason.trim().is_empty() => Ok(()),
                 Some(_) | None => Err(Rejection::new(
                     RejectionCode::ReasonRequired,
@@ -59,90 +60,14 @@ pub(super) fn check_approval_not_required(
 }
 
 /// Whether a command resumes the organisation or an owner, or invites an owner.
-fn restores_owner_access(org: &OrgState, command: &Command) -> bool {
-    match command {
-        Command::Resume { target: ObjectId::Org(_) } => true,
-        Command::Resume { target: ObjectId::User(_, user) } | Command::Invite { user, .. } => {
-            org.users.get(user).is_some_and(|user| user.user_type == UserType::Owner)
-        }
+fn restores_owner_access(org: &OrgState, mutation: &Mutation) -> bool {
+    let is_owner = |user| org.users.get(user).is_some_and(|user| user.user_type == UserType::Owner);
+    match mutation {
+        Mutation::Basic(Command::Resume { target: ObjectId::Org(_) }) => true,
+        Mutation::Basic(
+            Command::Resume { target: ObjectId::User(_, user) } | Command::Invite { user, .. },
+        ) => is_owner(user),
         _other => false,
-    }
-}
-
-/// Whether a command waits for approval where that is required.
-fn needs_approval(state: &State, command: &Command) -> bool {
-    if let Some(extended) = state.extended_of(command) {
-        let scheduled = command.as_new_schedule();
-        return extended.needs_approval()
-            || scheduled.is_some_and(|new| needs_approval(state, &new.command));
-    }
-    match command {
-        // People can't send these commands.
-        Command::InitCluster { .. } | Command::RestoreCluster { .. } | Command::Tick { .. } => {
-            false
-        }
-        // These commands are about the platform, or the org has nobody yet who could approve them.
-        Command::CreateOrg { .. } | Command::RetireNode { .. } | Command::SetPlatform { .. } => {
-            false
-        }
-        // Blocking access is urgent, but restoring it is not.
-        Command::Suspend { .. }
-        | Command::SetStoresActive { active: false, .. }
-        | Command::RevokeCredential { .. }
-        | Command::RemoveIssuer { .. } => false,
-        // Break-glass is for emergencies. It needs a reason, is prominent in the audit log, and ends by itself.
-        Command::BreakGlass { .. } => false,
-        // The invitation was approved, or made where no approval was needed; signing in with it is no change of policy.
-        Command::RedeemInvitation { .. } => false,
-        // These commands are the approval process itself.
-        Command::Propose { .. }
-        | Command::Approve { .. }
-        | Command::Decline { .. }
-        | Command::Withdraw { .. } => false,
-        Command::EditOrg { .. }
-        | Command::SetDefault { .. }
-        | Command::Resume { .. }
-        | Command::PutZones { .. }
-        | Command::PutConcepts { .. }
-        | Command::PutStores { .. }
-        | Command::PutTills { .. }
-        | Command::CreateResource { .. }
-        | Command::PutEndpoints { .. }
-        | Command::SetStoresActive { active: true, .. }
-        | Command::MoveTill { .. }
-        | Command::Remove { .. }
-        | Command::CreateGroup { .. }
-        | Command::EditGroup { .. }
-        | Command::DeactivateGroup { .. }
-        | Command::ReactivateGroup { .. }
-        | Command::Allocate { .. }
-        | Command::PutAllocations { .. }
-        | Command::CreateCredential { .. }
-        | Command::Revert { .. }
-        | Command::Apply { .. }
-        | Command::CreateScope { .. }
-        | Command::CreateEntity { .. }
-        | Command::CreateControl { .. }
-        | Command::EditControl { .. }
-        | Command::CreateUserGroup { .. }
-        | Command::EditUserGroup { .. }
-        | Command::AssignControls { .. }
-        | Command::AssignMembers { .. }
-        | Command::PutUsers { .. }
-        | Command::CreateSet { .. }
-        | Command::EditSet { .. }
-        | Command::AssignSets { .. }
-        | Command::AssignUserRoles { .. }
-        | Command::CreateRole { .. }
-        | Command::EditRole { .. }
-        | Command::CreateEndpointPrivilege { .. }
-        | Command::RegisterApplication { .. }
-        | Command::EditApplication { .. }
-        | Command::AssignRoles { .. }
-        | Command::RotateKey { .. }
-        | Command::EditSettings { .. }
-        | Command::PutIssuer { .. }
-        | Command::Invite { .. } => true,
     }
 }
 
@@ -150,16 +75,16 @@ fn needs_approval(state: &State, command: &Command) -> bool {
 pub(super) fn warn_of_too_few_approvers(
     state: &State,
     after: &State,
-    command: &Command,
+    mutation: &Mutation,
 ) -> Option<Arc<str>> {
-    let code = match command {
-        Command::Suspend { target } => target.org(),
-        Command::RemoveIssuer { org, .. } => Some(org),
-        Command::RevokeCredential { id } => {
-            state.credentials.get(id).and_then(|credential| credential.kind.org())
+    let code = match mutation {
+        Mutation::Basic(Command::RemoveIssuer { org, .. }) => org,
+        Mutation::Basic(Command::RevokeCredential { id }) => {
+            state.credentials.get(id)?.kind.org()?
         }
-        _other => None,
-    }?;
+        other if !other.suspended().is_empty() => other.operation().org?,
+        _other => return None,
+    };
     let [before, left] = [state, after].map(|state| {
         state.orgs.get(code).map_or(0, |org| state.owners_who_sign_in(org).take(2).count())
     });
@@ -193,9 +118,9 @@ pub(super) fn check_two_approvers(state: &State, org: &OrgState) -> Result<(), R
 /// Plans a command, and keeps it if it would change anything.
 pub(super) fn propose(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
+    submission: Submission<'_>,
     org: &OrgCode,
-    command: &Command,
+    proposed: &Deferred,
     lasts_ms: Option<u64>,
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
@@ -207,7 +132,7 @@ pub(super) fn propose(
             format!("invalid proposal lifetime: it must be positive and at most {days} days"),
         ));
     }
-    let plan = outcome_in(draft.state, envelope, org, command, draft.now())?;
+    let plan = outcome(draft.state, submission, org, &proposed.mutation, draft.now())?;
     if state.proposals.len() >= PROPOSALS_MAX {
         let message = format!(
             "organisation `{org}` already has {PROPOSALS_MAX} pending proposals: approve, \
@@ -215,11 +140,11 @@ pub(super) fn propose(
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    let maker = Viewer::of_actor(draft.state, &envelope.actor)
-        .ok_or_else(|| not_found::proposal(envelope.request_id))?;
+    let maker = Viewer::of_actor(draft.state, submission.actor)
+        .ok_or_else(|| not_found::proposal(submission.request_id))?;
     // Somebody with few rights must not keep all others from proposing.
     if !maker.sees_all(draft.state, org.as_str())
-        && state.proposals.values().filter(|one| one.is_by(&maker.kind)).count()
+        && state.proposals.values().filter(|one| one.is_made_by(&maker.principal)).count()
             >= PROPOSALS_OF_ONE_MAX
     {
         let message = format!(
@@ -235,106 +160,61 @@ pub(super) fn propose(
     draft.depend_on(plan.reads, plan.warnings);
     let proposal = Proposal {
         org: org.clone(),
-        id: envelope.request_id,
+        id: submission.request_id,
         user: maker.user().cloned(),
         maker: maker.credential,
         until: draft.later(lasts_ms),
         planned_at: draft.state.revision,
-        reason: envelope.reason.clone(),
-        command: Arc::new(command.clone()),
+        reason: submission.reason.cloned(),
+        command: proposed.sent.clone(),
         meta: draft.new_meta(),
     };
-    let proposal = patch::attach(draft.state, proposal, plan.changes)?;
-    draft.put(Object::Proposal(Arc::new(proposal)));
+    let proposal = patch::attach(draft.state, proposal, &proposed.mutation, plan.changes)?;
+    draft.put(Stored::Proposal(Arc::new(proposal)));
     Ok(())
 }
 
-/// Returns what a proposed command would do if it were approved, for a preview.
-pub(crate) fn outcome(
+/// What a proposed mutation would do if it were approved. Mutations that need no approval can be
+/// proposed too.
+pub(super) fn outcome(
     state: &State,
-    envelope: &Envelope,
-    command: &Command,
+    submission: Submission<'_>,
+    own: &OrgCode,
+    proposed: &Mutation,
     now: Tick,
 ) -> Result<Plan, Rejection> {
-    let Some(org) = command.org() else { return Err(not_of_one_org(command)) };
-    outcome_in(state, envelope, org, command, now)
-}
-
-fn outcome_in(
-    state: &State,
-    envelope: &Envelope,
-    org: &OrgCode,
-    command: &Command,
-    now: Tick,
-) -> Result<Plan, Rejection> {
-    proposable(org, command)?;
-    let proposed =
-        Envelope { reads: Vec::new(), job: None, command: command.clone(), ..envelope.clone() };
-    planned(state, &proposed, now, Origin::NewProposal)
-}
-
-/// Checks that a command can be proposed: it must change the org itself. Commands that need no approval may be proposed too.
-pub(super) fn proposable(org: &OrgCode, command: &Command) -> Result<(), Rejection> {
-    match command {
-        Command::Propose { .. }
-        | Command::Approve { .. }
-        | Command::Decline { .. }
-        | Command::Withdraw { .. }
-        | Command::InitCluster { .. }
-        | Command::Tick { .. }
-        | Command::CreateOrg { .. }
-        | Command::RetireNode { .. }
-        | Command::RestoreCluster { .. }
-        | Command::SetPlatform { .. }
-        | Command::RedeemInvitation { .. }
-        | Command::RevokeCredential { .. } => Err(Rejection::new(
-            RejectionCode::WrongKind,
-            format!("`{}` cannot be proposed: submit it directly", command.name()),
-        )),
-        other => match other.org() {
-            Some(of) if of == org => Ok(()),
-            Some(of) => Err(not_found::org(of)),
-            None => Err(not_of_one_org(other)),
-        },
-    }
-}
-
-fn not_of_one_org(command: &Command) -> Rejection {
-    Rejection::new(
-        RejectionCode::WrongKind,
-        format!("`{}` cannot be proposed: it does not belong to an organisation", command.name()),
-    )
+    let Operation { name, org, nesting, .. } = proposed.operation();
+    let why = match org {
+        _ if nesting < Nesting::Proposal => "submit it directly",
+        None => "it does not belong to an organisation",
+        Some(org) if org != own => return Err(not_found::org(org)),
+        Some(_) => return planned(state, submission.nested(proposed), now, Origin::NewProposal),
+    };
+    Err(Rejection::new(RejectionCode::WrongKind, format!("`{name}` cannot be proposed: {why}")))
 }
 
 /// Approves another person's proposal. The proposed changes, made with the proposer's rights, and the removal of the
 /// proposal are one entry.
 pub(super) fn approve(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
+    submission: Submission<'_>,
     org: &OrgCode,
     id: RequestId,
 ) -> Result<(), Rejection> {
-    let (proposal, reviewer) = find_visible(draft.state, &envelope.actor, org, id)?;
-    if proposal.is_by(&reviewer.kind) {
+    let (proposal, reviewer) = find_visible(draft.state, submission.actor, org, id)?;
+    if proposal.is_made_by(&reviewer.principal) {
         return Err(self_approval(&proposal, "ask someone else to approve it, or withdraw it"));
     }
     check_is_person(draft.state, &reviewer)?;
-    let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
+    let mutation = codec::decode(proposal.requested(), draft.state.cluster_version)?.mutation;
+    let plan_as = |state: &State, actor: &Actor| {
+        plan_pending(state, &proposal, &mutation, actor, draft.now())
+    };
     // The approver must be allowed to run the command too, and sees no more in its warnings than they may.
-    let Plan { warnings, .. } = planned(
-        draft.state,
-        &as_of(envelope.actor.clone()),
-        draft.now(),
-        Origin::Pending(&proposal),
-    )?;
+    let Plan { warnings, .. } = plan_as(draft.state, submission.actor)?;
     let for_proposer = draft.state.for_deferred_change(&proposal.maker, proposal.planned_at);
-    let plan = planned(
-        &for_proposer,
-        &as_of(Actor::Credential(proposal.maker.clone())),
-        draft.now(),
-        Origin::Pending(&proposal),
-    )
-    .map_err(|rejection| {
+    let proposer = Actor::Credential(proposal.maker.clone());
+    let plan = plan_as(&for_proposer, &proposer).map_err(|rejection| {
         let by = &proposal.meta.created_by;
         // A revoked credential may have been stolen, so its proposals are not trusted.
         let is_revoked =
@@ -361,36 +241,29 @@ pub(super) fn approve(
 /// Declines another person's proposal. The reason is shown to the proposer.
 pub(super) fn decline(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
+    submission: Submission<'_>,
     org: &OrgCode,
     id: RequestId,
 ) -> Result<(), Rejection> {
-    let (proposal, reviewer) = find_visible(draft.state, &envelope.actor, org, id)?;
-    if proposal.is_by(&reviewer.kind) {
+    let (proposal, reviewer) = find_visible(draft.state, submission.actor, org, id)?;
+    if proposal.is_made_by(&reviewer.principal) {
         return Err(self_approval(&proposal, "withdraw it instead"));
     }
     check_is_person(draft.state, &reviewer)?;
-    let as_of = |actor: Actor| proposed_by(&proposal, actor, envelope.proposed_at);
-    let as_reviewer = as_of(envelope.actor.clone());
-    let plain = super::credential_terms::split_expiry(draft.state, &as_reviewer);
-    authorize::authorize(draft.state, plain.as_ref().map_or(&as_reviewer, |(plain, _)| plain))?;
+    // A proposal that this build cannot decode can still be declined.
+    let mutation = Mutation::from(&*proposal);
+    authorize::authorize(draft.state, submission.nested(&mutation))?;
+    let plan_as = |state: &State, actor: &Actor| {
+        plan_pending(state, &proposal, &mutation, actor, draft.now())
+    };
     // Declining requires the right to make the change, unless the proposer has lost it too.
-    if let Err(no) = planned(
-        draft.state,
-        &as_of(envelope.actor.clone()),
-        draft.now(),
-        Origin::Pending(&proposal),
-    ) && planned(
-        &draft.state.for_deferred_change(&proposal.maker, proposal.planned_at),
-        &as_of(Actor::Credential(proposal.maker.clone())),
-        draft.now(),
-        Origin::Pending(&proposal),
-    )
-    .is_ok()
-    {
-        return Err(no);
+    if let Err(no) = plan_as(draft.state, submission.actor) {
+        let for_proposer = draft.state.for_deferred_change(&proposal.maker, proposal.planned_at);
+        if plan_as(&for_proposer, &Actor::Credential(proposal.maker.clone())).is_ok() {
+            return Err(no);
+        }
     }
-    if envelope.reason.as_deref().is_none_or(|reason| reason.trim().is_empty()) {
+    if submission.reason.is_none_or(|reason| reason.trim().is_empty()) {
         return Err(Rejection::new(
             RejectionCode::ReasonRequired,
             "declining a proposal requires a reason",
@@ -403,12 +276,12 @@ pub(super) fn decline(
 /// Withdraws a proposal of the actor's own. The actor may use another credential than the one that proposed it.
 pub(super) fn withdraw(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
+    submission: Submission<'_>,
     org: &OrgCode,
     id: RequestId,
 ) -> Result<(), Rejection> {
-    let (proposal, person) = find_visible(draft.state, &envelope.actor, org, id)?;
-    if !proposal.is_by(&person.kind) {
+    let (proposal, person) = find_visible(draft.state, submission.actor, org, id)?;
+    if !proposal.is_made_by(&person.principal) {
         let message = format!(
             "only the proposer `{}` can withdraw this proposal: decline it instead",
             proposal.meta.created_by
@@ -419,16 +292,17 @@ pub(super) fn withdraw(
     Ok(())
 }
 
-fn proposed_by(proposal: &Proposal, actor: Actor, proposed_at: Tick) -> Envelope {
-    Envelope {
-        request_id: proposal.id,
-        actor,
-        proposed_at,
-        reads: Vec::new(),
-        reason: proposal.reason.clone(),
-        job: None,
-        command: Command::clone(proposal.requested()),
-    }
+/// Plans the mutation of a pending proposal with an actor's rights.
+fn plan_pending(
+    state: &State,
+    proposal: &Proposal,
+    mutation: &Mutation,
+    actor: &Actor,
+    now: Tick,
+) -> Result<Plan, Rejection> {
+    let (request_id, reason) = (proposal.id, proposal.reason.as_ref());
+    let submission = Submission { request_id, actor, reads: &[], reason, mutation };
+    planned(state, submission, now, Origin::Pending(proposal))
 }
 
 /// Returns a proposal, if it exists and the actor sees it.
@@ -445,7 +319,7 @@ fn find_visible(
 }
 
 fn check_is_person(state: &State, reviewer: &Viewer) -> Result<(), Rejection> {
-    let CredentialKind::User { org, user } = &reviewer.kind else { return Ok(()) };
+    let Principal::User { org, user } = &reviewer.principal else { return Ok(()) };
     if !org_of(state, org)?.attachments.is_service_account(org, user) {
         return Ok(());
     }

@@ -9,16 +9,16 @@ use super::draft::Draft;
 use super::{org as org_of, removals, user_groups};
 use crate::authority::directories::acting_directory;
 use crate::limits::MEMBERS_MAX;
-use crate::model::attachment::AttachmentKind;
 use crate::model::command::Actor;
 use crate::model::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
 use crate::model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId, UserId};
 use crate::model::name::{Name, fold};
 use crate::model::not_found;
-use crate::model::object::{Audience, Object, User, UserGroup, UserMore, UserType};
+use crate::model::object::{Audience, User, UserGroup, UserMore, UserType};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Bounds;
 use crate::model::state::OrgState;
+use crate::model::stored::{AttachmentKind, Stored};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,
@@ -51,7 +51,7 @@ pub(super) fn plan(
             let current = directory.group(id)?;
             if let Some(group) = group {
                 let renamed = UserGroup { name: group.name.clone(), ..current.clone() };
-                draft.put(Object::UserGroup(Arc::new(renamed)));
+                draft.put(Stored::UserGroup(Arc::new(renamed)));
                 directory.link_group(draft, id, group);
             }
             directory.change_members(draft, id, add, remove)
@@ -146,7 +146,7 @@ impl<'a> Provisioner<'a> {
         let (email, profile) = (attributes.email.clone(), attributes.profile.clone());
         let user = User { name: name_of(attributes)?, active: link.is_active(), ..user.clone() }
             .with_more(UserMore { email, profile, ..user.more().clone() });
-        let object = Object::User(Arc::new(user));
+        let object = Stored::User(Arc::new(user));
         let target = object.id();
         draft.put(object);
         put_link(draft, self.code, target, link);

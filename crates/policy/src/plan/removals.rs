@@ -12,6 +12,7 @@ use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::state::OrgState;
+use crate::model::stored::{Stored, Tombstone};
 
 /// Removes an object, if its kind can be removed.
 pub(super) fn remove(
@@ -153,7 +154,7 @@ fn forget(draft: &mut Draft<'_>, org: &OrgState, place: &Place, force: bool) {
         more.sets.iter_mut().for_each(|grant| grant.places.retain(|other| other != place));
         more.sets.retain(|grant| !grant.places.is_empty());
         more.sets.sort();
-        draft.put(Object::User(Arc::new(user.with_more(more))));
+        draft.put(Stored::User(Arc::new(user.with_more(more))));
     }
     for group in groups {
         let without = |grant: &ControlGrant| {
@@ -163,7 +164,7 @@ fn forget(draft: &mut Draft<'_>, org: &OrgState, place: &Place, force: bool) {
                 .then(|| ControlGrant { places, ..grant.clone() })
         };
         let controls = group.controls.iter().filter_map(without).collect();
-        draft.put(Object::UserGroup(Arc::new(UserGroup {
+        draft.put(Stored::UserGroup(Arc::new(UserGroup {
             controls: Arc::new(controls),
             ..(**group).clone()
         })));
@@ -280,8 +281,8 @@ fn unused(
 pub(super) fn retire(draft: &mut Draft<'_>, id: &ObjectId) {
     if let Some(org) = id.org() {
         let retired =
-            Retired { org: org.clone(), what: id.to_string().into(), meta: draft.new_meta() };
-        draft.put(Object::Retired(Arc::new(retired)));
+            Tombstone { org: org.clone(), what: id.to_string().into(), meta: draft.new_meta() };
+        draft.put(Stored::Tombstone(Arc::new(retired)));
     }
 }
 
@@ -333,7 +334,7 @@ pub(super) fn move_till(
     }
     draft.read(ObjectId::Store(org.clone(), to.clone()));
     draft.remove(&ObjectId::Till(org.clone(), store.clone(), till.clone()));
-    draft.put(Object::Till(Arc::new(Till {
+    draft.put(Stored::Till(Arc::new(Till {
         store: to.clone(),
         meta: draft.new_meta(),
         ..(**record).clone()

@@ -10,39 +10,40 @@ use super::draft::Draft;
 use super::{Origin, compound, org as org_of};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX, REVIEWS_MAX, REVIEWS_OPEN_MAX};
-use crate::model::command::{Assign, Command, Envelope, PutMode, UserRow, Verb};
+use crate::model::command::{Assign, Command, PutMode, UserRow, Verb};
 use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
 use crate::model::moment::moment;
+use crate::model::mutation::{Mutation, Submission};
 use crate::model::name::{Name, check_text};
 use crate::model::not_found;
 use crate::model::object::{User, UserType};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
-use crate::model::record::{Record, RecordId, RecordValue};
 use crate::model::review::{
     Decision, Review, ReviewCommand, ReviewScope, ReviewStatus, ReviewedRight, ReviewedUser,
     RightKey, RightKind, SeenRight, Verdict,
 };
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Record, RecordId, RecordValue};
 
 /// Who sends a command, and in which organisation.
 struct Request<'a> {
     state: &'a State,
     org: &'a OrgState,
     viewer: Viewer,
-    envelope: &'a Envelope,
+    submission: Submission<'a>,
 }
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
+    submission: Submission<'_>,
     origin: Origin<'_>,
     code: &OrgCode,
     command: &ReviewCommand,
 ) -> Result<(), Rejection> {
     let state = draft.state;
-    let viewer = Viewer::of_actor(state, &envelope.actor).ok_or_else(|| not_found::org(code))?;
-    let request = Request { state, org: org_of(state, code)?, viewer, envelope };
+    let viewer = Viewer::of_actor(state, submission.actor).ok_or_else(|| not_found::org(code))?;
+    let request = Request { state, org: org_of(state, code)?, viewer, submission };
     match command {
         ReviewCommand::Create { id, name, place, due } => {
             request.create(draft, id, name.as_ref(), place, *due)
@@ -150,7 +151,7 @@ impl<'a> Request<'a> {
                     continue;
                 }
                 if verdict == Verdict::Revoked {
-                    removals.push(removal(&scope, user, &item.key));
+                    removals.push(Mutation::Basic(removal(&scope, user, &item.key)));
                 }
                 let (last_use, decision) = (seen.last_use, Some(decision.clone()));
                 stored.retain(|right| right.key != item.key);
@@ -159,7 +160,7 @@ impl<'a> Request<'a> {
             stored.sort_by(|a, b| a.key.cmp(&b.key));
             records.push(record(id, &user.id, user.name.as_str().into(), stored));
         }
-        compound::plan_in_order(draft, self.envelope, &removals)?;
+        compound::plan_in_order(draft, self.submission, &removals)?;
         records.into_iter().for_each(|record| self.put(draft, record));
         Ok(())
     }
@@ -280,7 +281,7 @@ impl<'a> Request<'a> {
 
     fn put(&self, draft: &mut Draft<'_>, value: RecordValue) {
         let (org, meta) = (self.org.org.org.clone(), draft.new_meta());
-        draft.put(Record { org, value, meta }.to_object());
+        draft.put(Record { org, value, meta }.into());
     }
 
     fn remove(&self, draft: &mut Draft<'_>, id: &RecordId) {

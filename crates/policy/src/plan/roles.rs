@@ -15,6 +15,7 @@ use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::platform::{Platform, PlatformRole, PrivilegeKind};
 use crate::model::state::{OrgState, ROLE};
+use crate::model::stored::Stored;
 
 /// An existing role: the org's own, or a predefined one.
 #[derive(Clone, Copy, Debug)]
@@ -142,7 +143,7 @@ pub(super) fn assign_to_user(
     let more = record.more();
     let grants = assigned(draft, state, &more.roles, verb, roles)?;
     let user = record.with_more(UserMore { roles: grants, ..more.clone() });
-    draft.put(Object::User(Arc::new(user)));
+    draft.put(Stored::User(Arc::new(user)));
     Ok(())
 }
 
@@ -171,7 +172,7 @@ pub(super) fn create(
         rights: Arc::new(in_order(rights)),
         meta: draft.new_meta(),
     };
-    draft.put(Object::Role(Arc::new(role)));
+    draft.put(Stored::Role(Arc::new(role)));
     Ok(())
 }
 
@@ -203,7 +204,7 @@ pub(super) fn edit(
         };
         role.rights = Arc::new(in_order(&all));
     }
-    draft.put(Object::Role(Arc::new(role)));
+    draft.put(Stored::Role(Arc::new(role)));
     Ok(())
 }
 
@@ -345,7 +346,7 @@ pub(super) fn remove(
         .filter_map(|id| state.applications.get(id))
     {
         let roles = Arc::new(without(&application.roles));
-        draft.put(Object::Application(Arc::new(Application {
+        draft.put(Stored::Application(Arc::new(Application {
             roles,
             inert_roles: Arc::default(),
             ..(**application).clone()
@@ -360,7 +361,7 @@ pub(super) fn remove(
         .filter_map(|id| state.users.get(id))
     {
         let more = user.more();
-        draft.put(Object::User(Arc::new(
+        draft.put(Stored::User(Arc::new(
             user.with_more(UserMore { roles: without(&more.roles), ..more.clone() }),
         )));
     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use crate::limits::{IMPORT_ROWS_MAX, TREE_LEVELS_MAX};
 use crate::model::command::*;
 use crate::model::ids::*;
+use crate::model::mutation::Mutation;
 use crate::model::name::{Name, check_text, is_visible, shown};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::path;
@@ -29,6 +30,12 @@ pub struct RowFault {
 /// Returns every fault in a command's rows. Includes rows that would create something beside an object that they probably mean. Empty
 /// for commands without rows.
 pub fn faults(state: &State, command: &Command) -> Vec<RowFault> {
+    let mutation = Mutation::from(command);
+    let mutation = match mutation.without_proposal() {
+        Mutation::Schedule { scheduled, .. } => &scheduled.mutation,
+        other => other,
+    };
+    let Some(command) = mutation.command() else { return Vec::new() };
     let mut faults = match (command, command.org().and_then(|org| state.orgs.get(org))) {
         (Command::PutZones { mode, rows, .. }, Some(org)) => {
             zone_faults(org, *mode, rows, Blame::NearestRow)
@@ -47,9 +54,7 @@ pub fn faults(state: &State, command: &Command) -> Vec<RowFault> {
 /// Returns the faults for which a command is refused.
 pub(super) fn refused(state: &State, command: &Command) -> Vec<RowFault> {
     let Some(org) = command.org().and_then(|org| state.orgs.get(org)) else { return Vec::new() };
-    if let Some(new) = command.as_new_schedule() {
-        return refused(state, &new.command);
-    }
+
     match command {
         Command::PutZones { mode, rows, .. } => zone_faults(org, *mode, rows, Blame::FirstRow),
         Command::PutConcepts { mode, rows, .. } => {
@@ -60,62 +65,7 @@ pub(super) fn refused(state: &State, command: &Command) -> Vec<RowFault> {
         Command::PutEndpoints { mode, rows, .. } => endpoint_faults(state, org, *mode, rows),
         Command::PutAllocations { rows, .. } => allocation_faults(org, rows),
         Command::PutUsers { mode, rows, .. } => users::faults(state, org, *mode, rows),
-        // A proposal of a proposal is always refused.
-        Command::Propose { command, .. } if !matches!(**command, Command::Propose { .. }) => {
-            refused(state, command)
-        }
-        Command::InitCluster { .. }
-        | Command::CreateOrg { .. }
-        | Command::EditOrg { .. }
-        | Command::SetDefault { .. }
-        | Command::Suspend { .. }
-        | Command::Resume { .. }
-        | Command::CreateResource { .. }
-        | Command::Remove { .. }
-        | Command::CreateGroup { .. }
-        | Command::EditGroup { .. }
-        | Command::Allocate { .. }
-        | Command::DeactivateGroup { .. }
-        | Command::ReactivateGroup { .. }
-        | Command::SetStoresActive { .. }
-        | Command::MoveTill { .. }
-        | Command::CreateCredential { .. }
-        | Command::RevokeCredential { .. }
-        | Command::Revert { .. }
-        | Command::Apply { .. }
-        | Command::CreateScope { .. }
-        | Command::CreateEntity { .. }
-        | Command::CreateControl { .. }
-        | Command::EditControl { .. }
-        | Command::CreateUserGroup { .. }
-        | Command::EditUserGroup { .. }
-        | Command::AssignControls { .. }
-        | Command::AssignMembers { .. }
-        | Command::CreateSet { .. }
-        | Command::EditSet { .. }
-        | Command::AssignSets { .. }
-        | Command::AssignUserRoles { .. }
-        | Command::CreateRole { .. }
-        | Command::EditRole { .. }
-        | Command::CreateEndpointPrivilege { .. }
-        | Command::RegisterApplication { .. }
-        | Command::EditApplication { .. }
-        | Command::AssignRoles { .. }
-        | Command::RotateKey { .. }
-        | Command::EditSettings { .. }
-        | Command::PutIssuer { .. }
-        | Command::RemoveIssuer { .. }
-        | Command::BreakGlass { .. }
-        | Command::Invite { .. }
-        | Command::RedeemInvitation { .. }
-        | Command::SetPlatform { .. }
-        | Command::Tick { .. }
-        | Command::Propose { .. }
-        | Command::Approve { .. }
-        | Command::Decline { .. }
-        | Command::Withdraw { .. }
-        | Command::RestoreCluster { .. }
-        | Command::RetireNode { .. } => Vec::new(),
+        _without_rows => Vec::new(),
     }
 }
 

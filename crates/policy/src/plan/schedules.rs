@@ -9,51 +9,34 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::objects::few;
-use super::{Origin, Plan, org as org_of, planned, proposals};
+use super::{Origin, Plan, org as org_of, planned};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{
     SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, SCHEDULES_MAX,
     SCHEDULES_OF_ONE_MAX, TEXT_CHARS_MAX,
 };
-use crate::model::command::{Actor, Command, Envelope};
+use crate::model::codec;
+use crate::model::command::Actor;
 use crate::model::ids::{CredentialId, OrgCode, Tick};
 use crate::model::moment::moment;
+use crate::model::mutation::{Deferred, Mutation, Nesting, Operation, Submission};
 use crate::model::name::{Name, shown};
 use crate::model::not_found;
-use crate::model::object::{Credential, Object};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::Credential;
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Bounds;
-use crate::model::record::{Record, RecordId, RecordValue};
-use crate::model::schedule::{
-    Failure, NOT_DUE, NewSchedule, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus,
-};
+use crate::model::schedule::{Failure, NOT_DUE, Schedule, ScheduleId, ScheduleStatus};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Record, RecordId, RecordValue, Stored};
 
-pub(super) fn plan(
-    draft: &mut Draft<'_>,
-    envelope: &Envelope,
-    origin: Origin<'_>,
-    org: &OrgCode,
-    command: &ScheduleCommand,
-) -> Result<(), Rejection> {
-    let org = org_of(draft.state, org)?;
-    match command {
-        ScheduleCommand::Create(new) => {
-            create(draft, envelope, org, new, matches!(origin, Origin::Pending(_)))
-        }
-        ScheduleCommand::Cancel { id } => cancel(draft, envelope, org, *id),
-        ScheduleCommand::Run { id } => run(draft, envelope, org, *id),
-        ScheduleCommand::Fail { id, failure } => fail(draft, org, *id, failure),
-    }
-}
-
-/// What a command would do at its due time if the policy stayed as it is.
-pub(crate) fn outcome(
+/// What a mutation would do at its due time if the policy stayed as it is.
+pub(super) fn outcome(
     state: &State,
-    envelope: &Envelope,
-    new: &NewSchedule,
+    submission: Submission<'_>,
+    scheduled: &Mutation,
+    due: Tick,
 ) -> Result<Plan, Rejection> {
-    plan_scheduled(state, envelope, &new.command, new.due, Origin::Part)
+    plan_scheduled(state, submission.nested(scheduled), due, Origin::Scheduled)
 }
 
 /// Names the pending schedules of a credential that is being revoked.
@@ -74,22 +57,25 @@ pub(super) fn warn_of_revocation(draft: &mut Draft<'_>, credential: &Credential)
     draft.warn(format!("{effect}: {}", few(&ids)));
 }
 
-fn create(
+pub(super) fn create(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
-    org: &OrgState,
-    new: &NewSchedule,
-    approved: bool,
+    submission: Submission<'_>,
+    origin: Origin<'_>,
+    code: &OrgCode,
+    scheduled: &Deferred,
+    due: Tick,
+    time_zone: Option<&Arc<str>>,
 ) -> Result<(), Rejection> {
-    let (state, code) = (draft.state, &org.org.org);
-    let author = Viewer::of_actor(state, &envelope.actor).ok_or_else(|| not_found::org(code))?;
-    check_schedulable(code, &new.command)?;
-    check_time(new, draft.now())?;
+    let (state, org) = (draft.state, org_of(draft.state, code)?);
+    let approved = matches!(origin, Origin::Pending(_));
+    let author = Viewer::of_actor(state, submission.actor).ok_or_else(|| not_found::org(code))?;
+    check_schedulable(code, scheduled)?;
+    check_time(due, time_zone, draft.now())?;
     // An approval is also planned as the approver, whose credential is not needed later.
     if !approved {
-        check_credential_lasts(state, &author.credential, new.due)?;
+        check_credential_lasts(state, &author.credential, due)?;
     }
-    let plan = outcome(state, envelope, new)?;
+    let plan = outcome(state, submission, &scheduled.mutation, due)?;
     check_count(state, org, &author)?;
     if plan.changes.is_empty() {
         draft.warn("the change would have no effect on the current policy");
@@ -102,12 +88,12 @@ fn create(
     }
     let schedule = Schedule {
         id: ScheduleId(draft.new_meta().revision.0),
-        due: new.due,
-        time_zone: new.time_zone.clone(),
-        command: Arc::new(Command::clone(&new.command)),
+        due,
+        time_zone: time_zone.cloned(),
+        command: scheduled.sent.clone(),
         user: author.user().cloned(),
         credential: author.credential,
-        reason: envelope.reason.clone(),
+        reason: submission.reason.cloned(),
         approved,
         status: ScheduleStatus::Pending,
         failure: None,
@@ -117,19 +103,19 @@ fn create(
 }
 
 /// The author and owners can cancel a schedule, and so can whoever could make the change.
-fn cancel(
+pub(super) fn cancel(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
-    org: &OrgState,
+    submission: Submission<'_>,
+    code: &OrgCode,
     id: ScheduleId,
 ) -> Result<(), Rejection> {
-    let (state, code) = (draft.state, &org.org.org);
+    let (state, org) = (draft.state, org_of(draft.state, code)?);
     let object = RecordId::Schedule(id).object_id(code);
-    let viewer = Viewer::of_actor(state, &envelope.actor).filter(|it| visible(it, state, &object));
+    let viewer = Viewer::of_actor(state, submission.actor).filter(|it| visible(it, state, &object));
     let ((_, schedule), viewer) =
         org.records.schedule(id).zip(viewer).ok_or_else(|| unknown(id))?;
-    if !schedule.is_by(&viewer.kind) && !viewer.sees_all(state, code.as_str()) {
-        plan_scheduled(state, envelope, &schedule.command, draft.now(), Origin::Part).map_err(
+    if !schedule.is_made_by(&viewer.principal) && !viewer.sees_all(state, code.as_str()) {
+        outcome(state, submission, &Mutation::from(&*schedule.command), draft.now()).map_err(
             |why| {
                 let message = format!(
                     "only the author, an owner, or someone who can make the change can cancel \
@@ -147,36 +133,37 @@ fn cancel(
     Ok(())
 }
 
-fn run(
+pub(super) fn run(
     draft: &mut Draft<'_>,
-    envelope: &Envelope,
-    org: &OrgState,
+    submission: Submission<'_>,
+    code: &OrgCode,
     id: ScheduleId,
 ) -> Result<(), Rejection> {
+    let org = org_of(draft.state, code)?;
     let schedule = pending(org, id)?;
     // Time limits take effect first, because one of them may end the author's rights.
     if draft.now() < schedule.due || draft.state.flipping(draft.now()).next().is_some() {
         return Err(Rejection::with_code(NOT_DUE, format!("schedule {id} is not due yet")));
     }
-    let as_author = Envelope {
-        actor: Actor::Credential(schedule.credential.clone()),
-        reason: schedule.reason.clone(),
-        ..envelope.clone()
-    };
+    let mutation = codec::decode(&schedule.command, draft.state.cluster_version)?.mutation;
+    let (actor, reason) =
+        (&Actor::Credential(schedule.credential.clone()), schedule.reason.as_ref());
+    let as_author = Submission { actor, reason, ..submission.nested(&mutation) };
     // The organisation may have begun to require approval since the change was scheduled.
-    let origin = if schedule.approved { Origin::Part } else { Origin::Direct };
+    let origin = if schedule.approved { Origin::Scheduled } else { Origin::Direct };
     let state = with_current_sign_in(draft.state, &schedule.credential);
-    draft.take(plan_scheduled(&state, &as_author, &schedule.command, draft.now(), origin)?);
+    draft.take(plan_scheduled(&state, as_author, draft.now(), origin)?);
     put(draft, org, Schedule { status: ScheduleStatus::Done, ..schedule.clone() });
     Ok(())
 }
 
-fn fail(
+pub(super) fn fail(
     draft: &mut Draft<'_>,
-    org: &OrgState,
+    code: &OrgCode,
     id: ScheduleId,
     failure: &Failure,
 ) -> Result<(), Rejection> {
+    let org = org_of(draft.state, code)?;
     let message = failure.message.chars().take(TEXT_CHARS_MAX).collect::<String>().into();
     let failure = Some(Failure { code: failure.code.clone(), message });
     let schedule = pending(org, id)?.clone();
@@ -184,24 +171,21 @@ fn fail(
     Ok(())
 }
 
-/// Plans a scheduled command as the envelope's actor.
+/// Plans a scheduled mutation, and refuses results that cannot wait.
 fn plan_scheduled(
     state: &State,
-    envelope: &Envelope,
-    command: &Command,
+    submission: Submission<'_>,
     now: Tick,
     origin: Origin<'_>,
 ) -> Result<Plan, Rejection> {
-    let scheduled =
-        Envelope { reads: Vec::new(), job: None, command: command.clone(), ..envelope.clone() };
-    let plan = planned(state, &scheduled, now, origin)?;
-    let obstacle = |change: &Change| match (&change.before, &change.after) {
-        (None, Some(Object::Credential(_))) => Some("it creates a secret"),
-        (_, Some(Object::Override(_))) => Some("break-glass access is for emergencies"),
-        _ => change.is_record().then_some("it is not a change of the policy"),
+    let plan = planned(state, submission, now, origin)?;
+    let obstacle = |change: &Delta| match (&change.before, &change.after) {
+        (None, Some(Stored::Credential(_))) => Some("it creates a secret"),
+        (_, Some(Stored::Override(_))) => Some("break-glass access is for emergencies"),
+        _ => change.changes_record().then_some("it is not a change of the policy"),
     };
     match plan.changes.iter().find_map(obstacle) {
-        Some(why) => Err(not_schedulable(command, why)),
+        Some(why) => Err(not_schedulable(submission.mutation.operation().name, why)),
         None => Ok(plan),
     }
 }
@@ -216,24 +200,23 @@ fn with_current_sign_in<'a>(state: &'a State, id: &CredentialId) -> Cow<'a, Stat
     let bounds = Bounds { not_before: None, not_after: Some(Tick(u64::MAX)) };
     let current = Credential { revoked: false, bounds, ..Credential::clone(sign_in) };
     let mut state = state.clone();
-    state.put(&Object::Credential(Arc::new(current)));
+    state.put(&Stored::Credential(Arc::new(current)));
     Cow::Owned(state)
 }
 
-fn check_schedulable(org: &OrgCode, command: &Command) -> Result<(), Rejection> {
-    if let Some(other) = command.org().filter(|other| *other != org) {
-        return Err(not_found::org(other));
+fn check_schedulable(own: &OrgCode, scheduled: &Deferred) -> Result<(), Rejection> {
+    let Operation { name, org, nesting, .. } = scheduled.mutation.operation();
+    match (org, nesting) {
+        (Some(org), _) if org != own => return Err(not_found::org(org)),
+        (None, _) | (_, Nesting::Nothing) => {
+            return Err(not_schedulable(name, "it is not a change of the policy"));
+        }
+        (_, Nesting::Proposal) => {
+            return Err(not_schedulable(name, "it needs its own entry in the audit log"));
+        }
+        (_, Nesting::Schedule | Nesting::Compound) => {}
     }
-    if command.as_schedule_command().is_some()
-        || command.split_idempotency().is_some()
-        || proposals::proposable(org, command).is_err()
-    {
-        return Err(not_schedulable(command, "it is not a change of the policy"));
-    }
-    if matches!(command, Command::Revert { .. }) || command.as_erasure().is_some() {
-        return Err(not_schedulable(command, "it needs its own entry in the audit log"));
-    }
-    let bytes = serde_json::to_vec(command).map_or(usize::MAX, |json| json.len());
+    let bytes = serde_json::to_vec(&scheduled.sent).map_or(usize::MAX, |json| json.len());
     if bytes > SCHEDULE_BYTES_MAX {
         let message = format!(
             "the change has {bytes} bytes, but the maximum for a scheduled change is \
@@ -244,19 +227,19 @@ fn check_schedulable(org: &OrgCode, command: &Command) -> Result<(), Rejection> 
     Ok(())
 }
 
-fn check_time(new: &NewSchedule, now: Tick) -> Result<(), Rejection> {
-    if let Some(zone) = new.time_zone.as_deref().filter(|zone| zone.parse::<Name>().is_err()) {
+fn check_time(due: Tick, time_zone: Option<&Arc<str>>, now: Tick) -> Result<(), Rejection> {
+    if let Some(zone) = time_zone.filter(|zone| zone.parse::<Name>().is_err()) {
         let message =
             format!("invalid time zone `{}`: use a name such as `Europe/London`", shown(zone));
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
     let latest = Tick(now.0.saturating_add(SCHEDULE_AHEAD_MS_MAX));
-    if now < new.due && new.due <= latest {
+    if now < due && due <= latest {
         return Ok(());
     }
     let message = format!(
         "cannot schedule a change for {}: choose a time between {} and {}",
-        moment(new.due),
+        moment(due),
         moment(now),
         moment(latest)
     );
@@ -283,7 +266,7 @@ fn check_count(state: &State, org: &OrgState, author: &Viewer) -> Result<(), Rej
     let (who, max) = if open().count() >= SCHEDULES_MAX {
         ("the organisation already has", SCHEDULES_MAX)
     } else if is_limited
-        && open().filter(|it| it.is_by(&author.kind)).count() >= SCHEDULES_OF_ONE_MAX
+        && open().filter(|it| it.is_made_by(&author.principal)).count() >= SCHEDULES_OF_ONE_MAX
     {
         ("you already have", SCHEDULES_OF_ONE_MAX)
     } else {
@@ -309,7 +292,7 @@ fn pending(org: &OrgState, id: ScheduleId) -> Result<&Schedule, Rejection> {
 fn put(draft: &mut Draft<'_>, org: &OrgState, schedule: Schedule) {
     let (org, value, meta) =
         (org.org.org.clone(), RecordValue::Schedule(schedule), draft.new_meta());
-    draft.put(Record { org, value, meta }.to_object());
+    draft.put(Record { org, value, meta }.into());
 }
 
 fn unknown(id: ScheduleId) -> Rejection {
@@ -328,8 +311,7 @@ fn finished(org: &OrgState, schedule: &Schedule) -> Rejection {
     Rejection::with_code("schedule_finished", message)
 }
 
-fn not_schedulable(command: &Command, why: &str) -> Rejection {
-    let message =
-        format!("`{}` cannot be scheduled, because {why}: submit it directly", command.name());
+fn not_schedulable(name: &str, why: &str) -> Rejection {
+    let message = format!("`{name}` cannot be scheduled, because {why}: submit it directly");
     Rejection::new(RejectionCode::WrongKind, message)
 }

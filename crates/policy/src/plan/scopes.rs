@@ -10,10 +10,11 @@ use super::org as org_of;
 use crate::model::ids::*;
 use crate::model::name::Name;
 use crate::model::object::*;
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::platform::{Platform, ScopeLevel};
 use crate::model::scopes::{canonical, find, generated};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
 
 /// The other spellings of the ends of generated scopes (AC-13).
 const ALIASES: [&str; 2] = ["_read_own", "_manage_own"];
@@ -35,7 +36,7 @@ pub(super) fn create(
         own,
         meta: draft.new_meta(),
     };
-    draft.put(Object::Scope(Arc::new(scope)));
+    draft.put(Stored::Scope(Arc::new(scope)));
     Ok(())
 }
 
@@ -64,7 +65,7 @@ pub(super) fn create_entity(
             format!("entity `{id}` already exists"),
         ));
     }
-    draft.put(Object::Entity(Arc::new(Entity {
+    draft.put(Stored::Entity(Arc::new(Entity {
         org: org.clone(),
         id: id.clone(),
         name: name.clone(),
@@ -113,10 +114,10 @@ fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Resu
 ///
 /// A scope that the platform has dropped stays in controls and applications without effect (AC-10). Creating it again would give
 /// it to all who have them.
-pub(super) fn validate_use(org: Transition<'_>, changes: &[Change]) -> Result<(), Rejection> {
-    let scopes_of = |object: &Option<Object>| match object {
-        Some(Object::Scope(scope)) => vec![scope.id.clone()],
-        Some(Object::Entity(entity)) => of_entity(&entity.id),
+pub(super) fn validate_use(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
+    let scopes_of = |object: &Option<Stored>| match object {
+        Some(Stored::Scope(scope)) => vec![scope.id.clone()],
+        Some(Stored::Entity(entity)) => of_entity(&entity.id),
         _ => Vec::new(),
     };
     let gone: BTreeSet<_> = changes

@@ -21,6 +21,7 @@ use crate::model::permission::{Actions, ModuleGrant, Permission};
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
 use crate::model::state::{OrgState, SET, State};
+use crate::model::stored::Stored;
 use crate::model::temporary_places::lasts_for;
 
 /// The set that a reference means: the org's own or a standard one.
@@ -92,7 +93,7 @@ pub(super) fn create(
         grants: Arc::new(merged(&base, grants)),
         meta: draft.new_meta(),
     };
-    draft.put(Object::Set(Arc::new(set)));
+    draft.put(Stored::Set(Arc::new(set)));
     Ok(())
 }
 
@@ -113,7 +114,7 @@ pub(super) fn edit(
     set.name = name.unwrap_or(&set.name).clone();
     set.description = description.unwrap_or(&set.description).clone();
     set.grants = Arc::new(merged(&set.grants, grants));
-    draft.put(Object::Set(Arc::new(set)));
+    draft.put(Stored::Set(Arc::new(set)));
     Ok(())
 }
 
@@ -217,7 +218,7 @@ pub(super) fn remove(
     {
         let mut more = user.more().clone();
         more.sets.retain(|grant| grant.set != *id);
-        draft.put(Object::User(Arc::new(user.with_more(more))));
+        draft.put(Stored::User(Arc::new(user.with_more(more))));
     }
     Ok(())
 }
@@ -250,7 +251,7 @@ pub(super) fn assign(
             (Verb::Remove, Err(_)) => {}
         }
     }
-    draft.put(Object::User(Arc::new(record.with_more(more))));
+    draft.put(Stored::User(Arc::new(record.with_more(more))));
     Ok(())
 }
 
@@ -266,7 +267,7 @@ pub(super) fn add_within_reach(
     let mut more = record.more().clone();
     more.sets = reassigned(draft, org, &holder, &more.sets, Verb::Add, sets)?;
     warn_of_owner(draft, record);
-    draft.put(Object::User(Arc::new(record.with_more(more))));
+    draft.put(Stored::User(Arc::new(record.with_more(more))));
     Ok(())
 }
 

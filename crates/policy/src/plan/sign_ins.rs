@@ -5,17 +5,16 @@ use std::sync::Arc;
 use super::draft::Draft;
 use super::{credentials, org as org_of, users};
 use crate::limits::{LEEWAY_S_MAX, SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
-use crate::model::command::{Actor, Extended};
+use crate::model::command::Actor;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use crate::model::name::Name;
 use crate::model::not_found;
-use crate::model::object::{Credential, CredentialKind, Object, Secret};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::{Credential, CredentialKind, Secret};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Bounds;
 use crate::model::sign_in::*;
 use crate::model::state::State;
-use crate::model::version::ClusterVersion;
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,
@@ -148,26 +147,18 @@ fn accept(
 }
 
 fn put_credential(draft: &mut Draft<'_>, credential: Credential) {
-    draft.put(Object::Credential(Arc::new(credential)));
+    draft.put(Stored::Credential(Arc::new(credential)));
 }
 
 fn put_record(draft: &mut Draft<'_>, org: &OrgCode, id: CredentialId, record: SignInRecord) {
     let (target, value) = (ObjectId::Credential(id), AttachmentValue::SignIn(record));
     let attachment = Attachment { org: org.clone(), target, value, meta: draft.new_meta() };
-    draft.put(attachment.to_object());
+    draft.put(attachment.into());
 }
 
 /// Keeps other commands from forging or removing the record of a sign-in.
-pub(super) fn check_records_unchanged(
-    draft: &Draft<'_>,
-    extended: Option<&Extended>,
-) -> Result<(), Rejection> {
-    if draft.state.cluster_version < ClusterVersion::V2
-        || matches!(extended, Some(Extended::SignIn(_)))
-    {
-        return Ok(());
-    }
-    let attachments = draft.changes().iter().filter_map(Change::as_attachment);
+pub(super) fn check_records_unchanged(draft: &Draft<'_>) -> Result<(), Rejection> {
+    let attachments = draft.changes().iter().filter_map(Delta::attachment_key);
     let targets = attachments.filter(|(kind, _)| *kind == AttachmentKind::SignIn);
     let message = "a sign-in cannot be edited: revoke its credential instead";
     Rejection::new(RejectionCode::Forbidden, message).if_any(targets.map(|(_, target)| target))
@@ -178,8 +169,8 @@ pub(super) fn check_records_unchanged(
 pub(super) fn check_no_own_credential(draft: &Draft<'_>, actor: &Actor) -> Result<(), Rejection> {
     let Some(own) = sign_in_of_actor(draft.state, actor) else { return Ok(()) };
     let holder = own.kind.holder();
-    let is_for_holder = |change: &Change| match (&change.before, &change.after) {
-        (None, Some(Object::Credential(new))) => new.kind.holder() == holder,
+    let is_for_holder = |change: &Delta| match (&change.before, &change.after) {
+        (None, Some(Stored::Credential(new))) => new.kind.holder() == holder,
         _other => false,
     };
     if !draft.changes().iter().any(is_for_holder) {
@@ -199,11 +190,7 @@ pub(super) fn warn_of_own_end(state: &State, after: &State, actor: &Actor) -> Op
 
 /// The side effects of ending a sign-in. They replace the usual warnings, which name objects that
 /// the user may not see.
-pub(super) fn warnings(
-    state: &State,
-    command: &SignInCommand,
-    changes: &[Change],
-) -> Vec<Arc<str>> {
+pub(super) fn warnings(state: &State, command: &SignInCommand, changes: &[Delta]) -> Vec<Arc<str>> {
     let (SignInCommand::End { secret }, [_, others @ ..]) = (command, changes) else {
         return Vec::new();
     };

@@ -8,24 +8,24 @@ use super::law::Transition;
 use super::objects::few;
 use super::users;
 use crate::limits::PLACES_REWRITTEN_MAX;
-use crate::model::attachment::AttachmentKind;
-use crate::model::command::{Command, PutMode, UserRow};
+use crate::model::codec::IdKind;
+use crate::model::command::{PutMode, UserRow};
 use crate::model::ids::{ObjectId, OrgCode, Tick, UserId};
-use crate::model::object::{Object, User, UserType};
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::object::{User, UserType};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{AttachmentKind, Delta, Stored};
 use crate::model::temporary_places::{
-    TemporaryPlace, attachment_id, from_object, permanent, settled, to_object, user_of,
+    TemporaryPlace, attachment_id, permanent, settled, stored_places, to_stored, user_of,
 };
-use crate::model::version::ClusterVersion;
 
 /// A user with their temporary places, as a plan leaves them.
 pub(super) type Settled = (User, Vec<TemporaryPlace>);
 
 /// Stores a user's temporary places. [`follow`] then updates the user's own places.
 pub(super) fn put(draft: &mut Draft<'_>, user: &User, temporary: Vec<TemporaryPlace>) {
-    match to_object(user, temporary, draft.new_meta()) {
+    match to_stored(user, temporary, draft.new_meta()) {
         Some(object) => draft.put(object),
         None => draft.remove(&attachment_id(&user.org, &user.id)),
     }
@@ -54,18 +54,14 @@ pub(super) fn apply_rows(draft: &mut Draft<'_>, org: &OrgState, mode: PutMode, r
 }
 
 /// Completes any plan: settles each user whose assignments, places or temporary places it changes.
-pub(super) fn follow(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejection> {
+pub(super) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
     let state = draft.state;
-    // A tick settles users at the time that it advances to.
-    if state.cluster_version < ClusterVersion::V2 || matches!(command, Command::Tick { .. }) {
-        return Ok(());
-    }
     let removed: BTreeSet<ObjectId> = draft.changes().iter().filter_map(removed_place).collect();
     let affected = affected_users(state, draft.changes(), &removed);
     if affected.is_empty() {
         return Ok(());
     }
-    let planned: BTreeMap<ObjectId, Option<&Object>> =
+    let planned: BTreeMap<ObjectId, Option<&Stored>> =
         draft.changes().iter().filter_map(|it| Some((it.id()?, it.after.as_ref()))).collect();
     let (mut results, mut made_permanent) = (BTreeMap::new(), BTreeSet::new());
     for (code, id) in affected {
@@ -74,12 +70,12 @@ pub(super) fn follow(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rej
             (ObjectId::User(code.clone(), id.clone()), attachment_id(&code, &id));
         let old = org.users.get(&id);
         let user = match (planned.get(&user_id), old) {
-            (Some(Some(Object::User(user))), _) | (None, Some(user)) => user,
+            (Some(Some(Stored::User(user))), _) | (None, Some(user)) => user,
             _removed => continue,
         };
         let had = org.temporary_places(&id);
         let mut temporary = match (planned.get(&stored_id), old) {
-            (Some(object), _) => from_object(*object),
+            (Some(object), _) => stored_places(*object).to_vec(),
             (None, Some(old)) => without_added_places(had, old, user, state.clock),
             (None, None) => Vec::new(),
         };
@@ -95,8 +91,8 @@ pub(super) fn follow(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rej
         made_permanent.extend(promoted.map(|it| describe(&id, &it.place)));
 
         let (user, temporary) = settled(user, &temporary, state.clock);
-        results.insert(stored_id, to_object(&user, temporary, draft.new_meta()));
-        results.insert(user_id, Some(Object::User(Arc::new(user))));
+        results.insert(stored_id, to_stored(&user, temporary, draft.new_meta()));
+        results.insert(user_id, Some(Stored::User(Arc::new(user))));
     }
     draft.rewrite(results);
     warn(draft, "this change makes temporary places permanent", &made_permanent);
@@ -112,8 +108,10 @@ pub(super) fn due(
     users_max: usize,
 ) -> (Vec<Settled>, bool) {
     let (mut all, mut places) = (Vec::new(), 0);
-    for (kind, target) in flipping.iter().filter_map(|id| id.as_attachment()) {
-        let (AttachmentKind::TemporaryPlaces, ObjectId::User(code, id)) = (kind, &target) else {
+    for id in flipping {
+        let IdKind::Attachment(AttachmentKind::TemporaryPlaces, ObjectId::User(code, id)) =
+            &id.classify()
+        else {
             continue;
         };
         let Some(org) = state.orgs.get(code) else { continue };
@@ -148,14 +146,14 @@ pub(super) fn validate(
 /// The users who have or get temporary places, and whom the changes concern.
 fn affected_users(
     state: &State,
-    changes: &[Change],
+    changes: &[Delta],
     removed: &BTreeSet<ObjectId>,
 ) -> BTreeSet<(OrgCode, UserId)> {
     let mut all = BTreeSet::new();
     for object in changes.iter().filter_map(|it| it.after.as_ref().or(it.before.as_ref())) {
         let Some(org) = object.org().and_then(|code| state.orgs.get(code)) else { continue };
         let user = match object {
-            Object::User(user) if !org.temporary_places(&user.id).is_empty() => {
+            Stored::User(user) if !org.temporary_places(&user.id).is_empty() => {
                 Some(user.id.clone())
             }
             other => user_of(other),
@@ -176,9 +174,9 @@ fn affected_users(
     all
 }
 
-fn removed_place(change: &Change) -> Option<ObjectId> {
+fn removed_place(change: &Delta) -> Option<ObjectId> {
     match (&change.before, &change.after) {
-        (Some(Object::Zone(_) | Object::Concept(_) | Object::Store(_)), None) => change.id(),
+        (Some(Stored::Zone(_) | Stored::Concept(_) | Stored::Store(_)), None) => change.id(),
         _other => None,
     }
 }

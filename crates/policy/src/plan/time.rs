@@ -14,6 +14,7 @@ use crate::model::ids::*;
 use crate::model::moment::moment;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::stored::Stored;
 use crate::model::version::ClusterVersion;
 
 /// Whether a request comes from the future: its sender's clock is further ahead than clocks may differ.
@@ -33,10 +34,10 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     }
     // Other objects compare their time limits with the clock, so only break-glass allocations,
     // proposals and users with temporary places need a change.
-    let mut expired: Vec<Object> = flipping.iter().filter_map(|id| draft.state.get(id)).collect();
+    let mut expired: Vec<Stored> = flipping.iter().filter_map(|id| draft.state.get(id)).collect();
     expired.retain(|object| match object {
-        Object::Override(allocation) => allocation.until <= to,
-        Object::Proposal(proposal) => proposal.until <= to,
+        Stored::Override(allocation) => allocation.until <= to,
+        Stored::Proposal(proposal) => proposal.until <= to,
         _other => false,
     });
     let room = TICK_EXPIRIES_MAX.saturating_sub(expired.len());
@@ -46,17 +47,17 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     if draft.state.cluster_version >= ClusterVersion::V2 && is_too_large {
         expired.truncate(TICK_EXPIRIES_MAX);
     } else {
-        draft.put(Object::Clock(Arc::new(Clock { tick: to, meta: draft.new_meta() })));
+        draft.put(Stored::Clock(Arc::new(Clock { tick: to, meta: draft.new_meta() })));
     }
     for object in expired {
-        if let Object::Override(allocation) = &object {
+        if let Stored::Override(allocation) = &object {
             put_back(draft, allocation);
         }
         draft.remove(&object.id());
     }
     for (user, temporary) in users {
         temporary_places::put(draft, &user, temporary);
-        draft.put(Object::User(Arc::new(user)));
+        draft.put(Stored::User(Arc::new(user)));
     }
 }
 
@@ -69,7 +70,7 @@ fn put_back(draft: &mut Draft<'_>, ended: &Override) {
         return;
     };
     let (group, observe) = org.group_after_break_glass(store);
-    draft.put(Object::Store(Arc::new(Store { group, observe, ..(**store).clone() })));
+    draft.put(Stored::Store(Arc::new(Store { group, observe, ..(**store).clone() })));
 }
 
 /// Allocates a group to stores at once, for a while and for a reason.
@@ -133,12 +134,12 @@ pub(super) fn break_glass(
             until,
             meta: draft.new_meta(),
         };
-        draft.put(Object::Store(Arc::new(Store {
+        draft.put(Stored::Store(Arc::new(Store {
             group: Some(group.clone()),
             observe: false,
             ..(**store).clone()
         })));
-        draft.put(Object::Override(Arc::new(record)));
+        draft.put(Stored::Override(Arc::new(record)));
     }
     draft.warn(format!(
         "access group `{group}` expires automatically after {} minutes",

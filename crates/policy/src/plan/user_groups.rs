@@ -21,6 +21,7 @@ use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
 use crate::model::scopes::tighter;
 use crate::model::state::{OrgState, State, USER_GROUP};
+use crate::model::stored::Stored;
 
 pub(super) fn known<'a>(
     org: &'a OrgState,
@@ -51,7 +52,7 @@ pub(super) fn create(
         meta: draft.new_meta(),
     };
     let id = group.id.clone();
-    draft.put(Object::UserGroup(Arc::new(group)));
+    draft.put(Stored::UserGroup(Arc::new(group)));
     Ok(id)
 }
 
@@ -66,7 +67,7 @@ pub(super) fn edit(
     let mut group = (**known(state, reference)?).clone();
     group.name = name.unwrap_or(&group.name).clone();
     group.description = description.unwrap_or(&group.description).clone();
-    draft.put(Object::UserGroup(Arc::new(group)));
+    draft.put(Stored::UserGroup(Arc::new(group)));
     Ok(())
 }
 
@@ -135,7 +136,7 @@ pub(super) fn assign_controls(
         }
         Verb::Remove => all.retain(|control, _| !given.contains_key(control)),
     }
-    draft.put(Object::UserGroup(Arc::new(UserGroup {
+    draft.put(Stored::UserGroup(Arc::new(UserGroup {
         controls: Arc::new(all.into_values().collect()),
         ..(**group).clone()
     })));
@@ -352,13 +353,13 @@ pub(super) fn join(draft: &mut Draft<'_>, user: &User, group: &UserGroupId, boun
     more.groups.retain(|membership| membership.group != *group);
     more.groups.push(Membership { group: group.clone(), bounds });
     more.groups.sort();
-    draft.put(Object::User(Arc::new(user.with_more(more))));
+    draft.put(Stored::User(Arc::new(user.with_more(more))));
 }
 
 pub(super) fn remove_member(draft: &mut Draft<'_>, user: &User, group: &UserGroupId) {
     let mut more = user.more().clone();
     more.groups.retain(|membership| membership.group != *group);
-    draft.put(Object::User(Arc::new(user.with_more(more))));
+    draft.put(Stored::User(Arc::new(user.with_more(more))));
 }
 
 /// Removes a group. A group with members needs `force`, which also ends the memberships in the same entry (AC-21).

@@ -16,6 +16,7 @@ use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::Stored;
 
 pub(super) fn put(
     draft: &mut Draft<'_>,
@@ -49,7 +50,7 @@ pub(super) fn put(
             meta: draft.new_meta(),
             more: None,
         };
-        draft.put(Object::User(Arc::new(blank.with_more(more))));
+        draft.put(Stored::User(Arc::new(blank.with_more(more))));
     }
     temporary_places::apply_rows(draft, state, mode, rows);
     Ok(())
@@ -87,7 +88,7 @@ pub(super) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserId) -> Resul
         return Err(not_found::user(id));
     }
     for credential in draft.state.credentials_of(ObjectId::User(org.clone(), id.clone())) {
-        draft.put(Object::Credential(Arc::new(Credential {
+        draft.put(Stored::Credential(Arc::new(Credential {
             revoked: true,
             ..(**credential).clone()
         })));
@@ -302,7 +303,7 @@ pub(super) fn edit_settings(
     settings.least_privilege_registration =
         least_privilege_registration.unwrap_or(settings.least_privilege_registration);
     settings.approval_required = approval_required.unwrap_or(settings.approval_required);
-    draft.put(Object::Settings(Arc::new(settings)));
+    draft.put(Stored::Settings(Arc::new(settings)));
     Ok(())
 }
 
@@ -345,7 +346,7 @@ pub(super) fn invite(
         draft.state.credentials_of(kind.holder()).filter(|one| credentials::is_open_invitation(one))
     {
         draft
-            .put(Object::Credential(Arc::new(Credential { revoked: true, ..(**earlier).clone() })));
+            .put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**earlier).clone() })));
     }
     credentials::put(draft, id, &record.name, &kind, secret, bounds)
 }
@@ -384,6 +385,6 @@ pub(super) fn redeem(
     let CredentialKind::Invitation { org, user } = &invitation.kind else { return Err(not_one()) };
     let kind = CredentialKind::User { org: org.clone(), user: user.clone() };
     credentials::put(draft, id, label, &kind, secret, Bounds::ALWAYS)?;
-    draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..(**invitation).clone() })));
+    draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**invitation).clone() })));
     Ok(())
 }

@@ -9,9 +9,11 @@ use crate::authority::authorize::may_somewhere;
 use crate::authority::delegation::Giver;
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible};
-use crate::model::command::{Command, Extended, PutMode, StoreRow, UserRow, Verb, ZoneRow};
+use crate::model::command::{Command, PutMode, StoreRow, UserRow, Verb, ZoneRow};
+use crate::model::credential::Principal;
 use crate::model::group_sets::AssignGroupSets;
 use crate::model::ids::{ObjectId, UserId};
+use crate::model::mutation::Mutation;
 use crate::model::name::Name;
 use crate::model::object::{ApplicationType, CredentialKind, Secret};
 use crate::model::place::Place;
@@ -111,13 +113,14 @@ impl Abilities {
 
 /// Returns the abilities of a viewer.
 pub fn abilities(state: &State, viewer: &Viewer) -> Abilities {
-    if viewer.kind == CredentialKind::Operator {
+    if viewer.principal == Principal::Operator {
         return Abilities::default();
     }
     let rights = viewer.powers(state);
     let is_allowed = |ability: Ability| {
         rights.is_some_and(|rights| {
-            sample_command(&rights, ability).is_some_and(|command| may_somewhere(&rights, &command))
+            sample_command(&rights, ability)
+                .is_some_and(|command| may_somewhere(&rights, &Mutation::from(&command)))
         })
     };
     let refused = Ability::ALL.iter().filter(|ability| !is_allowed(**ability));
@@ -262,7 +265,7 @@ fn sample_command(rights: &AdminRights<'_>, ability: Ability) -> Option<Command>
         },
         Ability::AssignGroupSets => {
             let request = AssignGroupSets { group: id.into(), verb: Verb::Add, sets: Vec::new() };
-            Extended::AssignGroupSets(request).into_command(&org)
+            Mutation::AssignGroupSets { org, request }.into_command()
         }
         Ability::CreateUser => put_user(org, id.parse().ok()?),
         Ability::EditUser => put_user(org, me),

@@ -4,21 +4,20 @@
 use std::collections::BTreeSet;
 
 use crate::authority::visibility::{Viewer, visible};
-use crate::model::attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::object::{CredentialKind, Object};
-use crate::model::outcome::Change;
+use crate::model::object::CredentialKind;
 use crate::model::state::State;
+use crate::model::stored::{Attachment, AttachmentKind, Delta, Stored};
 
 /// The kinds of attachment that an object can have.
-pub fn kinds_of(object: &Object) -> Vec<AttachmentKind> {
-    if let Object::Credential(credential) = object
+pub fn kinds_of(object: &Stored) -> Vec<AttachmentKind> {
+    if let Stored::Credential(credential) = object
         && !matches!(credential.kind, CredentialKind::EnforcementPoint { .. })
     {
         return Vec::new();
     }
     let id = object.id();
-    AttachmentKind::ALL.into_iter().filter(|kind| kind.applies_to(&id)).collect()
+    AttachmentKind::ALL.iter().copied().filter(|kind| kind.applies_to(&id)).collect()
 }
 
 /// The IDs under which the attachments of an object are stored, whether or not it has any.
@@ -28,7 +27,7 @@ pub fn attachment_ids(state: &State, target: &ObjectId) -> Vec<ObjectId> {
         other => other.org(),
     };
     let Some(org) = org else { return Vec::new() };
-    let kinds = AttachmentKind::ALL.into_iter().filter(|kind| kind.applies_to(target));
+    let kinds = AttachmentKind::ALL.iter().copied().filter(|kind| kind.applies_to(target));
     kinds.map(|kind| kind.id(org, target)).collect()
 }
 
@@ -58,63 +57,19 @@ pub fn visible_attachments(
 }
 
 /// The object that a change is about: the changed object, or the target of a changed attachment.
-pub fn changed_object(change: &Change) -> Option<ObjectId> {
-    change.as_attachment().map(|(_, target)| target).or_else(|| change.id())
+pub fn changed_object(change: &Delta) -> Option<ObjectId> {
+    change.id().map(ObjectId::subject)
 }
 
-/// The objects that changes are about, each once and in their order.
-pub fn changed_objects(changes: &[Change]) -> Vec<ObjectId> {
+/// The [subjects](ObjectId::subject) of some IDs, each once and in their order.
+pub fn subjects(ids: impl IntoIterator<Item = ObjectId>) -> Vec<ObjectId> {
     let mut seen = BTreeSet::new();
-    changes.iter().filter_map(changed_object).filter(|id| seen.insert(id.clone())).collect()
-}
-
-/// Describes an edit as an instruction, given a name for its target.
-pub fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
-    match edit {
-        AttachmentEdit::Set { value, .. } => match value {
-            AttachmentValue::ExternalId(id) => format!("set the external ID of {target} to {id}"),
-            AttachmentValue::ServiceAccount => format!("make {target} a service account"),
-            AttachmentValue::ActionTable(_) => format!("set the action table of {target}"),
-            AttachmentValue::PermissionSets(_) => {
-                format!("replace the permission sets of {target}")
-            }
-            AttachmentValue::Labels(_) => format!("replace the labels of {target}"),
-            AttachmentValue::TemporaryPlaces(_) => {
-                format!("replace the temporary places of {target}")
-            }
-            AttachmentValue::SignIn(_) => format!("make {target} a sign-in"),
-            AttachmentValue::SearchRight => format!("allow {target} to search"),
-            AttachmentValue::Directory(_) => format!("set the places for new users of {target}"),
-            AttachmentValue::Link(link) => format!("link {target} to directory {}", link.directory),
-            AttachmentValue::IssuerOptions(_) => "set the options of all issuers".to_owned(),
-        },
-        AttachmentEdit::Issuer { issuer, .. } => format!("set the options of issuer {issuer}"),
-        AttachmentEdit::Labels { edits, .. } => match Vec::from_iter(edits).as_slice() {
-            [(key, Some(value))] => format!("label {target} with {key}={value}"),
-            [(key, None)] => format!("remove the label {key} from {target}"),
-            _several => format!("change {} labels of {target}", edits.len()),
-        },
-        AttachmentEdit::Clear { kind, .. } => match kind {
-            AttachmentKind::ExternalId => format!("clear the external ID of {target}"),
-            AttachmentKind::ServiceAccount => format!("make {target} a personal account"),
-            AttachmentKind::ActionTable => format!("clear the action table of {target}"),
-            AttachmentKind::PermissionSets => format!("remove all permission sets of {target}"),
-            AttachmentKind::Labels => format!("remove all labels of {target}"),
-            AttachmentKind::TemporaryPlaces => {
-                format!("make the temporary places of {target} permanent")
-            }
-            AttachmentKind::SignIn => format!("make {target} an ordinary credential"),
-            AttachmentKind::SearchRight => format!("forbid {target} to search"),
-            AttachmentKind::Directory => format!("clear the directory settings of {target}"),
-            AttachmentKind::Link => format!("unlink {target} from its directory"),
-            AttachmentKind::IssuerOptions => "clear the options of all issuers".to_owned(),
-        },
-    }
+    ids.into_iter().map(ObjectId::subject).filter(|id| seen.insert(id.clone())).collect()
 }
 
 /// Describes what a change did to an attachment, as the words before and after its target's name.
-pub(super) fn describe_change(change: &Change) -> Option<(&'static str, &'static str)> {
-    Some(match (change.as_attachment()?.0, change.after.is_some()) {
+pub(super) fn describe_change(change: &Delta) -> Option<(&'static str, &'static str)> {
+    Some(match (change.attachment_key()?.0, change.after.is_some()) {
         (AttachmentKind::ExternalId, true) => ("set the external ID of", ""),
         (AttachmentKind::ExternalId, false) => ("cleared the external ID of", ""),
         (AttachmentKind::ServiceAccount, true) => ("set the account type of", " to service"),

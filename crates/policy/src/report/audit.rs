@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::model::command::{Actor, Command};
+use crate::model::command::Actor;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision, UserId};
 use crate::model::name::fold;
-use crate::model::object::{CredentialKind, Meta, Object};
-use crate::model::outcome::{AuditRow, Change};
+use crate::model::object::{CredentialKind, Meta};
+use crate::model::outcome::AuditRow;
 use crate::model::state::State;
-use crate::plan::inverse;
+use crate::model::stored::{Delta, Stored};
+use crate::plan::inverse_changes;
 
 pub use crate::plan::undoes;
 
@@ -76,22 +77,22 @@ pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec
 /// Returns whether an entry restored everything that another one had changed. That it names the other as undone is its
 /// author's word.
 pub fn restores(by: &AuditRow, of: &AuditRow) -> bool {
-    let content = |object: Option<&Object>| {
+    let content = |object: Option<&Stored>| {
         object.cloned().map(|mut object| {
             *object.meta_mut() = Meta::default();
             object
         })
     };
-    let mut made: BTreeMap<ObjectId, Vec<&Change>> = BTreeMap::new();
+    let mut made: BTreeMap<ObjectId, Vec<&Delta>> = BTreeMap::new();
     for (id, change) in by.changes.iter().filter_map(|change| Some((change.id()?, change))) {
         made.entry(id).or_default().push(change);
     }
-    let is_restored = |change: &Change| {
+    let is_restored = |change: &Delta| {
         let (id, wanted) = (change.id(), content(change.after.as_ref()));
         id.and_then(|id| made.get(&id))
             .is_some_and(|made| made.iter().any(|made| content(made.after.as_ref()) == wanted))
     };
-    matches!(inverse(of), Command::Revert { changes, .. } if changes.iter().all(is_restored))
+    inverse_changes(of).iter().all(is_restored)
 }
 
 /// Returns the later entry that undid this one, if that undo hasn't been undone itself. `undoing` lists the entries that

@@ -1,10 +1,8 @@
-//! Summarizes an organisation's directories, and describes the commands that manage them.
+//! Summarizes an organisation's directories.
 
 use serde::{Deserialize, Serialize};
 
 use super::impact::counted;
-use crate::model::attachment::{AttachmentEdit, AttachmentKind, AttachmentValue};
-use crate::model::command::{Command, Compound};
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::{ApplicationId, CredentialId, ObjectId, Tick};
 use crate::model::name::Name;
@@ -54,39 +52,6 @@ pub fn managed_fields(link: &Link) -> &'static [&'static str] {
 pub fn directories(state: &State, org: &OrgState) -> Vec<DirectorySummary> {
     let all = org.directories();
     all.map(|(application, directory)| summarize(state, org, application, directory)).collect()
-}
-
-/// Describes the creation of a directory, or a change of nothing but links, as an instruction.
-/// `name` names an object. Returns `None` for any other change.
-pub fn describe_compound(
-    compound: &Compound,
-    name: impl Fn(&ObjectId) -> String,
-) -> Option<String> {
-    let edits = &compound.attachments;
-    let first = edits.first()?;
-    match (compound.commands.as_slice(), first.kind()) {
-        ([Command::RegisterApplication { name, .. }], AttachmentKind::Directory) => {
-            (edits.len() == 1).then(|| format!("create directory {name}"))
-        }
-        ([], AttachmentKind::Link) => {
-            let directory = |edit: &AttachmentEdit| match edit {
-                AttachmentEdit::Set { value: AttachmentValue::Link(link), .. } => {
-                    Some(link.directory.clone())
-                }
-                _other => None,
-            };
-            let to = directory(first);
-            if edits.iter().any(|edit| edit.kind() != first.kind() || directory(edit) != to) {
-                return None;
-            }
-            let subject = describe_targets(edits.iter().map(AttachmentEdit::target), name);
-            Some(match to {
-                Some(directory) => format!("link {subject} to directory {directory}"),
-                None => format!("unlink {subject}"),
-            })
-        }
-        _other => None,
-    }
 }
 
 /// Names one user or user group, and counts several.

@@ -11,13 +11,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use crate::model::attachment::{Attachment, AttachmentValue};
 use crate::model::ids::ObjectId;
 use crate::model::name::fold;
 use crate::model::object::*;
-use crate::model::outcome::Change;
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State, unique_name};
+use crate::model::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 mod attachments;
 mod convert;
@@ -148,7 +147,7 @@ impl Document {
         state: &State,
         org: &OrgState,
         prune: bool,
-    ) -> Result<Vec<Change>, BadDocument> {
+    ) -> Result<Vec<Delta>, BadDocument> {
         let mut made = Difference::new(state, &org.org.org);
         self.put(org, &mut made)?;
         // A group can be deactivated only once nothing has it.
@@ -172,9 +171,9 @@ impl Document {
                 let before = state.get(id);
                 let at =
                     before.as_ref().and_then(unique).and_then(|name| taken.get(&name).copied());
-                (at.unwrap_or(usize::MAX), Change { before, after: None })
+                (at.unwrap_or(usize::MAX), Delta { before, after: None })
             };
-            let mut changes: Vec<(usize, Change)> = gone
+            let mut changes: Vec<(usize, Delta)> = gone
                 .iter()
                 .rev()
                 .map(removal)
@@ -194,7 +193,7 @@ impl Document {
             let (name, parent, suspended) =
                 (part.name.clone(), part.parent.clone(), part.suspended);
             to.put(
-                Object::Zone,
+                Stored::Zone,
                 Zone { org: code(), code: id.clone(), name, parent, suspended, meta: meta() },
             )?;
         }
@@ -202,13 +201,13 @@ impl Document {
             let (name, parent, suspended) =
                 (part.name.clone(), part.parent.clone(), part.suspended);
             to.put(
-                Object::Concept,
+                Stored::Concept,
                 Concept { org: code(), code: id.clone(), name, parent, suspended, meta: meta() },
             )?;
         }
         for (id, description) in &self.resources {
             to.put(
-                Object::Resource,
+                Stored::Resource,
                 Resource {
                     org: code(),
                     id: id.clone(),
@@ -219,7 +218,7 @@ impl Document {
         }
         for (id, part) in &self.scopes {
             to.put(
-                Object::Scope,
+                Stored::Scope,
                 Scope {
                     org: code(),
                     id: id.clone(),
@@ -231,7 +230,7 @@ impl Document {
         }
         for (id, name) in &self.entities {
             to.put(
-                Object::Entity,
+                Stored::Entity,
                 Entity { org: code(), id: id.clone(), name: name.clone(), meta: meta() },
             )?;
         }
@@ -239,18 +238,18 @@ impl Document {
         let there: BTreeMap<_, _> = there.map(|endpoint| (shown(endpoint), endpoint)).collect();
         for (key, part) in &self.endpoints {
             to.put(
-                Object::Endpoint,
+                Stored::Endpoint,
                 endpoint(&code(), key, part, there.get(key).map(|endpoint| &***endpoint))?,
             )?;
         }
         for (id, part) in &self.access_groups {
-            to.put(Object::Group, group(&code(), id, part)?)?;
+            to.put(Stored::Group, group(&code(), id, part)?)?;
         }
         for (id, part) in &self.access_controls {
             let (name, description, scopes) =
                 (part.name.clone(), part.description.clone(), Arc::new(part.scopes.clone()));
             to.put(
-                Object::Control,
+                Stored::Control,
                 Control {
                     org: code(),
                     id: id.clone(),
@@ -266,7 +265,7 @@ impl Document {
             let (name, description, grants) =
                 (part.name.clone(), part.description.clone(), set_grants(part));
             to.put(
-                Object::Set,
+                Stored::Set,
                 PermissionSet {
                     org: code(),
                     id: id.clone(),
@@ -281,7 +280,7 @@ impl Document {
             let (name, description, rights) =
                 (part.name.clone(), part.description.clone(), Arc::new(part.rights.clone()));
             to.put(
-                Object::Role,
+                Stored::Role,
                 Role { org: code(), id: id.clone(), name, description, rights, meta: meta() },
             )?;
         }
@@ -290,11 +289,11 @@ impl Document {
             let (active, default_group) = (!part.suspended, to.group(&part.default_group));
             let default_observe = part.default_observe && default_group.is_some();
             to.put(
-                Object::Org,
+                Stored::Org,
                 Org { org: code(), name, active, default_group, default_observe, meta: meta() },
             )?;
             to.put(
-                Object::Settings,
+                Stored::Settings,
                 Settings {
                     org: code(),
                     contact: part.contact.clone(),
@@ -327,14 +326,14 @@ impl Document {
                     meta: meta(),
                 },
             );
-            to.put(Object::Store, store)?;
+            to.put(Stored::Store, store)?;
             to.changes.extend(end);
         }
         for (store, part) in &self.stores {
             for (id, part) in &part.tills {
                 let (store, name, active) = (store.clone(), part.name.clone(), !part.suspended);
                 to.put(
-                    Object::Till,
+                    Stored::Till,
                     Till { org: code(), store, code: id.clone(), name, active, meta: meta() },
                 )?;
             }
@@ -346,7 +345,7 @@ impl Document {
             let controls =
                 Arc::new(controls(id, part, org.user_groups.get(id).map(|group| &**group))?);
             to.put(
-                Object::UserGroup,
+                Stored::UserGroup,
                 UserGroup {
                     org: code(),
                     id: id.clone(),
@@ -367,7 +366,7 @@ impl Document {
         }
         for (id, part) in &self.applications {
             to.put(
-                Object::Application,
+                Stored::Application,
                 Application {
                     org: code(),
                     id: id.clone(),
@@ -394,27 +393,27 @@ impl Document {
 
 /// Returns what only one object of its kind can have, in a form for comparison: a name, a user's address or an
 /// external ID. Tills that move to another store keep their code.
-fn unique(object: &Object) -> Option<(&'static str, String)> {
+fn unique(object: &Stored) -> Option<(&'static str, String)> {
     if let Some(Attachment { target, value: AttachmentValue::ExternalId(id), .. }) =
-        Attachment::from_object(object)
+        object.attachment()
     {
         return Some(("external-id", format!("{}:{id}", target.kind())));
     }
     match object {
-        Object::Till(till) => Some(("till", till.code.to_string())),
+        Stored::Till(till) => Some(("till", till.code.to_string())),
         named => unique_name(named).map(|(kind, _, name)| (kind, fold(&name))),
     }
 }
 
 /// Returns the name that an object gets by a change.
-fn taken_name(change: &Change) -> Option<(&'static str, String)> {
+fn taken_name(change: &Delta) -> Option<(&'static str, String)> {
     let name = change.after.as_ref().and_then(unique)?;
     (change.before.as_ref().and_then(unique).as_ref() != Some(&name)).then_some(name)
 }
 
 /// Whether a change deactivates an access group.
-fn deactivates(change: &Change) -> bool {
-    matches!((&change.before, &change.after), (Some(Object::Group(before)), Some(Object::Group(after))) if before.active && !after.active)
+fn deactivates(change: &Delta) -> bool {
+    matches!((&change.before, &change.after), (Some(Stored::Group(before)), Some(Stored::Group(after))) if before.active && !after.active)
 }
 
 /// Converts objects to parts of a document, by their keys.

@@ -8,10 +8,11 @@ use crate::authority::visibility::{Viewer, visible, visible_part};
 use crate::decide::evaluate::decide;
 use crate::decide::request::{Reason, Request, Subject, Verdict};
 use crate::model::ids::{ObjectId, OrgCode, Revision, StoreCode, Tick};
-use crate::model::object::{CredentialKind, Object, Store, User};
-use crate::model::outcome::{AuditRow, Change};
+use crate::model::object::{CredentialKind, Store, User};
+use crate::model::outcome::AuditRow;
 use crate::model::place::Place;
 use crate::model::state::State;
+use crate::model::stored::{Delta, Stored};
 
 /// The revision that represents a point in time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -54,7 +55,7 @@ pub fn in_effect(
 /// The time up to which an entry applies time limits, if it does.
 pub fn advances_clock(row: &AuditRow) -> Option<Tick> {
     row.changes.iter().find_map(|change| match &change.after {
-        Some(Object::Clock(clock)) => Some(clock.tick),
+        Some(Stored::Clock(clock)) => Some(clock.tick),
         _ => None,
     })
 }
@@ -124,20 +125,12 @@ pub fn audit_part(viewer: &Viewer, state: &State, row: AuditRow) -> Option<Audit
         .filter_map(|(id, change)| admin.owns(change, &BTreeSet::new()).then_some(id))
         .collect();
     let mut granted = audited.iter().flat_map(|part| &part.changes).peekable();
-    let (seen, hidden): (Vec<Change>, Vec<Change>) = row.changes.into_iter().partition(|change| {
+    let (seen, hidden): (Vec<Delta>, Vec<Delta>) = row.changes.into_iter().partition(|change| {
         granted.next_if(|next| *next == change).is_some() || admin.owns(change, &owned)
     });
     // The reason may name any object of the entry.
-    let reason = row.reason.filter(|_| hidden.iter().all(is_side_effect));
+    let reason = row.reason.filter(|_| hidden.iter().all(Delta::is_side_effect));
     (!seen.is_empty()).then_some(AuditRow { reason, changes: seen, ..row })
-}
-
-/// Whether a change only accompanies the change of another object.
-fn is_side_effect(change: &Change) -> bool {
-    matches!(
-        change.id(),
-        Some(ObjectId::Retired(..) | ObjectId::Proposal(..) | ObjectId::Credential(_))
-    ) && change.as_attachment().is_none()
 }
 
 struct Admin<'a> {
@@ -148,16 +141,16 @@ struct Admin<'a> {
 impl Admin<'_> {
     /// Whether the object was the admin's before and after the change, and still is unless it has
     /// been removed. `owned` are the admin's stores and users that the same entry changes.
-    fn owns(&self, change: &Change, owned: &BTreeSet<ObjectId>) -> bool {
+    fn owns(&self, change: &Delta, owned: &BTreeSet<ObjectId>) -> bool {
         let state = self.rights.state;
         let Some(id) = change.id() else { return false };
         if change.org() != Some(&self.rights.org.org.org) {
             return false;
         }
-        if let Some((_, target)) = change.as_attachment() {
+        if let Some((_, target)) = change.attachment_key() {
             let is_own = match state.get(&target) {
-                Some(Object::User(user)) => self.had_user(&user),
-                Some(Object::Store(store)) => self.had_store(&store),
+                Some(Stored::User(user)) => self.had_user(&user),
+                Some(Stored::Store(store)) => self.had_store(&store),
                 _other => false,
             };
             return owned.contains(&target) || (is_own && visible(self.viewer, state, &target));
@@ -167,12 +160,12 @@ impl Admin<'_> {
         };
         let is_visible = visible(self.viewer, state, &id);
         let is_visible_or_removed = is_visible || state.get(&id).is_none();
-        let is_own = |object: &Object| match object {
-            Object::Store(store) => is_visible_or_removed && self.had_store(store),
-            Object::User(user) => is_visible_or_removed && self.had_user(user),
-            Object::Till(till) => is_visible || has_store(&till.store),
-            Object::Override(temporary) => is_visible || has_store(&temporary.store),
-            Object::Credential(credential) => {
+        let is_own = |object: &Stored| match object {
+            Stored::Store(store) => is_visible_or_removed && self.had_store(store),
+            Stored::User(user) => is_visible_or_removed && self.had_user(user),
+            Stored::Till(till) => is_visible || has_store(&till.store),
+            Stored::Override(temporary) => is_visible || has_store(&temporary.store),
+            Stored::Credential(credential) => {
                 is_visible
                     && matches!(
                         credential.kind,

@@ -16,10 +16,10 @@ use sha2::{Digest, Sha256};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::access::{Class, Levels};
 use crate::model::ids::*;
-use crate::model::object::{Object, Org};
-use crate::model::outcome::Change;
+use crate::model::object::Org;
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
 
 mod calls;
 mod people;
@@ -226,14 +226,14 @@ struct Side<'a> {
 }
 
 /// Returns the impact of changes that lead from one state to another, on all orgs that they affect.
-pub fn impact(before: &State, after: &State, changes: &[Change]) -> Impact {
+pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
     // The platform's catalogue and the clock are about every org.
     let about_all = changes
         .iter()
         .any(|change| matches!(change.id(), Some(ObjectId::Platform | ObjectId::Clock)));
     let all = after.orgs.keys().filter(|_| about_all);
     let (mut total, mut omitted) = (Impact::default(), Omitted::default());
-    let orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Change::org).chain(all).collect();
+    let orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).chain(all).collect();
     let several = orgs.len() > 1;
     for org in orgs {
         let [old, new] = [before, after].map(|state| state.orgs.get(org).map(|org| &**org));
@@ -246,7 +246,7 @@ pub fn impact(before: &State, after: &State, changes: &[Change]) -> Impact {
         let code = several.then_some(org);
         let before = Side { state: before, org: old.unwrap_or(&absent), code };
         let after = Side { state: after, org: new.unwrap_or(&absent), code };
-        let changes: Vec<&Change> =
+        let changes: Vec<&Delta> =
             changes.iter().filter(|change| change.org().is_none_or(|of| of == org)).collect();
         let calls = calls::calls(&before, &after);
         let named = named_stores(before.org, after.org, &changes);
@@ -275,14 +275,14 @@ pub fn impact(before: &State, after: &State, changes: &[Change]) -> Impact {
 
 /// Returns the stores that changes name, directly or by their tills, and those that a suspended zone or concept closes or
 /// opens.
-fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Change]) -> BTreeSet<StoreCode> {
+fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Delta]) -> BTreeSet<StoreCode> {
     let gates = old.suspended_places + new.suspended_places > 0;
     let places = changes.iter().filter_map(|change| {
         match change.after.as_ref().or(change.before.as_ref())? {
-            Object::Store(store) => Some(Place::Store(store.code.clone())),
-            Object::Till(till) => Some(Place::Store(till.store.clone())),
-            Object::Zone(zone) if gates => Some(Place::Zone(zone.code.clone())),
-            Object::Concept(concept) if gates => Some(Place::Concept(concept.code.clone())),
+            Stored::Store(store) => Some(Place::Store(store.code.clone())),
+            Stored::Till(till) => Some(Place::Store(till.store.clone())),
+            Stored::Zone(zone) if gates => Some(Place::Zone(zone.code.clone())),
+            Stored::Concept(concept) if gates => Some(Place::Concept(concept.code.clone())),
             _other => None,
         }
     });
@@ -293,7 +293,7 @@ fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Change]) -> BTreeSet
 fn places(
     before: &Side<'_>,
     after: &Side<'_>,
-    changes: &[&Change],
+    changes: &[&Delta],
     stores: &BTreeSet<StoreCode>,
     opens: bool,
     omitted: &mut Omitted,

@@ -14,6 +14,7 @@ use crate::model::ids::*;
 use crate::model::name::{fold, has_words, search_form};
 use crate::model::object::*;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::Stored;
 
 mod item;
 mod people;
@@ -195,26 +196,26 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
         _own_alone => {}
     }
     match state.get(id)? {
-        Object::Override(over) => Some(Item::Override { over }),
-        Object::Settings(settings) => Some(Item::Settings { settings }),
-        Object::Proposal(o) => Some(Item::Proposal { proposal: Arc::new(o.shown()) }),
-        Object::Platform(mut platform) => {
+        Stored::Override(over) => Some(Item::Override { over }),
+        Stored::Settings(settings) => Some(Item::Settings { settings }),
+        Stored::Proposal(o) => Some(Item::Proposal { proposal: Arc::new(o.shown()) }),
+        Stored::Platform(mut platform) => {
             if viewer.org().is_some() {
                 // These hosts tell whose tokens other orgs believe.
                 Arc::make_mut(&mut platform).issuer_hosts.clear();
             }
             Some(Item::Platform { platform })
         }
-        Object::Org(_) => org().map(|org| org_item(&sight, org)),
-        Object::Zone(o) => org().map(|org| zone_item(&sight, org, &o)),
-        Object::Concept(o) => org().map(|org| concept_item(&sight, org, &o)),
-        Object::Store(o) => org().map(|org| store_item(&sight, org, &o)),
-        Object::Till(o) => org().map(|org| till_item(&sight, org, &o)),
-        Object::Resource(o) => org().map(|org| resource_item(org, &o)),
-        Object::Endpoint(endpoint) => Some(Item::Endpoint { endpoint }),
-        Object::Group(o) => org().map(|org| group_item(&sight, org, &o)),
-        Object::User(user) => Some(Item::User { user }),
-        Object::Credential(credential) => Some(credential_item(&credential)),
+        Stored::Org(_) => org().map(|org| org_item(&sight, org)),
+        Stored::Zone(o) => org().map(|org| zone_item(&sight, org, &o)),
+        Stored::Concept(o) => org().map(|org| concept_item(&sight, org, &o)),
+        Stored::Store(o) => org().map(|org| store_item(&sight, org, &o)),
+        Stored::Till(o) => org().map(|org| till_item(&sight, org, &o)),
+        Stored::Resource(o) => org().map(|org| resource_item(org, &o)),
+        Stored::Endpoint(endpoint) => Some(Item::Endpoint { endpoint }),
+        Stored::Group(o) => org().map(|org| group_item(&sight, org, &o)),
+        Stored::User(user) => Some(Item::User { user }),
+        Stored::Credential(credential) => Some(credential_item(&credential)),
         // These objects are handled above, or are never listed.
         _other => None,
     }

@@ -23,6 +23,7 @@ pub mod relations;
 pub mod reviews;
 pub mod rights;
 pub mod selector;
+pub mod sentence;
 pub mod suggest;
 pub mod usage;
 pub mod what_can;

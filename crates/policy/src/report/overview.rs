@@ -285,7 +285,7 @@ fn proposals(names: &Names<'_>) -> Listed<PendingProposal> {
         items.push(PendingProposal {
             id: proposal.id,
             proposer,
-            change: sentences::describe_command(proposal.requested(), names),
+            change: names.describe(proposal.requested()),
             reason: proposal.reason.as_deref().map(str::to_owned),
             until: proposal.until,
         });

@@ -4,12 +4,13 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use crate::authority::visibility::{Viewer, visible};
+use crate::model::codec::IdKind;
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::ids::{ObjectId, RequestId, Revision, Tick};
-use crate::model::outcome::{Change, Rejection};
-use crate::model::record::RecordId;
+use crate::model::outcome::Rejection;
 use crate::model::state::State;
-use crate::plan::{Plan, outcome_of_proposal, outcome_of_schedule, plan};
+use crate::model::stored::{Delta, RecordId};
+use crate::plan::{plan, plan_outcome};
 use crate::report::impact::{Impact, impact};
 
 /// The result of a preview.
@@ -18,7 +19,7 @@ pub struct Preview {
     /// The first command that would be rejected, by its index, with the rejection. Commands after it aren't planned.
     pub rejected: Option<(usize, Rejection)>,
     /// The changes that the commands would make.
-    pub changes: Vec<Change>,
+    pub changes: Vec<Delta>,
     /// The users, applications, stores and tills whose access would change.
     pub impact: Impact,
     /// The objects that the preview depends on, with the revisions that changed them last.
@@ -64,27 +65,14 @@ pub fn preview(
             command: command.clone(),
         };
         let now = now.max(state.tick);
-        // For a proposal, shows what the proposed command would do once it is approved.
-        let approved = |plan: Plan| match command {
-            Command::Propose { command, .. } => {
-                outcome_of_proposal(&after, &envelope, command, now)
+        let outcome = plan_outcome(&after, &envelope, now).and_then(|(outcome, is_deferred)| {
+            // Earlier proposals and schedules have not taken effect when this one is made.
+            if is_deferred && place > 0 {
+                plan(state, &envelope, now)?;
             }
-            _other => Ok(plan),
-        };
-        // For a schedule, shows what the scheduled command would do to the current policy.
-        let scheduled = effective_command(&after, command).as_new_schedule();
-        let shown = |plan: Plan| match (approved(plan)?, &scheduled) {
-            (Plan { warnings, .. }, Some(new)) => {
-                Ok(Plan { warnings, ..outcome_of_schedule(&after, &envelope, new)? })
-            }
-            (plan, None) => Ok(plan),
-        };
-        // Earlier proposals and schedules have not taken effect when this one is made.
-        let is_deferred =
-            matches!(command, Command::Propose { .. }) || command.as_new_schedule().is_some();
-        let proposed =
-            if is_deferred && place > 0 { plan(state, &envelope, now).map(|_| ()) } else { Ok(()) };
-        match proposed.and_then(|()| plan(&after, &envelope, now)).and_then(shown) {
+            Ok(outcome)
+        });
+        match outcome {
             Err(rejection) => {
                 result.rejected = Some((place, rejection));
                 return result;
@@ -109,7 +97,7 @@ pub fn preview(
     // An admin who closes a review also stores the items of users whom they do not see.
     let viewer = Viewer::of_actor(state, actor);
     let is_hidden = |id: &ObjectId| {
-        matches!(id.as_record(), Some(RecordId::ReviewedUser(..)))
+        matches!(id.classify(), IdKind::Record(RecordId::ReviewedUser(..)))
             && viewer.as_ref().is_some_and(|viewer| !visible(viewer, state, id))
     };
     result.changes.retain(|change| !change.id().is_some_and(|id| is_hidden(&id)));

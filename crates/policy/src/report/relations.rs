@@ -7,24 +7,24 @@ mod wording;
 use std::collections::BTreeSet;
 
 pub use self::history::{HistoryEvent, ObjectHistory};
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
+use crate::model::group_sets::stored_sets;
 use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::object::{Object, RoleGrant, SetGrant};
-use crate::model::outcome::Change;
+use crate::model::object::{RoleGrant, SetGrant};
 use crate::model::place::{Bounds, Place};
+use crate::model::stored::{AttachmentKind, Delta, Stored};
 
 /// The objects whose relations a change adds, removes or alters.
 ///
 /// Nodes index the audit log by the result. If it changes for an existing kind of change, raise the
 /// version of that index.
-pub fn related_objects(change: &Change) -> BTreeSet<ObjectId> {
+pub fn related_objects(change: &Delta) -> BTreeSet<ObjectId> {
     let [before, after] = sides(change);
     before.symmetric_difference(&after).map(|relation| relation.target.clone()).collect()
 }
 
 /// Whether a change is to the permission sets that a user group gives to its members.
-pub fn changes_group_sets(change: &Change) -> bool {
-    matches!(change.as_attachment(), Some((AttachmentKind::PermissionSets, _)))
+pub fn changes_group_sets(change: &Delta) -> bool {
+    matches!(change.attachment_key(), Some((AttachmentKind::PermissionSets, _)))
 }
 
 /// A reference from its holder to another object, at one place.
@@ -67,18 +67,18 @@ impl Relation {
 }
 
 /// The holder's relations before and after a change.
-fn sides(change: &Change) -> [BTreeSet<Relation>; 2] {
+fn sides(change: &Delta) -> [BTreeSet<Relation>; 2] {
     [&change.before, &change.after].map(|side| side.iter().flat_map(relations_of).collect())
 }
 
-fn relations_of(object: &Object) -> Vec<Relation> {
+fn relations_of(object: &Stored) -> Vec<Relation> {
     let Some(org) = object.org() else { return Vec::new() };
     let access_group = |id| Relation::to(ObjectId::Group(org.clone(), id));
     let zone = |code| Relation::to(ObjectId::Zone(org.clone(), code));
     let concept = |code| Relation::to(ObjectId::Concept(org.clone(), code));
     let mut all = Vec::new();
     match object {
-        Object::User(user) => {
+        Stored::User(user) => {
             let more = user.more();
             all.extend(more.groups.iter().map(|of| {
                 Relation::to(ObjectId::UserGroup(org.clone(), of.group.clone())).within(of.bounds)
@@ -86,38 +86,33 @@ fn relations_of(object: &Object) -> Vec<Relation> {
             all.extend(sets(org, &more.sets));
             all.extend(roles(org, &more.roles));
         }
-        Object::UserGroup(group) => {
+        Stored::UserGroup(group) => {
             for grant in group.controls.iter() {
                 let control = ObjectId::Control(org.clone(), grant.control.clone());
                 all.extend(Relation::to(control).within(grant.bounds).at(&grant.places));
             }
         }
-        Object::Application(application) => {
+        Stored::Application(application) => {
             all.extend(roles(org, &application.roles));
             all.extend(application.group.clone().map(access_group));
         }
-        Object::Org(record) => {
+        Stored::Org(record) => {
             let default = record.default_group.clone().map(access_group);
             all.extend(default.map(|it| it.inactive_if(record.default_observe)));
         }
-        Object::Store(store) => {
+        Stored::Store(store) => {
             let allocated = store.group.clone().map(access_group);
             all.extend(allocated.map(|it| it.inactive_if(store.observe)));
             all.extend(store.zone.clone().map(zone));
             all.extend(store.concept.clone().map(concept));
         }
-        Object::Zone(record) => all.extend(record.parent.clone().map(zone)),
-        Object::Concept(record) => all.extend(record.parent.clone().map(concept)),
-        Object::Till(till) => {
+        Stored::Zone(record) => all.extend(record.parent.clone().map(zone)),
+        Stored::Concept(record) => all.extend(record.parent.clone().map(concept)),
+        Stored::Till(till) => {
             let store = ObjectId::Store(org.clone(), till.store.clone());
             all.push(Relation::to(store).inactive_if(!till.active));
         }
-        Object::Retired(_) => {
-            let value = Attachment::from_object(object).map(|attachment| attachment.value);
-            if let Some(AttachmentValue::PermissionSets(grants)) = value {
-                all.extend(sets(org, &grants));
-            }
-        }
+        Stored::Attachment(_) => all.extend(sets(org, stored_sets(Some(object)))),
         _other => {}
     }
     all

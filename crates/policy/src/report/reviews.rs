@@ -16,13 +16,13 @@ use crate::authority::reviews::{sees_items, sees_review};
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::Viewer;
 use crate::limits::REVIEW_PAGE_PLACES_MAX;
+use crate::model::credential::Principal;
 use crate::model::ids::{ApplicationId, ObjectId, ReviewId, Revision, Tick, UserId};
-use crate::model::object::CredentialKind;
-use crate::model::record::Record;
 use crate::model::review::{
     Review, ReviewScope, ReviewStatus, ReviewedRight, RightKey, RightKind, SeenRight,
 };
 use crate::model::state::{OrgState, State};
+use crate::model::stored::Record;
 
 /// A review with its progress.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -175,7 +175,7 @@ impl<'a> Reader<'a> {
     fn new(state: &'a State, viewer: &Viewer, org: &'a OrgState, id: &ReviewId) -> Option<Self> {
         let (record, review) = org.records.review(id)?;
         let rights = viewer.powers(state).filter(|_| viewer.sees_org(org.org.org.as_str()));
-        let is_visible = viewer.kind == CredentialKind::Operator
+        let is_visible = viewer.principal == Principal::Operator
             || rights.is_some_and(|rights| sees_review(&rights, id));
         if !is_visible {
             return None;

@@ -16,12 +16,9 @@ pub(crate) use matcher::Matcher;
 pub use matcher::select_stores;
 use pattern::Pattern;
 
+use crate::model::codec::{decode_selector, encode_selector};
 use crate::model::labels::LabelKey;
 use crate::report::list::{GroupFilter, List};
-
-/// Marks the `kind` of a [`List::Only`] that holds a selector, because `List` cannot gain a variant.
-/// No row has such a kind, so a build without selectors lists nothing.
-const KIND_PREFIX: &str = "selector:";
 
 /// Conditions that a store must all meet. There is at least one.
 #[derive(Clone, Debug)]
@@ -74,7 +71,7 @@ impl Selector {
 
     /// Limits a list of stores or tills to the rows that match.
     pub fn narrow(&self, list: List) -> List {
-        let kind = Some(format!("{KIND_PREFIX}{}", self.text).into());
+        let kind = Some(encode_selector(&self.text));
         List::Only { list: Box::new(list), active: None, kind }
     }
 
@@ -126,7 +123,7 @@ impl List {
     /// Reverses [`Selector::narrow`]: the inner list, and the text of the selector.
     pub fn as_selection(&self) -> Option<(&Self, &str)> {
         let Self::Only { list, active: None, kind: Some(kind) } = self else { return None };
-        Some((&**list, kind.strip_prefix(KIND_PREFIX)?))
+        Some((&**list, decode_selector(kind)?))
     }
 }
 

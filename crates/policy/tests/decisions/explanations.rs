@@ -8,10 +8,11 @@ use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decision::{Decision, Obligations, Reason, Request, Subject, Verdict};
 use bailiwick_policy::explain::{Explanation, Step, explain};
 use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::object::{Cluster, Credential, CredentialKind, Meta, Object, Secret};
+use bailiwick_policy::object::{Cluster, Credential, CredentialKind, Meta, Secret};
 use bailiwick_policy::plan::plan;
 use bailiwick_policy::reference::{self, codes, nearness};
 use bailiwick_policy::state::Via;
+use bailiwick_policy::stored::Stored;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -294,8 +295,8 @@ fn what_an_explanation_offers_can_be_commanded_and_permits() {
     assert!(kinds.iter().copied().eq(all), "{kinds:?}");
 }
 
-fn cluster() -> Object {
-    Object::Cluster(Arc::new(Cluster {
+fn cluster() -> Stored {
+    Stored::Cluster(Arc::new(Cluster {
         id: "test".into(),
         incarnation: 1,
         catalogue: 1,
@@ -304,8 +305,8 @@ fn cluster() -> Object {
     }))
 }
 
-fn operator() -> Object {
-    Object::Credential(Arc::new(Credential {
+fn operator() -> Stored {
+    Stored::Credential(Arc::new(Credential {
         id: "op".parse().unwrap(),
         label: "operator".parse().unwrap(),
         kind: CredentialKind::Operator,

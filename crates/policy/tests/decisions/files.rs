@@ -8,9 +8,9 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::object::{Group, GroupKind, Object};
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::object::{Group, GroupKind};
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use proptest::prelude::*;
 use serde_json::Value;
 
@@ -35,20 +35,20 @@ fn orgs() -> impl Strategy<Value = State> {
         for group in
             groups.into_iter().filter(|group| group.wildcard && group.kind == GroupKind::Custom)
         {
-            state.put(&Object::Group(Arc::new(Group { wildcard: false, ..(*group).clone() })));
+            state.put(&Stored::Group(Arc::new(Group { wildcard: false, ..(*group).clone() })));
         }
-        let tills: Vec<Object> = state
+        let tills: Vec<Stored> = state
             .orgs
             .values()
             .flat_map(|org| org.tills.values())
             .cloned()
-            .map(Object::Till)
+            .map(Stored::Till)
             .collect();
         for till in tills {
-            if let Object::Till(of) = &till
+            if let Stored::Till(of) = &till
                 && !state.orgs[&of.org].stores.contains_key(&of.store)
             {
-                state.apply(&Change { before: Some(till), after: None });
+                state.apply(&Delta { before: Some(till), after: None });
             }
         }
         state

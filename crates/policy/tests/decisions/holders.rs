@@ -20,7 +20,11 @@ use proptest::sample::select;
 use crate::support::*;
 
 fn viewer(kind: CredentialKind) -> Viewer {
-    Viewer { credential: "viewer".parse().unwrap(), label: "viewer".into(), kind }
+    Viewer {
+        credential: "viewer".parse().unwrap(),
+        label: "viewer".into(),
+        principal: (&kind).into(),
+    }
 }
 
 /// A state in which users, their assignments and the places are dense enough to overlap.

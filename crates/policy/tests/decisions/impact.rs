@@ -2,15 +2,16 @@
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::impact::{Impact, impact};
-use bailiwick_policy::object::{Clock, Entity, Meta, Object, User, UserType};
+use bailiwick_policy::object::{Clock, Entity, Meta, User, UserType};
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
 use crate::support::*;
 
 /// An owner, as every org has one (UM-6), and something that an owner may do.
-fn owned(org: &str) -> [Object; 2] {
+fn owned(org: &str) -> [Stored; 2] {
     let (org, id, name) =
         (org.parse::<OrgCode>().unwrap(), "zoe".parse().unwrap(), "Zoe".parse().unwrap());
     let owner = User {
@@ -28,13 +29,13 @@ fn owned(org: &str) -> [Object; 2] {
         name: "Crate".parse().unwrap(),
         meta: Meta::default(),
     };
-    [Object::User(owner.into()), Object::Entity(entity.into())]
+    [Stored::User(owner.into()), Stored::Entity(entity.into())]
 }
 
 /// Moves the clock of a state to a later moment. Unlike a tick, this doesn't revert break-glass.
 fn at(state: &State, moment: Tick) -> State {
     let mut state = state.clone();
-    state.put(&Object::Clock(Clock { tick: moment, meta: Meta::default() }.into()));
+    state.put(&Stored::Clock(Clock { tick: moment, meta: Meta::default() }.into()));
     state
 }
 

@@ -35,7 +35,7 @@ fn populated_state() -> impl Strategy<Value = State> {
 }
 
 fn viewer(kind: CredentialKind) -> Viewer {
-    Viewer { credential: id("viewer"), label: "viewer".into(), kind }
+    Viewer { credential: id("viewer"), label: "viewer".into(), principal: (&kind).into() }
 }
 
 /// A query for a whole matrix, unfolded and with complete cells.

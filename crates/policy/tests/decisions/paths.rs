@@ -7,9 +7,9 @@ use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decision::{Reason, Request, Subject};
 use bailiwick_policy::index::Index;
-use bailiwick_policy::object::Object;
 use bailiwick_policy::reference::{self, MatchedEndpoint};
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use proptest::prelude::*;
 
 use crate::support::*;
@@ -300,9 +300,9 @@ fn endpoints_of_older_versions_go_on() {
     let mut state = scene(&[]);
     let old =
         endpoint("acme", "POST", "/v2/returns/{id}", Some("Customer"), Class::Data, Level::Write);
-    let Object::Endpoint(mut old) = old else { unreachable!("an endpoint") };
+    let Stored::Endpoint(mut old) = old else { unreachable!("an endpoint") };
     Arc::make_mut(&mut old).template = "/v2/returns/{id}:cancel".into();
-    state.put(&Object::Endpoint(old));
+    state.put(&Stored::Endpoint(old));
     answers(&state, "POST", &[("/v2/returns/7:cancel", PERMIT), ("/v2/returns/7", PERMIT)]);
 }
 

@@ -16,6 +16,7 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::*;
 use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::whatcan::what_can;
 
 use crate::support::*;
@@ -35,11 +36,11 @@ struct Scene(State);
 impl Scene {
     fn new() -> Self {
         let mut scene = Self(State::default());
-        scene.put(Object::Platform(Arc::new(catalogue())));
+        scene.put(Stored::Platform(Arc::new(catalogue())));
         scene.put(org("acme", true, None));
         for (code, parent) in [("north", None), ("south", None), ("far-north", Some("north"))] {
             let parent = parent.map(id);
-            scene.put(Object::Zone(Arc::new(Zone {
+            scene.put(Stored::Zone(Arc::new(Zone {
                 org: id("acme"),
                 code: id(code),
                 name: id(code),
@@ -49,7 +50,7 @@ impl Scene {
             })));
             scene.put(store_in(&format!("{code}-1"), code));
         }
-        scene.put(Object::Entity(Arc::new(Entity {
+        scene.put(Stored::Entity(Arc::new(Entity {
             org: id("acme"),
             id: id("gift"),
             name: id("Gift"),
@@ -68,13 +69,13 @@ impl Scene {
         scene
     }
 
-    fn put(&mut self, object: Object) {
+    fn put(&mut self, object: Stored) {
         self.0.put(&object);
     }
 
     /// Suspends a zone, and puts it at the top.
     fn suspend(&mut self, code: &str) {
-        self.put(Object::Zone(Arc::new(Zone {
+        self.put(Stored::Zone(Arc::new(Zone {
             org: id("acme"),
             code: id(code),
             name: id(code),
@@ -96,7 +97,7 @@ impl Scene {
         for (number, (scopes, at)) in controls.iter().enumerate() {
             let made = format!("{name}-{number}");
             let description = Arc::from("");
-            self.put(Object::Control(Arc::new(Control {
+            self.put(Stored::Control(Arc::new(Control {
                 org: id("acme"),
                 id: id(&made),
                 name: id(&made),
@@ -110,7 +111,7 @@ impl Scene {
                 places: places(at),
                 bounds: Bounds::ALWAYS,
             }]);
-            self.put(Object::UserGroup(Arc::new(UserGroup {
+            self.put(Stored::UserGroup(Arc::new(UserGroup {
                 org: id("acme"),
                 id: id(&made),
                 name: id(&made),
@@ -134,7 +135,7 @@ impl Scene {
             meta: Meta::default(),
             more: None,
         };
-        self.put(Object::User(Arc::new(blank.with_more(more))));
+        self.put(Stored::User(Arc::new(blank.with_more(more))));
     }
 
     fn application(
@@ -147,7 +148,7 @@ impl Scene {
     ) {
         let roles =
             roles.iter().map(|role| RoleGrant { role: id(role), bounds: Bounds::ALWAYS }).collect();
-        self.put(Object::Application(Arc::new(Application {
+        self.put(Stored::Application(Arc::new(Application {
             org: id("acme"),
             id: id(name),
             name: id(name),
@@ -193,9 +194,9 @@ fn at(place: &str) -> Context<'_> {
     Context { place: Some(place), ..Context::default() }
 }
 
-fn store_in(code: &str, zone: &str) -> Object {
+fn store_in(code: &str, zone: &str) -> Stored {
     let mut object = store("acme", code, true, None);
-    if let Object::Store(store) = &mut object {
+    if let Stored::Store(store) = &mut object {
         Arc::make_mut(store).zone = Some(id(zone));
     }
     object
@@ -380,7 +381,7 @@ fn ac_22_um_9_places_cover_what_is_below_them() {
 #[test]
 fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     let mut scene = Scene::new();
-    scene.put(Object::Concept(Arc::new(Concept {
+    scene.put(Stored::Concept(Arc::new(Concept {
         org: id("acme"),
         code: id("kiosk"),
         name: id("kiosk"),
@@ -390,7 +391,7 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     })));
     scene.user("ann", &[], &[(&["gift.gift_read"], &["zone:north"])]);
     let user = scene.0.orgs["acme"].users["ann"].clone();
-    scene.put(Object::User(Arc::new(
+    scene.put(Stored::User(Arc::new(
         user.with_more(UserMore { places: ids(&["concept:kiosk"]), ..user.more().clone() }),
     )));
     let asked = Request {
@@ -404,7 +405,7 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     for number in 0..20_000 {
         let mut object =
             store_in(&format!("s{number:05}"), if number % 2 == 0 { "far-north" } else { "south" });
-        if let (Object::Store(store), false) = (&mut object, number % 10 == 0) {
+        if let (Stored::Store(store), false) = (&mut object, number % 10 == 0) {
             Arc::make_mut(store).concept = Some(id("kiosk"));
         }
         scene.put(object);
@@ -422,7 +423,7 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
 fn ac_22_all_of_several_scopes_hold_where_each_does() {
     let mut scene = Scene::new();
     let mut needs_both = endpoint("acme", "GET", "/both", None, Class::Data, Level::Read);
-    if let Object::Endpoint(endpoint) = &mut needs_both {
+    if let Stored::Endpoint(endpoint) = &mut needs_both {
         let routes = Routes {
             scopes: ids(&["gift.gift_read", "sales.order_read"]),
             all_scopes: true,
@@ -621,7 +622,7 @@ fn ag_37_what_a_user_can_do_names_no_closed_place() {
 fn ag_37_a_remedy_resumes_as_few_places_as_will_do() {
     let mut scene = Scene::new();
     let mut closed = store_in("north-0", "north");
-    if let Object::Store(store) = &mut closed {
+    if let Stored::Store(store) = &mut closed {
         Arc::make_mut(store).active = false;
     }
     scene.put(closed);
@@ -695,7 +696,7 @@ fn ag_36_an_applications_group_is_its_own() {
 #[test]
 fn a_path_is_known_with_the_methods_of_the_platforms_catalogue_too() {
     let mut scene = Scene(State::default());
-    scene.put(Object::Platform(Arc::new(catalogue())));
+    scene.put(Stored::Platform(Arc::new(catalogue())));
     scene.put(org("acme", true, None));
     scene.put(endpoint("acme", "DELETE", "/ccadmin/v1/sites", None, Class::Data, Level::Write));
     let sentence = explain(

@@ -3,8 +3,8 @@
 use bailiwick_policy::access::Class;
 use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject, Verdict};
 use bailiwick_policy::index::Index;
-use bailiwick_policy::object::CredentialKind;
 
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::permission::{ADMINISTRATION, Action};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reference::{self, MatchedEndpoint};
@@ -21,7 +21,7 @@ fn reports(state: &State, org: &str) -> Vec<Rights> {
     let viewer = Viewer {
         credential: "operator".parse().unwrap(),
         label: "operator".into(),
-        kind: CredentialKind::Operator,
+        principal: Principal::Operator,
     };
     let index = Index::build(state);
     let report =

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level, Levels};
-use bailiwick_policy::attachment::{Attachment, AttachmentValue};
 use bailiwick_policy::decide::{decide, decide_noting};
 use bailiwick_policy::decision::{Ask, Context, Decision, Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
@@ -17,6 +16,7 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::{Module, Platform, PlatformEndpoint, Privilege, PrivilegeKind};
 use bailiwick_policy::reference;
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
 use bailiwick_policy::usage::{RecentUses, Used, listed, of, unknown_kind};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -100,12 +100,12 @@ proptest! {
 fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
     let org: &OrgState = state.orgs.get(code)?;
     let object = match grant {
-        Used::Allocation(_, store) => Object::Store(Arc::new(Store {
+        Used::Allocation(_, store) => Stored::Store(Arc::new(Store {
             group: None,
             observe: false,
             ..(**org.stores.get(store)?).clone()
         })),
-        Used::Default(_) => Object::Org(Arc::new(Org {
+        Used::Default(_) => Stored::Org(Arc::new(Org {
             default_group: None,
             default_observe: false,
             ..(*org.org).clone()
@@ -119,18 +119,18 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
                 cell.levels -= if *level == Level::Read { Levels::R } else { Levels::W };
             }
             Arc::make_mut(&mut group.grants).retain(|cell| !cell.levels.is_empty());
-            Object::Group(Arc::new(group))
+            Stored::Group(Arc::new(group))
         }
-        Used::Wildcard(group) => Object::Group(Arc::new(Group {
+        Used::Wildcard(group) => Stored::Group(Arc::new(Group {
             wildcard: false,
             grants: Arc::default(),
             ..(**org.groups.get(group)?).clone()
         })),
         Used::Open(endpoint) => {
             let endpoint = (**org.endpoints.get(endpoint)?).clone();
-            Object::Endpoint(Arc::new(Endpoint { routes: None, resource: None, ..endpoint }))
+            Stored::Endpoint(Arc::new(Endpoint { routes: None, resource: None, ..endpoint }))
         }
-        Used::Owner(user) => Object::User(Arc::new(User {
+        Used::Owner(user) => Stored::User(Arc::new(User {
             user_type: UserType::Standard,
             more: None,
             ..(**org.users.get(user)?).clone()
@@ -141,13 +141,13 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
         Used::Control(group, control) => {
             let mut group = (**org.user_groups.get(group)?).clone();
             Arc::make_mut(&mut group.controls).retain(|grant| grant.control != *control);
-            Object::UserGroup(Arc::new(group))
+            Stored::UserGroup(Arc::new(group))
         }
         Used::Scope(control, scope) => {
             let mut control = (**org.controls.get(control)?).clone();
             let canonical = |listed: &ScopeId| bailiwick_policy::scopes::canonical(org, listed);
             Arc::make_mut(&mut control.scopes).retain(|listed| canonical(listed) != *scope);
-            Object::Control(Arc::new(control))
+            Stored::Control(Arc::new(control))
         }
         Used::Set(user, set, place) => edit_user(org, user, |more| {
             for grant in
@@ -173,7 +173,7 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
             let org = org.org.org.clone();
             let target = ObjectId::UserGroup(org.clone(), group.clone());
             let value = AttachmentValue::PermissionSets(sets);
-            Attachment { org, target, value, meta: Meta::default() }.to_object()
+            Attachment { org, target, value, meta: Meta::default() }.into()
         }
         Used::Permission(set, permission) => {
             let mut set = (**org.sets.get(set)?).clone();
@@ -183,7 +183,7 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
             {
                 grant.actions -= Actions::from(permission.action);
             }
-            Object::Set(Arc::new(set))
+            Stored::Set(Arc::new(set))
         }
         Used::UserRole(user, role) => {
             edit_user(org, user, |more| more.roles.retain(|of| of.role != *role))?
@@ -191,27 +191,27 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
         Used::Right(role, right) => {
             let mut role = (**org.roles.get(role)?).clone();
             Arc::make_mut(&mut role.rights).retain(|of| of != right);
-            Object::Role(Arc::new(role))
+            Stored::Role(Arc::new(role))
         }
         Used::ApplicationRole(application, role) => {
             let mut application = (**org.applications.get(application)?).clone();
             Arc::make_mut(&mut application.roles).retain(|of| of.role != *role);
-            Object::Application(Arc::new(application))
+            Stored::Application(Arc::new(application))
         }
         Used::ApplicationScope(application, scope) => {
             let mut application = (**org.applications.get(application)?).clone();
             let canonical = |listed: &ScopeId| bailiwick_policy::scopes::canonical(org, listed);
             Arc::make_mut(&mut application.scopes).retain(|listed| canonical(listed) != *scope);
-            Object::Application(Arc::new(application))
+            Stored::Application(Arc::new(application))
         }
-        Used::ApplicationGroup(application, _) => Object::Application(Arc::new(Application {
+        Used::ApplicationGroup(application, _) => Stored::Application(Arc::new(Application {
             group: None,
             ..(**org.applications.get(application)?).clone()
         })),
         Used::User(user) => {
-            Object::User(Arc::new(User { active: false, ..(**org.users.get(user)?).clone() }))
+            Stored::User(Arc::new(User { active: false, ..(**org.users.get(user)?).clone() }))
         }
-        Used::Application(application) => Object::Application(Arc::new(Application {
+        Used::Application(application) => Stored::Application(Arc::new(Application {
             active: false,
             ..(**org.applications.get(application)?).clone()
         })),
@@ -252,11 +252,11 @@ fn falls(used: &BTreeSet<Used>, kind: &str, subject: Subject<'_>) -> bool {
     }
 }
 
-fn edit_user(org: &OrgState, user: &UserId, edit: impl FnOnce(&mut UserMore)) -> Option<Object> {
+fn edit_user(org: &OrgState, user: &UserId, edit: impl FnOnce(&mut UserMore)) -> Option<Stored> {
     let user = org.users.get(user)?;
     let mut more = user.more().clone();
     edit(&mut more);
-    Some(Object::User(Arc::new(user.with_more(more))))
+    Some(Stored::User(Arc::new(user.with_more(more))))
 }
 
 /// Revokes all grants of one kind that a permit rests on. After that the permit rests on none of that kind, so it has
@@ -457,7 +457,7 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
         vec![privilege("p1"), privilege("p2")],
         vec![way("/one", &["p1"]), way("/any", &["p1", "p2"]), way("/two", &["p2"])],
     );
-    state.put(&Object::Platform(Arc::new(Platform {
+    state.put(&Stored::Platform(Arc::new(Platform {
         version: 1,
         modules,
         privileges,
@@ -470,7 +470,7 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
     }]);
     let (org, meta): (OrgCode, _) = ("acme".parse().unwrap(), Meta::default());
     let name: Name = "desk".parse().unwrap();
-    state.put(&Object::Set(Arc::new(PermissionSet {
+    state.put(&Stored::Set(Arc::new(PermissionSet {
         org: org.clone(),
         id: "desk".parse().unwrap(),
         name: name.clone(),
@@ -490,9 +490,9 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
         meta: meta.clone(),
         more: None,
     };
-    state.put(&Object::User(Arc::new(bob.with_more(more))));
+    state.put(&Stored::User(Arc::new(bob.with_more(more))));
     let rights = Arc::new(vec!["p1".parse().unwrap(), "p2".parse().unwrap()]);
-    state.put(&Object::Role(Arc::new(Role {
+    state.put(&Stored::Role(Arc::new(Role {
         org: org.clone(),
         id: "both".parse().unwrap(),
         name: name.clone(),
@@ -501,7 +501,7 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
         meta: meta.clone(),
     })));
     let roles = Arc::new(vec![RoleGrant { role: "both".parse().unwrap(), bounds: Bounds::ALWAYS }]);
-    state.put(&Object::Application(Arc::new(Application {
+    state.put(&Stored::Application(Arc::new(Application {
         org,
         id: "erp".parse().unwrap(),
         name,
@@ -571,14 +571,14 @@ fn a_key_is_used_by_the_calls_that_need_one() {
         ("acme".parse().unwrap(), "erp".parse().unwrap(), Meta::default());
     let (erp, scope): (ApplicationId, ScopeId) =
         ("erp".parse().unwrap(), "order.export".parse().unwrap());
-    state.put(&Object::Scope(Arc::new(Scope {
+    state.put(&Stored::Scope(Arc::new(Scope {
         org: org.clone(),
         id: scope.clone(),
         description: "".into(),
         own: false,
         meta: meta.clone(),
     })));
-    state.put(&Object::Application(Arc::new(Application {
+    state.put(&Stored::Application(Arc::new(Application {
         org: org.clone(),
         id: erp.clone(),
         name: name.clone(),
@@ -603,7 +603,7 @@ fn a_key_is_used_by_the_calls_that_need_one() {
         meta,
         bounds: Bounds::ALWAYS,
     };
-    state.put(&Object::Credential(Arc::new(key)));
+    state.put(&Stored::Credential(Arc::new(key)));
     let (index, recent_uses) = (Index::build(&state), RecentUses::new(1));
     let ask = |by_token| {
         let call = Request::call("acme", Subject::Application("erp"), "", "");

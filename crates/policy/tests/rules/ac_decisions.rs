@@ -8,11 +8,12 @@ use bailiwick_policy::decision::{
 };
 use bailiwick_policy::entitlements::entitlements;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{Audience, Object, User};
+use bailiwick_policy::object::{Audience, User};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::reference::people::places;
 use bailiwick_policy::scopes::{self, HeldScope};
+use bailiwick_policy::stored::Stored;
 
 use crate::ac::*;
 use crate::world::*;
@@ -494,7 +495,7 @@ fn ac_22_places_unite_over_groups_and_meet_with_the_users_own() {
     let mut more = world.acme_state().users["eve"].more().clone();
     more.places = vec![Place::Zone(id("fr"))];
     let eve: User = world.acme_state().users["eve"].with_more(more);
-    world.state.put(&Object::User(eve.into()));
+    world.state.put(&Stored::User(eve.into()));
     assert_eq!(where_to(&world, read), ["zone:fr"], "UM-2: their own places bound all of it");
     assert_eq!(
         entity(&world, "order", EntityAction::Read, at("zone:de")).reason,

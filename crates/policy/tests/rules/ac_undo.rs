@@ -3,11 +3,10 @@
 use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, Verb};
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{
-    Audience, Control, ControlGrant, Membership, Object, Scope, UserGroup,
-};
-use bailiwick_policy::outcome::{Change, RejectionCode};
+use bailiwick_policy::object::{Audience, Control, ControlGrant, Membership, Scope, UserGroup};
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::stored::{Delta, Stored};
 
 use crate::ac::*;
 use crate::world::*;
@@ -141,21 +140,21 @@ fn a_forged_inverse_is_refused() {
     let mut world = sellers();
     world.ok(user_group_for(Audience::Customer, "Buyers"));
     let org = world.acme_state().clone();
-    let revert = |before: Option<Object>, after: Object| Command::Revert {
+    let revert = |before: Option<Stored>, after: Stored| Command::Revert {
         of: Revision(3),
-        changes: vec![Change { before, after: Some(after) }],
+        changes: vec![Delta { before, after: Some(after) }.into()],
     };
     let of_control = |edit: &dyn Fn(&mut Control)| {
         let mut after = (*org.controls["export"]).clone();
         edit(&mut after);
-        revert(Some(Object::Control(org.controls["export"].clone())), Object::Control(after.into()))
+        revert(Some(Stored::Control(org.controls["export"].clone())), Stored::Control(after.into()))
     };
     let of_group = |edit: &dyn Fn(&mut UserGroup)| {
         let mut after = (*org.user_groups["sellers"]).clone();
         edit(&mut after);
         revert(
-            Some(Object::UserGroup(org.user_groups["sellers"].clone())),
-            Object::UserGroup(after.into()),
+            Some(Stored::UserGroup(org.user_groups["sellers"].clone())),
+            Stored::UserGroup(after.into()),
         )
     };
     let member = |group: &str| {
@@ -163,8 +162,8 @@ fn a_forged_inverse_is_refused() {
         more.groups.push(Membership { group: id(group), bounds: Bounds::ALWAYS });
         more.groups.sort();
         revert(
-            Some(Object::User(org.users["eve"].clone())),
-            Object::User(org.users["eve"].with_more(more).into()),
+            Some(Stored::User(org.users["eve"].clone())),
+            Stored::User(org.users["eve"].with_more(more).into()),
         )
     };
     let grant = |control: &str, places: Vec<Place>| ControlGrant {
@@ -196,7 +195,7 @@ fn a_forged_inverse_is_refused() {
         (RejectionCode::ScopeUnknown, of_control(&|c| c.scopes = scope_ids(&["nope"]).into())),
         (RejectionCode::AudienceImmutable, of_control(&|c| c.audience = Some(Audience::Customer))),
         (RejectionCode::NameTaken, of_control(&|c| c.name = id("orders viewer"))),
-        (RejectionCode::BuiltinImmutable, revert(None, Object::Control(predefined.into()))),
+        (RejectionCode::BuiltinImmutable, revert(None, Stored::Control(predefined.into()))),
         (RejectionCode::AudienceImmutable, of_group(&|g| g.audience = Audience::Customer)),
         (RejectionCode::NameTaken, of_group(&|g| g.name = id("BUYERS"))),
         (
@@ -228,19 +227,19 @@ fn a_forged_inverse_is_refused() {
         (RejectionCode::AudienceMismatch, member("buyers")),
         (RejectionCode::UserGroupUnknown, member("nope")),
         (RejectionCode::KeyRepeated, member("sellers")),
-        (RejectionCode::ScopeExists, revert(None, Object::Scope(scope("order.order_read").into()))),
+        (RejectionCode::ScopeExists, revert(None, Stored::Scope(scope("order.order_read").into()))),
         (
             RejectionCode::ScopeExists,
-            revert(None, Object::Scope(scope("boat.boat_read_own").into())),
+            revert(None, Stored::Scope(scope("boat.boat_read_own").into())),
         ),
         (
             RejectionCode::ScopeExists,
             revert(
-                Some(Object::Scope(org.scopes["order.export"].clone())),
-                Object::Scope(own.into()),
+                Some(Stored::Scope(org.scopes["order.export"].clone())),
+                Stored::Scope(own.into()),
             ),
         ),
-        (RejectionCode::ScopeExists, revert(None, Object::Entity(entity.into()))),
+        (RejectionCode::ScopeExists, revert(None, Stored::Entity(entity.into()))),
     ];
     for (at, (code, command)) in cases.into_iter().enumerate() {
         let rejection = world.rejection(command);

@@ -6,6 +6,7 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -174,7 +175,7 @@ proptest! {
     /// refused for good.
     #[test]
     fn applications_hold_their_laws(steps in vec(step(), 0..25)) {
-        let said = |state: &State| content(state).into_iter().filter(|object| !matches!(object, Object::Retired(_))).collect::<Vec<_>>();
+        let said = |state: &State| content(state).into_iter().filter(|object| !matches!(object, Stored::Tombstone(_))).collect::<Vec<_>>();
         let mut world = begin();
         for (number, step) in steps.iter().enumerate() {
             let before = said(&world.state);

@@ -1,11 +1,11 @@
 //! Attachments in reports: who reads them, and how their changes are described.
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentValue};
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::report::overview::summarize_change;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 
 use crate::attachments::{compound, external, world};
 use crate::maker::propose;
@@ -42,7 +42,7 @@ fn an_admin_sees_the_changed_attachments_of_their_own_users_only() {
     row.reason = Some("sid moved to the new provider".into());
     let part = audit_part(&world.viewer("acme-nor"), &world.state, row).expect("a part");
     let targets: Vec<_> =
-        part.changes.iter().filter_map(|it| Some(it.as_attachment()?.1)).collect();
+        part.changes.iter().filter_map(|it| Some(it.attachment_key()?.1)).collect();
     assert_eq!((targets, part.changes.len(), part.reason), (vec![user_id("sam")], 1, None));
 }
 
@@ -64,7 +64,7 @@ fn the_overview_describes_attachments_by_their_targets() {
         (edits(vec![search]), "allowed credential acme-gate to search"),
         (compound(vec![create], vec![mark("ci")]), "created ci"),
         (forced(user_id("ci")), "removed ci"),
-        (propose(edits(vec![mark("sid")])), "proposed to make sid a service account"),
+        (propose(edits(vec![mark("sid")])), "proposed to make user sid a service account"),
     ] {
         let row = world.try_as(by("acme-ann"), command).row.expect(sentence);
         let summary = summarize_change(&world.state, &world.viewer("acme-ann"), &id("acme"), row);

@@ -3,14 +3,18 @@
 use std::sync::Arc;
 
 use bailiwick_policy::action_table::{ActionRow, ActionTable, Condition, PropertySource, Scalar};
-use bailiwick_policy::attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
-use bailiwick_policy::command::{Command, Compound, Field, PutMode, UserRow};
+use bailiwick_policy::codec;
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::object::{Meta, Object, UserType};
-use bailiwick_policy::outcome::{Change, RejectionCode};
+use bailiwick_policy::object::{Meta, UserType};
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::platform::ScopeLevel;
 use bailiwick_policy::scopes::generated;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{
+    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored, Tombstone,
+};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::visible;
 
@@ -84,21 +88,17 @@ fn values(state: &State) -> Vec<(ObjectId, AttachmentValue)> {
     all.map(|it| (it.target.clone(), it.value.clone())).collect()
 }
 
-fn forged(
-    command: fn(Vec<Change>) -> Command,
-    target: ObjectId,
-    value: AttachmentValue,
-) -> Command {
+fn forged(command: fn(Vec<Delta>) -> Command, target: ObjectId, value: AttachmentValue) -> Command {
     let attachment = Attachment { org: id("acme"), target, value, meta: Meta::default() };
-    command(vec![Change { before: None, after: Some(attachment.to_object()) }])
+    command(vec![Delta { before: None, after: Some(attachment.into()) }])
 }
 
-fn as_undo(changes: Vec<Change>) -> Command {
-    Command::Revert { of: Revision(1), changes }
+fn as_undo(changes: Vec<Delta>) -> Command {
+    Command::Revert { of: Revision(1), changes: codec::changes(changes) }
 }
 
-fn as_file(changes: Vec<Change>) -> Command {
-    Command::Apply { org: id("acme"), changes }
+fn as_file(changes: Vec<Delta>) -> Command {
+    Command::Apply { org: id("acme"), changes: codec::changes(changes) }
 }
 
 #[test]
@@ -185,9 +185,9 @@ fn an_undo_does_not_confirm_a_guess_about_a_hidden_user() {
     for (user, guess) in [("sid", "right"), ("sid", "wrong"), ("absent", "right")] {
         let (target, value) = (user_id(user), AttachmentValue::ExternalId(id(guess)));
         let attachment = Attachment { org: id("acme"), target, value, meta: Meta::default() };
-        let after = Some(attachment.to_object());
+        let after = Some(attachment.into());
         for before in [None, after.clone()] {
-            let command = as_undo(vec![Change { before, after: after.clone() }]);
+            let command = as_undo(vec![Delta { before, after: after.clone() }]);
             assert_eq!(
                 world.rejection_as(by("acme-nor"), command).code,
                 RejectionCode::UserUnknown
@@ -216,19 +216,18 @@ fn a_target_must_exist_in_the_organisation_and_be_of_the_right_kind() {
 fn a_malformed_record_is_not_stored() {
     let mut world = world();
     let created = world.ok_row(identify(user_id("sam"), "x")).changes.remove(0).after;
+    let forged = |what: String| {
+        let record = Tombstone { org: id("acme"), what: what.into(), meta: Meta::default() };
+        Delta { before: created.clone(), after: Some(Stored::Tombstone(Arc::new(record))) }
+    };
     for value in ["{", r#"{ "external_id": "y" }"#, r#""service_account""#] {
-        let Some(Object::Retired(mut record)) = created.clone() else { unreachable!() };
-        Arc::make_mut(&mut record).what =
-            format!("attachment:external-id:user:sam\n{value}").into();
-        let change = Change { before: created.clone(), after: Some(Object::Retired(record)) };
-        assert_eq!(world.no(as_file(vec![change])), RejectionCode::NotUndoable);
+        let change = forged(format!("attachment:external-id:user:sam\n{value}"));
+        assert_eq!(world.no(as_file(vec![change])), RejectionCode::WrongKind);
     }
     // Beside the removal of the attachment, a record without a value looks like its retired ID.
-    let Some(Object::Retired(mut record)) = created.clone() else { unreachable!() };
-    Arc::make_mut(&mut record).what = "attachment:external-id:user:sam".into();
-    let changes = [None, Some(Object::Retired(record))];
-    let changes = changes.map(|after| Change { before: created.clone(), after });
-    assert_eq!(world.no(as_file(changes.to_vec())), RejectionCode::NotUndoable);
+    let removal = Delta { before: created.clone(), after: None };
+    let changes = vec![removal, forged("attachment:external-id:user:sam".to_owned())];
+    assert_eq!(world.no(as_file(changes)), RejectionCode::WrongKind);
 }
 
 #[test]

@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_policy::access::Class;
-use bailiwick_policy::catalogue;
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{
-    ApplicationType, Audience, CredentialKind, Meta, Object, Platform, Scope, UserType,
+    ApplicationType, Audience, CredentialKind, Meta, Platform, Scope, UserType,
 };
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::stored::Stored;
+use bailiwick_policy::{catalogue, codec};
 
 use crate::people::*;
 use crate::world::*;
@@ -324,7 +325,7 @@ fn commands() -> Vec<(&'static str, Command)> {
         ("user invite sid", invite("sid", "sid-code-2", 79, 60_000)),
         ("login", redeem("acme-sid-2", 80)),
         ("catalogue apply", Command::SetPlatform { platform: Box::new(next) }),
-        ("apply", Command::Apply { org: id("acme"), changes: applied() }),
+        ("apply", Command::Apply { org: id("acme"), changes: codec::changes(applied()) }),
         ("tick", Command::Tick { to: Tick(START + 500_000) }),
     ]
 }
@@ -419,7 +420,7 @@ fn who_may_run_what() {
 }
 
 /// The change that applying a document makes here: it adds a scope.
-fn applied() -> Vec<bailiwick_policy::outcome::Change> {
+fn applied() -> Vec<bailiwick_policy::stored::Delta> {
     let scope = Scope {
         org: id("acme"),
         id: id("order.applied"),
@@ -427,10 +428,7 @@ fn applied() -> Vec<bailiwick_policy::outcome::Change> {
         own: false,
         meta: Meta::default(),
     };
-    vec![bailiwick_policy::outcome::Change {
-        before: None,
-        after: Some(Object::Scope(scope.into())),
-    }]
+    vec![bailiwick_policy::stored::Delta { before: None, after: Some(Stored::Scope(scope.into())) }]
 }
 
 /// Stops the build if a new command isn't in the table above.

@@ -1,14 +1,14 @@
 //! Directories: what they may change, and what they keep others from changing.
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::*;
 use bailiwick_policy::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::powers::AdminModule;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::Viewer;
 
@@ -58,7 +58,7 @@ pub fn unlink(target: ObjectId) -> Command {
 }
 
 pub fn provision(request: Provision) -> Command {
-    Extended::Provision(request).into_command(&id("acme"))
+    Mutation::Provision { org: id("acme"), request }.into_command()
 }
 
 pub fn attributes(name: &str) -> DirectoryUser {
@@ -193,7 +193,7 @@ fn a_directory_reaches_only_what_is_linked_to_it() {
     }
     assert!(!world.ok_as(by("okta"), members("pickers", &[], &["nor"])).changed);
     let request = Provision::CreateUser { id: id("eve"), user: attributes("eve").into() };
-    let elsewhere = Extended::Provision(request).into_command(&id("beta"));
+    let elsewhere = Mutation::Provision { org: id("beta"), request }.into_command();
     assert_eq!(code(&mut world, "okta", elsewhere), "forbidden");
 }
 
@@ -236,7 +236,7 @@ fn no_local_route_changes_what_a_directory_owns() {
     let hired = world.try_as(by("okta"), hire("eve", attributes("eve"))).row.unwrap();
     let row = |mode, row| put_users(mode, vec![row]);
     let joe = || UserRow::new(id("joe"));
-    let pruned = Change { before: world.state.get(&user_id("joe")), after: None };
+    let pruned = Delta { before: world.state.get(&user_id("joe")), after: None };
     let rename = Command::EditUserGroup {
         org: id("acme"),
         group: "pickers".into(),
@@ -254,7 +254,7 @@ fn no_local_route_changes_what_a_directory_owns() {
         link("entra", user_id("joe")),
         undo(&joined),
         undo(&hired),
-        Command::Apply { org: id("acme"), changes: vec![pruned] },
+        Command::Apply { org: id("acme"), changes: vec![pruned.into()] },
     ] {
         for actor in ["acme-ann", "operator-1"] {
             assert_eq!(code(&mut world, actor, command.clone()), "directory_owned", "{command:?}");

@@ -8,9 +8,10 @@ use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::directory::{DirectoryGroup, Provision};
 use bailiwick_policy::ids::{ObjectId, UserGroupId};
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::dice::Dice;
@@ -101,7 +102,7 @@ fn ceiling(
         more.groups.extend(groups.iter().map(join));
         more.groups.sort();
         let user = User { user_type, active: !suspended.contains(&target), ..(**user).clone() };
-        ceiling.put(&Object::User(user.with_more(more).into()));
+        ceiling.put(&Stored::User(user.with_more(more).into()));
     }
     ceiling
 }
@@ -113,7 +114,7 @@ fn judge_directory(
     directory: (&str, &str),
     suspended: &BTreeSet<ObjectId>,
 ) -> Result<bool, String> {
-    let everybody = [Change { before: None, after: after.get(&acme()) }];
+    let everybody = [Delta { before: None, after: after.get(&acme()) }];
     let moments = moments(before, after);
     let [had, has, most] = [before, after, &ceiling(before, after, directory, suspended)]
         .map(|state| access(state, &moments, &everybody));
@@ -173,7 +174,7 @@ fn note_suspensions(suspended: &mut BTreeSet<ObjectId>, command: &Command, state
     let org = &state.orgs["acme"];
     suspended.retain(|target| match (command, state.get(target)) {
         (Command::Revert { .. }, _) => org.attachments.link(target).is_none_or(|it| it.suspended),
-        (_, Some(Object::User(user))) => !user.active,
+        (_, Some(Stored::User(user))) => !user.active,
         _removed => false,
     });
 }

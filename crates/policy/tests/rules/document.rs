@@ -1,12 +1,14 @@
 //! Policy as documents: an export that is applied elsewhere gives the same policy, and applying it is checked like any
 //! command.
 
+use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::Stored;
 use proptest::prelude::*;
 
 use crate::people::{people, zoned};
@@ -21,11 +23,11 @@ pub fn acme(state: &State) -> &OrgState {
 }
 
 /// An org's objects without times and authors, as the content hash has them.
-pub fn content(state: &State) -> Vec<Object> {
+pub fn content(state: &State) -> Vec<Stored> {
     let of_acme = state
         .objects()
         .filter(|object| object.id().org().is_some_and(|org| org.as_str() == "acme"));
-    let kept = of_acme.filter(|object| !matches!(object, Object::Retired(_)));
+    let kept = of_acme.filter(|object| !matches!(object, Stored::Tombstone(_)));
     kept.map(|mut object| {
         *object.meta_mut() = Meta::default();
         object
@@ -36,7 +38,9 @@ pub fn content(state: &State) -> Vec<Object> {
 pub fn difference(state: &State, document: &Document, prune: bool) -> Command {
     Command::Apply {
         org: id("acme"),
-        changes: document.changes(state, acme(state), prune).expect("a good document"),
+        changes: codec::changes(
+            document.changes(state, acme(state), prune).expect("a good document"),
+        ),
     }
 }
 
@@ -45,7 +49,7 @@ pub fn bare(of: &State) -> World {
     let mut world = World::new();
     world.ok(create_org("acme"));
     // The platform's catalogue may not be the one that a cluster begins with.
-    world.state.put(&Object::Platform(of.platform.clone()));
+    world.state.put(&Stored::Platform(of.platform.clone()));
     world
 }
 
@@ -228,11 +232,11 @@ fn switches_that_are_all_as_they_come_are_no_record_however_they_got_there() {
     assert!(!world.ok(edit(Field::Clear, Some(false))).changed);
     // By changes that were made up, and are no difference between documents.
     let blank = Settings::blank(id("acme"), Meta::default());
-    let put = bailiwick_policy::outcome::Change {
+    let put = bailiwick_policy::stored::Delta {
         before: None,
-        after: Some(Object::Settings(blank.into())),
+        after: Some(Stored::Settings(blank.into())),
     };
-    assert!(!world.ok(Command::Apply { org: id("acme"), changes: vec![put] }).changed);
+    assert!(!world.ok(Command::Apply { org: id("acme"), changes: vec![put.into()] }).changed);
     assert_eq!(content(&world.state), before);
 }
 

@@ -1,11 +1,12 @@
 //! Partial files: what a file leaves out stays as it is, and what it contains is read as in commands.
 
+use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, AllocationRow, Command, Field, PutMode, Verb};
 use bailiwick_policy::document::{BadDocument, Document, PolicyFile};
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::place::Place;
+use bailiwick_policy::stored::Delta;
 use serde_json::{Value, json};
 
 use crate::app::{DAY, HOUR, register, rotate};
@@ -14,11 +15,11 @@ use crate::document_beside::{burning, later};
 use crate::people::{assign, people, put_users, typed, user_row};
 use crate::world::*;
 
-fn read(world: &World, file: &Value) -> Result<Vec<Change>, BadDocument> {
+fn read(world: &World, file: &Value) -> Result<Vec<Delta>, BadDocument> {
     read_pruning(world, file, false)
 }
 
-fn read_pruning(world: &World, file: &Value, prune: bool) -> Result<Vec<Change>, BadDocument> {
+fn read_pruning(world: &World, file: &Value, prune: bool) -> Result<Vec<Delta>, BadDocument> {
     let file: PolicyFile =
         serde_json::from_value(file.clone()).unwrap_or_else(|why| unreachable!("{why}: {file}"));
     Document::from_file(file, acme(&world.state), prune)?.changes(
@@ -32,9 +33,9 @@ fn read_pruning(world: &World, file: &Value, prune: bool) -> Result<Vec<Change>,
 #[track_caller]
 fn apply(world: &mut World, file: Value) -> Vec<String> {
     let changes = read(world, &file).expect("a good file");
-    let changed = changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
+    let changed = changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect();
     if !changes.is_empty() {
-        world.ok(Command::Apply { org: id("acme"), changes });
+        world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) });
     }
     assert_eq!(read(world, &file), Ok(Vec::new()), "a second time");
     changed
@@ -176,7 +177,7 @@ fn pruning_removes_what_a_section_lacks_and_no_section_that_a_file_lacks() {
     let world = people();
     let changed = |file: Value| -> Vec<String> {
         let changes = read_pruning(&world, &file, true).expect("a good file");
-        changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect()
+        changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect()
     };
     let export = serde_json::to_value(Document::of(acme(&world.state))).expect("JSON");
     assert_eq!(changed(export.clone()), [""; 0]);
@@ -271,7 +272,8 @@ fn ends_are_dates_times_or_milliseconds_and_one_that_has_passed_is_told() {
     // An export can have such an assignment, and changes nothing when it is applied.
     let passed = file(json!(world.now - 86_400_000));
     let changes = read(&world, &passed).expect("a good file");
-    let told = world.ok(Command::Apply { org: id("acme"), changes }).warnings;
+    let told =
+        world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) }).warnings;
     assert!(
         told.iter()
             .any(|line| line.contains("have already expired")
@@ -293,7 +295,7 @@ fn a_beginning_that_comes_too_early_after_clocks_were_wrong_is_told() {
     world.now = right;
     let warned = |world: &mut World, from: u64| {
         let changes = read(world, &file(Some(from), right + 9 * DAY)).expect("a good file");
-        world.ok(Command::Apply { org: id("acme"), changes }).warnings
+        world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) }).warnings
     };
     let told = warned(&mut world, right + DAY);
     assert!(
@@ -435,7 +437,11 @@ fn ag_6_a_cell_that_no_command_would_make_is_told() {
     );
     let told = |file: Value| {
         let changes = read(&world, &file).expect("a good file");
-        world.clone().ok(Command::Apply { org: id("acme"), changes }).warnings.join("; ")
+        world
+            .clone()
+            .ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) })
+            .warnings
+            .join("; ")
     };
     let mistyped =
         told(cell("Customer", json!({"levels": "Read", "except": ["DELETE /v2/customer"]})));

@@ -1,14 +1,17 @@
 //! Erasing a user.
 
-use bailiwick_policy::command::{Command, Extended, Field, PutMode, UserRow};
+use bailiwick_policy::codec;
+use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::execute::execute_with;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::object::{CredentialKind, Object, Profile, UserType};
-use bailiwick_policy::outcome::{Change, RejectionCode};
-use bailiwick_policy::plan::plan;
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{CredentialKind, Profile, UserType};
+use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::plan::plan_submission;
 use bailiwick_policy::report::reviews::{ItemFilter, review_page};
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, external};
@@ -20,7 +23,7 @@ use crate::world::*;
 const PERSONAL: [&str; 5] = ["jzeb", "Zebedee", "jane@acme.example", "+441915550123", "00u7jz"];
 
 fn erase(user: &str) -> Command {
-    Extended::EraseUser { id: id(user) }.into_command(&id("acme"))
+    Mutation::EraseUser { org: id("acme"), id: id(user) }.into_command()
 }
 
 /// The owner `jzeb` has signed in, created a store, and is the organisation's contact.
@@ -103,7 +106,7 @@ fn um_28_the_values_of_a_removed_user_are_erased_from_the_state() {
     let now = world.now;
     let request = envelope(request(now, 1_000_000), operator(), now, erase("jzeb"));
     let executed = execute_with(&mut world.state, &request, |state, request, now| {
-        let mut planned = plan(state, request, now)?;
+        let mut planned = plan_submission(state, request, now)?;
         planned.erasure.as_mut().expect("an erasure").include_earlier_values(state, &informed);
         Ok(planned)
     });
@@ -153,13 +156,16 @@ fn um_28_an_erasure_can_be_neither_undone_nor_forged() {
     world.ok(remove(user_id("jzeb")));
     let row = world.ok_row(erase("jzeb"));
     assert_eq!(world.no(undo(&row)), RejectionCode::NotUndoable);
-    let Some(Object::Retired(marker)) = &row.changes[0].after else { panic!("{row:?}") };
+    let Some(Stored::Erasure(marker)) = &row.changes[0].after else { panic!("{row:?}") };
     let mut forged = (**marker).clone();
-    forged.what = "erasure:ann".into();
-    let changes = vec![Change { before: None, after: Some(Object::Retired(forged.into())) }];
-    let revert = Command::Revert { of: Revision(1), changes: changes.clone() };
+    forged.pseudonym = id("ann");
+    let changes = vec![Delta { before: None, after: Some(Stored::Erasure(forged.into())) }];
+    let revert = Command::Revert { of: Revision(1), changes: codec::changes(changes.clone()) };
     assert_eq!(world.no(revert), RejectionCode::NotUndoable);
-    assert_eq!(world.no(Command::Apply { org: id("acme"), changes }), RejectionCode::WrongKind);
+    assert_eq!(
+        world.no(Command::Apply { org: id("acme"), changes: codec::changes(changes) }),
+        RejectionCode::WrongKind
+    );
 }
 
 #[test]
@@ -182,7 +188,7 @@ fn a_user_with_the_same_id_elsewhere_and_a_taken_pseudonym_are_left_alone() {
     world.ok(suspend(user_id("ann")));
     let beta = world.state.orgs["beta"].clone();
     world.ok(erase("ann"));
-    assert!(world.acme_state().is_pseudonym(&id(&format!("{taken}.2"))));
+    assert!(world.acme_state().erasures.contains_key(format!("{taken}.2").as_str()));
     assert!(world.acme_state().users.contains_key(&*taken));
     assert!(world.state.orgs["beta"].objects().eq(beta.objects()));
     assert!(world.state.credentials.contains_key("beta-ann"));

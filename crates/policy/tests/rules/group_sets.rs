@@ -1,10 +1,11 @@
 //! Permission sets of user groups: what members inherit, and what makes the sets valid.
 
-use bailiwick_policy::command::{Assign, Command, Extended, Field, PutMode, UserRow, Verb};
+use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::decision::{Reason, Subject};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::limits::GROUP_SETS_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Audience, Designation};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, PlaceLevel};
@@ -21,7 +22,7 @@ pub const PROFILE: &str = "Member Care/Customer Profile:edit";
 
 pub fn group_sets(group: &str, verb: Verb, sets: Vec<Assign>) -> Command {
     let request = AssignGroupSets { group: group.into(), verb, sets };
-    Extended::AssignGroupSets(request).into_command(&id("acme"))
+    Mutation::AssignGroupSets { org: id("acme"), request }.into_command()
 }
 
 pub fn at(set: &str, texts: &[&str]) -> Assign {

@@ -1,10 +1,10 @@
 //! A user group is no way around the rules for assigning permission sets (UM-27).
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentValue};
 use bailiwick_policy::command::{Assign, Command, PutMode, Verb};
 use bailiwick_policy::object::SetGrant;
 use bailiwick_policy::outcome::RejectionCode::{self, *};
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 
 use crate::attachments::{compound, world};
 use crate::group_sets::*;

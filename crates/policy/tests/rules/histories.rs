@@ -7,18 +7,20 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use bailiwick_policy::codec;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decision::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{AuditRow, Change, Outcome};
+use bailiwick_policy::outcome::{AuditRow, Outcome};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::powers::{AdminModule, AdminRights};
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::temporary_places::settled;
 use bailiwick_policy::version::ClusterVersion;
 
@@ -125,7 +127,7 @@ pub fn acme() -> World {
     platform.endpoints.clear();
     platform.scopes.retain(|scope| ["order", "wish"].contains(&scope.domain.as_str()));
     platform.domains.retain(|domain| ["order", "wish"].contains(&domain.id.as_str()));
-    world.state.put(&Object::Platform(platform.into()));
+    world.state.put(&Stored::Platform(platform.into()));
     world
 }
 
@@ -151,7 +153,7 @@ pub fn moments(before: &State, after: &State) -> Vec<Tick> {
 }
 
 /// Returns whether a change could affect a subject. A change of one user or application affects only that one.
-fn concerns(changes: &[Change], subject: &Subject<'_>) -> bool {
+fn concerns(changes: &[Delta], subject: &Subject<'_>) -> bool {
     changes.iter().any(|change| match change.id() {
         Some(ObjectId::User(_, user)) => *subject == Subject::User(user.as_str()),
         Some(ObjectId::Application(_, application)) => {
@@ -167,14 +169,14 @@ fn at_moment(state: &State, clock: Tick) -> State {
     for user in org.users.values() {
         let temporary = org.temporary_places(&user.id);
         if !temporary.is_empty() {
-            later.put(&Object::User(settled(user, temporary, clock).0.into()));
+            later.put(&Stored::User(settled(user, temporary, clock).0.into()));
         }
     }
     later
 }
 
 /// What people and applications may do at each store: scopes, permissions and endpoints.
-pub fn access(state: &State, moments: &[Tick], changes: &[Change]) -> Access {
+pub fn access(state: &State, moments: &[Tick], changes: &[Delta]) -> Access {
     let mut all = Access::new();
     let org = &state.orgs["acme"];
     let (users, applications) =
@@ -229,16 +231,16 @@ fn administers(powers: &AdminRights<'_>, place: &Place) -> bool {
 }
 
 /// The zones and concepts that stores, zones and concepts are moved to.
-fn entered(changes: &[Change]) -> Vec<Place> {
-    let sites = |object: &Option<Object>| match object {
-        Some(Object::Store(store)) => {
+fn entered(changes: &[Delta]) -> Vec<Place> {
+    let sites = |object: &Option<Stored>| match object {
+        Some(Stored::Store(store)) => {
             [store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)]
         }
-        Some(Object::Zone(zone)) => [zone.parent.clone().map(Place::Zone), None],
-        Some(Object::Concept(concept)) => [concept.parent.clone().map(Place::Concept), None],
+        Some(Stored::Zone(zone)) => [zone.parent.clone().map(Place::Zone), None],
+        Some(Stored::Concept(concept)) => [concept.parent.clone().map(Place::Concept), None],
         _elsewhere => [None, None],
     };
-    let come = |change: &Change| {
+    let come = |change: &Delta| {
         let left = sites(&change.before);
         sites(&change.after)
             .into_iter()
@@ -253,24 +255,24 @@ fn entered(changes: &[Change]) -> Vec<Place> {
 fn with_stores_open(state: &State) -> State {
     let mut open = state.clone();
     for store in state.orgs["acme"].stores.values().filter(|store| !store.active) {
-        open.put(&Object::Store(Store { active: true, ..(**store).clone() }.into()));
+        open.put(&Stored::Store(Store { active: true, ..(**store).clone() }.into()));
     }
     open
 }
 
 /// Describes what is wrong with an accepted change by somebody who isn't an owner, if anything.
-pub fn fault(before: &State, after: &State, actor: &str, changes: &[Change]) -> Option<String> {
+pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> Option<String> {
     let moments = moments(before, after);
     let (had, has) = (access(before, &moments, changes), access(after, &moments, changes));
     let powers = AdminRights::of(before, "acme", actor)?;
-    let of_actor = Change { before: None, after: Some(Object::User(powers.user.clone().into())) };
+    let of_actor = Delta { before: None, after: Some(Stored::User(powers.user.clone().into())) };
     let own = access(&with_stores_open(before), &moments, &[of_actor]);
     let own = |moment: u64, at: usize| {
         own.get(&(format!("user:{actor}"), moment)).is_some_and(|answers| answers[at])
     };
     // A moved store comes within the reach of people at its new place. The actor needs a right there.
-    let is_place = |change: &Change| {
-        matches!(change.after, Some(Object::Store(_) | Object::Zone(_) | Object::Concept(_)))
+    let is_place = |change: &Delta| {
+        matches!(change.after, Some(Stored::Store(_) | Stored::Zone(_) | Stored::Concept(_)))
     };
     let moves = changes.iter().any(is_place)
         && entered(changes).iter().all(|place| administers(&powers, place));
@@ -479,10 +481,10 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
                 bounds: bounds(dice, now),
             };
             let given = UserGroup { controls: vec![grant].into(), ..(*group).clone() };
-            let objects = [Object::Control(filled.into()), Object::UserGroup(given.into())];
+            let objects = [Stored::Control(filled.into()), Stored::UserGroup(given.into())];
             let changes = objects
-                .map(|after| Change { before: world.state.get(&after.id()), after: Some(after) });
-            Command::Revert { of: Revision(1), changes: changes.to_vec() }
+                .map(|after| Delta { before: world.state.get(&after.id()), after: Some(after) });
+            Command::Revert { of: Revision(1), changes: codec::changes(changes.to_vec()) }
         }
         _undo => {
             let latest = rows.iter().rev().take(12).collect::<Vec<_>>();
@@ -528,7 +530,7 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
         let is_owner =
             AdminRights::of(&before, "acme", actor).is_none_or(|powers| powers.is_owner());
         if !is_owner
-            && !matches!(row.changes.as_slice(), [Change { after: Some(Object::Proposal(_)), .. }])
+            && !matches!(row.changes.as_slice(), [Delta { after: Some(Stored::Proposal(_)), .. }])
         {
             judged += 1;
             if let Some(fault) = fault(&before, &world.state, actor, &row.changes) {
@@ -601,7 +603,7 @@ fn um_4_delayed_approvals_change_only_what_was_proposed() {
                 let fault = fault(&before, &world.state, actor, &row.changes);
                 assert_eq!(fault, None, "seed {seed}, step {step}");
             }
-            let proposed: Vec<_> = direct.changes.iter().map(Change::id).collect();
+            let proposed: Vec<_> = direct.changes.iter().map(Delta::id).collect();
             for change in row.changes.iter().filter(|change| change.after.is_some()) {
                 let is_edit = change.before.is_some();
                 assert!(!is_edit || proposed.contains(&change.id()), "seed {seed}, step {step}");

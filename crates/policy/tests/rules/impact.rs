@@ -7,10 +7,11 @@ use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::decision::{Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::{Impact, impact};
-use bailiwick_policy::outcome::{Change, Outcome};
+use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Delta;
 use proptest::prelude::*;
 
 use crate::answers::{Answers, reached};
@@ -124,8 +125,8 @@ proptest! {
             let executed = play(&mut world, step);
             same(&impact(&before, &world.state, &executed.changes), &before, &world.state)?;
             // The reverse change has the same impact, with gains and losses exchanged.
-            let back: Vec<Change> =
-                executed.changes.iter().map(|c| Change { before: c.after.clone(), after: c.before.clone() }).collect();
+            let back: Vec<Delta> =
+                executed.changes.iter().map(|c| Delta { before: c.after.clone(), after: c.before.clone() }).collect();
             same(&impact(&world.state, &before, &back), &world.state, &before)?;
         }
     }

@@ -1,11 +1,13 @@
 //! The options of issuers: their defaults, and that they follow their issuers.
 
+use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, Field};
 use bailiwick_policy::document::{BadDocument, Document};
 use bailiwick_policy::issuer::EmailVerification::{Assumed, Required, Vouched};
 use bailiwick_policy::issuer::*;
 use bailiwick_policy::lint::issuers as lint;
-use bailiwick_policy::outcome::{Change, RejectionCode};
+use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::stored::Delta;
 use bailiwick_policy::version::ClusterVersion;
 use serde_json::{Value, json};
 
@@ -57,7 +59,7 @@ fn count(done: &Done, part: &str) -> usize {
     done.warnings.iter().filter(|warning| warning.contains(part)).count()
 }
 
-fn changes(world: &World, org: &Value, prune: bool) -> Result<Vec<Change>, BadDocument> {
+fn changes(world: &World, org: &Value, prune: bool) -> Result<Vec<Delta>, BadDocument> {
     let file = serde_json::from_value(json!({ "org": org })).expect("a file");
     let org = world.acme_state();
     Document::from_file(file, org, prune)?.changes(&world.state, org, prune)
@@ -65,7 +67,7 @@ fn changes(world: &World, org: &Value, prune: bool) -> Result<Vec<Change>, BadDo
 
 fn apply(world: &mut World, org: &Value, prune: bool) -> Done {
     let changes = changes(world, org, prune).expect("a valid file");
-    world.ok(Command::Apply { org: id("acme"), changes })
+    world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) })
 }
 
 #[test]

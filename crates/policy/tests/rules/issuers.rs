@@ -1,5 +1,6 @@
 //! Issuers of tokens: which are valid, who may add them, and that they are handled like all policy.
 
+use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject};
 use bailiwick_policy::document::{Document, PolicyFile};
@@ -287,7 +288,7 @@ fn a_policy_file_has_the_issuers() {
         "what export writes changes nothing"
     );
     let emptied = changes(&world, said(json!([]))).expect("a good file");
-    world.ok(Command::Apply { org: id("acme"), changes: emptied });
+    world.ok(Command::Apply { org: id("acme"), changes: codec::changes(emptied) });
     assert!(world.acme_state().issuers().is_empty());
 }
 

@@ -1,12 +1,14 @@
 //! Labels of stores: who changes and sees them, and what carries them.
 
-use bailiwick_policy::attachment::AttachmentEdit;
-use bailiwick_policy::command::{Command, Extended, PutMode, UserRow};
+use bailiwick_policy::codec;
+use bailiwick_policy::command::{Command, PutMode, UserRow};
 use bailiwick_policy::document::Document;
 use bailiwick_policy::labels::parse_edit;
 use bailiwick_policy::limits::LABELS_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::history::audit_part;
+use bailiwick_policy::stored::AttachmentEdit;
 
 use crate::attachments::{compound, world};
 use crate::maker::{approve, two_owners};
@@ -74,7 +76,7 @@ fn a_zone_admin_sees_the_label_changes_of_their_own_stores_only() {
     let both = vec![label("north-1", &["a=1"]), label("south-1", &["a=1"])];
     let row = world.ok_row(compound(Vec::new(), both));
     let part = audit_part(&world.viewer("acme-nor"), &world.state, row).expect("a part");
-    let targets: Vec<_> = part.changes.iter().map(|it| it.as_attachment().unwrap().1).collect();
+    let targets: Vec<_> = part.changes.iter().map(|it| it.attachment_key().unwrap().1).collect();
     assert_eq!(targets, [store_id("north-1")]);
 }
 
@@ -117,12 +119,12 @@ fn a_policy_file_replaces_the_labels_that_it_has_and_keeps_the_others() {
     let org = world.acme_state();
     let document = Document::from_file(serde_json::from_str(file).unwrap(), org, false).unwrap();
     let changes = document.changes(&world.state, org, false).unwrap();
-    world.ok(Command::Apply { org: id("acme"), changes });
+    world.ok(Command::Apply { org: id("acme"), changes: codec::changes(changes) });
     let labels = ["north-1", "north-2", "south-1", "new"].map(|store| labels_of(&world, store));
     assert_eq!(labels, ["zip=02134", "old=1", "", "a=b"]);
     let org = world.acme_state();
     let unchanged = Document::of(org).changes(&world.state, org, true).unwrap();
-    assert!(unchanged.iter().all(|change| change.as_attachment().is_none()));
+    assert!(unchanged.iter().all(|change| change.attachment_key().is_none()));
 }
 
 #[test]
@@ -133,7 +135,10 @@ fn an_erasure_redacts_labels_that_name_the_user() {
     world.ok(labelled("north-1", &["manager=Jane Zebedee", "zip=02134"]));
     world.proposed("acme-ann", labelled("north-2", &["manager=Jane Zebedee"]));
     world.ok(suspend(user_id("jzeb")));
-    world.try_as(by("acme-ann"), Extended::EraseUser { id: id("jzeb") }.into_command(&id("acme")));
+    world.try_as(
+        by("acme-ann"),
+        Mutation::EraseUser { org: id("acme"), id: id("jzeb") }.into_command(),
+    );
     assert_eq!(labels_of(&world, "north-1"), "manager=[erased] zip=02134");
     assert!(!format!("{:?}", world.state).contains("Zebedee"));
 }

@@ -2,10 +2,11 @@
 
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::outcome::{Change, Outcome};
+use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::plan::plan;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::{GROUP, State};
+use bailiwick_policy::stored::Delta;
 use proptest::prelude::*;
 
 use crate::sequences::{play, steps, world};
@@ -41,7 +42,7 @@ fn rebuilt(state: &State) -> State {
     rebuilt
 }
 
-fn apply_all(state: &mut State, changes: &[Change]) {
+fn apply_all(state: &mut State, changes: &[Delta]) {
     for change in changes {
         state.apply(change);
     }
@@ -162,8 +163,8 @@ proptest! {
 
             // Undo: the sides of each change are swapped, and the last change comes first.
             let mut undone = world.state.clone();
-            for Change { before, after } in executed.changes.iter().rev() {
-                undone.apply(&Change { before: after.clone(), after: before.clone() });
+            for Delta { before, after } in executed.changes.iter().rev() {
+                undone.apply(&Delta { before: after.clone(), after: before.clone() });
             }
             same_policy(&undone, &before.state)?;
 

@@ -5,7 +5,7 @@ use bailiwick_policy::command::PutMode;
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::lint::{CatalogueRow, org, repeats_in, rows};
-use bailiwick_policy::object::Object;
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::suggest::suggest;
 use proptest::prelude::*;
 
@@ -113,9 +113,9 @@ fn ag_40_templates_that_were_read_otherwise_are_named() {
         vec![endpoint_row("POST", "/v2/returns/{id}", "Points")],
     ));
     let made = world.state.get(&ObjectId::Endpoint(id("acme"), id("POST /v2/returns/{}")));
-    let Some(Object::Endpoint(mut old)) = made else { unreachable!("it was made") };
+    let Some(Stored::Endpoint(mut old)) = made else { unreachable!("it was made") };
     std::sync::Arc::make_mut(&mut old).template = "/v2/returns/{id}:cancel".into();
-    world.state.put(&Object::Endpoint(old));
+    world.state.put(&Stored::Endpoint(old));
     let outdated = |world: &World| -> Vec<String> {
         org(world.acme_state())
             .into_iter()
@@ -149,10 +149,10 @@ fn ag_40_older_endpoints_for_any_method_are_named_and_may_be_imported_again() {
         vec![endpoint_row("GET", "/v2/returns/{id}", "Points")],
     ));
     let made = world.state.get(&ObjectId::Endpoint(id("acme"), id("GET /v2/returns/{}")));
-    let Some(Object::Endpoint(mut old)) = made else { unreachable!("it was made") };
+    let Some(Stored::Endpoint(mut old)) = made else { unreachable!("it was made") };
     let changed = std::sync::Arc::make_mut(&mut old);
     (changed.id, changed.method) = (id("ANY /v2/returns/{}"), "ANY".into());
-    world.state.put(&Object::Endpoint(old));
+    world.state.put(&Stored::Endpoint(old));
     let named = org(world.acme_state()).into_iter().any(|finding| {
         &*finding.code == "endpoint_unreadable" && finding.place == "endpoint:ANY /v2/returns/{}"
     });
@@ -239,7 +239,7 @@ fn ag_10_resources_that_the_catalogue_lacks_are_named_once_and_the_rest_is_count
         [Class::Data, Class::Config].map(|class| grant(&format!("Gone {n}"), class, "R"))
     });
     pos.grants = std::sync::Arc::new(cells.collect());
-    world.state.put(&Object::Group(pos.into()));
+    world.state.put(&Stored::Group(pos.into()));
     let found = org(world.acme_state())
         .into_iter()
         .find(|finding| finding.place == "access-group:POS")
@@ -316,7 +316,7 @@ fn the_lint_of_scopes_names_what_is_odd_unused_or_gone() {
     use crate::ac::*;
     use bailiwick_policy::command::{EndpointRow, Verb};
     use bailiwick_policy::lint::scopes;
-    use bailiwick_policy::object::Object;
+    use bailiwick_policy::stored::Stored;
 
     let mut world = World::acme();
     let found = |world: &World| -> Vec<String> {
@@ -376,7 +376,7 @@ fn the_lint_of_scopes_names_what_is_odd_unused_or_gone() {
     world.ok(crate::app::register("erp", Some(&[])));
     let mut erp = (*world.acme_state().applications["erp"]).clone();
     erp.scopes = vec![id("brand.brand_read")].into();
-    world.state.put(&Object::Application(erp.into()));
+    world.state.put(&Stored::Application(erp.into()));
     let unmapped = |world: &World| {
         org(world.acme_state()).iter().filter(|f| &*f.code == "endpoint_unmapped").count()
     };
@@ -387,7 +387,7 @@ fn the_lint_of_scopes_names_what_is_odd_unused_or_gone() {
         .scopes
         .retain(|scope| !["brand.brand_read", "order.order_read"].contains(&scope.id.as_str()));
     platform.controls.retain(|control| control.id.as_str() != "LABELS_VIEWER");
-    world.state.put(&Object::Platform(platform.into()));
+    world.state.put(&Stored::Platform(platform.into()));
     let gone: Vec<String> =
         found(&world).into_iter().filter(|f| f.ends_with("tombstone")).collect();
     assert_eq!(

@@ -5,10 +5,11 @@ use bailiwick_policy::execute::Executed;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX, PROPOSALS_MAX, PROPOSALS_OF_ONE_MAX};
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{Change, Outcome, Rejection, RejectionCode};
+use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::{is_undoable, plan};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::query::{Anchor, Item, List, ListQuery, list};
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::view::{reduced, visible};
 use proptest::prelude::*;
 
@@ -99,7 +100,7 @@ fn a_change_takes_effect_when_a_second_person_approves_it() {
         .find_map(|change| change.before.as_ref())
         .expect("the proposal went with it, in one entry");
     assert!(
-        matches!(settled, Object::Proposal(proposal) if *proposal.meta.created_by == *"user:ann")
+        matches!(settled, Stored::Proposal(proposal) if *proposal.meta.created_by == *"user:ann")
     );
     assert_eq!(&*world.group("Kiosk").meta.created_by, "user:ann", "whoever proposed it made it");
     assert_eq!(world.group("Kiosk").meta.revision, world.state.revision);
@@ -477,9 +478,9 @@ fn an_approval_is_undone_by_a_proposal_and_the_proposal_stays_settled() {
     // An entry that only proposes or declines can't be undone otherwise.
     let proposing = world.try_as(by("acme-ann"), propose(undo(&row))).row.expect("it waits");
     assert_eq!(world.no(propose(undo(&proposing))), RejectionCode::NotUndoable);
-    let put = Change { before: None, after: proposing.changes[0].after.clone() };
+    let put = Delta { before: None, after: proposing.changes[0].after.clone() };
     assert_eq!(
-        world.no(propose(Command::Apply { org: id("acme"), changes: vec![put] })),
+        world.no(propose(Command::Apply { org: id("acme"), changes: vec![put.into()] })),
         RejectionCode::WrongKind,
         "nor does a document bring one"
     );
@@ -602,7 +603,7 @@ fn a_preview_shows_what_would_be_done() {
     assert_eq!(refused, Some(RejectionCode::ApprovalRequired));
     let proposing = shown(&world, "acme-ann", propose(command.clone()));
     assert_eq!(
-        proposing.changes.iter().filter_map(Change::id).collect::<Vec<_>>(),
+        proposing.changes.iter().filter_map(Delta::id).collect::<Vec<_>>(),
         [store_id("north-1")]
     );
     let proposal = world.proposed("acme-ann", command);
@@ -632,8 +633,8 @@ pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
 }
 
 /// Removes times: a proposed change is made later than a direct one.
-fn undated(changes: &[Change]) -> Vec<Change> {
-    let undate = |object: &Option<Object>| {
+fn undated(changes: &[Delta]) -> Vec<Delta> {
+    let undate = |object: &Option<Stored>| {
         let mut object = object.clone()?;
         let meta = object.meta_mut();
         *meta = Meta {
@@ -645,7 +646,7 @@ fn undated(changes: &[Change]) -> Vec<Change> {
     };
     changes
         .iter()
-        .map(|change| Change { before: undate(&change.before), after: undate(&change.after) })
+        .map(|change| Delta { before: undate(&change.before), after: undate(&change.after) })
         .collect()
 }
 
@@ -671,7 +672,7 @@ proptest! {
                 let executed = on.try_as(by("acme-bob"), approve(proposing.request_id));
                 match executed.outcome {
                     Outcome::Committed { .. } => {
-                        let (settled, done): (Vec<Change>, Vec<Change>) =
+                        let (settled, done): (Vec<Delta>, Vec<Delta>) =
                             executed.changes.into_iter().partition(|change| matches!(change.id(), Some(ObjectId::Proposal(..))));
                         prop_assert_eq!(settled.len(), 1);
                         prop_assert_eq!(undated(&done), undated(&direct.changes));

@@ -7,12 +7,12 @@ use bailiwick_policy::decision::{Decision, Request, Subject, Verdict};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::{Index, decide};
-use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::path::example;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
@@ -65,8 +65,8 @@ fn request((org, subject, method, path): &Question) -> Request<'_> {
     Request::call(org, Subject::parse(subject).expect("a subject"), method, path)
 }
 
-fn said(state: &State) -> Vec<Object> {
-    content(state).into_iter().filter(|object| !matches!(object, Object::Retired(_))).collect()
+fn said(state: &State) -> Vec<Stored> {
+    content(state).into_iter().filter(|object| !matches!(object, Stored::Tombstone(_))).collect()
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn a_million_decisions_agree() {
             let catalogue = executed.changes.iter().any(|c| {
                 matches!(
                     c.after.as_ref().or(c.before.as_ref()),
-                    Some(Object::Endpoint(_) | Object::Resource(_))
+                    Some(Stored::Endpoint(_) | Stored::Resource(_))
                 )
             });
             if !catalogue {

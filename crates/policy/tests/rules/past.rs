@@ -3,9 +3,10 @@
 use bailiwick_policy::command::*;
 use bailiwick_policy::decision::{Ask, Context};
 use bailiwick_policy::index::Index;
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::history::{audit_part, sees_denial};
 use bailiwick_policy::report::holders::holders;
+use bailiwick_policy::stored::Delta;
 use bailiwick_policy::view::visible_part;
 use bailiwick_policy::whocan::{PageOf, SubjectlessRequest};
 
@@ -16,7 +17,7 @@ use crate::world::*;
 fn seen(world: &World, credential: &str, row: &AuditRow) -> Option<(String, bool)> {
     let row = AuditRow { reason: Some("for the summer".into()), ..row.clone() };
     let part = audit_part(&world.viewer(credential), &world.state, row)?;
-    let ids: Vec<_> = part.changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
+    let ids: Vec<_> = part.changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect();
     Some((ids.join(" "), part.reason.is_some()))
 }
 

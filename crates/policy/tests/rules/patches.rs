@@ -4,11 +4,13 @@ use bailiwick_policy::access::{Class, Grant, Narrow};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::PROPOSAL_PLACES_MAX;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Change, RejectionCode};
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::plan::version_needed;
+
 use bailiwick_policy::preview::{effective_command, preview};
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::visible;
 
@@ -346,7 +348,10 @@ fn readers_see_the_command_as_it_was_sent() {
     let command = give("sid", "Care", "zone:South");
     let proposal = world.proposed("acme-ann", command.clone());
     let stored = world.acme_state().proposals[&proposal].clone();
-    assert_eq!(version_needed(&Object::Proposal(stored.clone())), ClusterVersion::V2);
+    assert_eq!(
+        Stored::Proposal(stored.clone()).feature().map(|it| it.version),
+        Some(ClusterVersion::V2)
+    );
     assert_eq!(*stored.shown().command, command);
     assert_eq!(*effective_command(&world.state, &approve(proposal)), command);
     let admin = world.viewer("acme-adm");

@@ -11,6 +11,7 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::reference;
+use bailiwick_policy::stored::Stored;
 
 use crate::world::*;
 
@@ -221,13 +222,13 @@ fn with_scopes(world: &mut World) {
         bounds: Bounds::ALWAYS,
     };
     let objects = [
-        Object::Scope(scope.into()),
-        Object::Entity(entity.into()),
-        Object::Control(control("orders", "order.order_read").into()),
-        Object::Control(control("stock", "acme.stock").into()),
-        Object::UserGroup(group("pickers", vec![granted("orders", &["zone:North"])]).into()),
-        Object::UserGroup(group("keepers", vec![granted("stock", &[])]).into()),
-        Object::UserGroup(group("nobody", Vec::new()).into()),
+        Stored::Scope(scope.into()),
+        Stored::Entity(entity.into()),
+        Stored::Control(control("orders", "order.order_read").into()),
+        Stored::Control(control("stock", "acme.stock").into()),
+        Stored::UserGroup(group("pickers", vec![granted("orders", &["zone:North"])]).into()),
+        Stored::UserGroup(group("keepers", vec![granted("stock", &[])]).into()),
+        Stored::UserGroup(group("nobody", Vec::new()).into()),
     ];
     objects.iter().for_each(|object| world.state.put(object));
     join(world, "nor", "pickers");
@@ -239,5 +240,5 @@ pub fn join(world: &mut World, user: &str, group: &str) {
     let mut more = user.more().clone();
     more.groups.push(Membership { group: id(group), bounds: Bounds::ALWAYS });
     more.groups.sort();
-    world.state.put(&Object::User(user.with_more(more).into()));
+    world.state.put(&Stored::User(user.with_more(more).into()));
 }

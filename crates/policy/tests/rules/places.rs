@@ -5,8 +5,9 @@ use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb, ZoneRow
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
-use bailiwick_policy::outcome::{Change, RejectionCode};
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::faults;
+use bailiwick_policy::stored::Delta;
 
 use crate::world::*;
 
@@ -267,7 +268,7 @@ fn ag_40_what_a_row_leaves_as_it_is_need_not_be_seen() {
     world.ok(put_stores(PutMode::Import, vec![in_zone("north")]));
     let mut seen = world.state.clone();
     let hidden = seen.get(&ObjectId::Zone(id("acme"), id("north")));
-    seen.apply(&Change { before: hidden, after: None });
+    seen.apply(&Delta { before: hidden, after: None });
     let told = |command: Command| {
         faults(&seen, &command).into_iter().map(|fault| fault.column).collect::<Vec<_>>()
     };

@@ -4,10 +4,11 @@
 use bailiwick_policy::access::{Class, Narrow};
 use bailiwick_policy::command::*;
 use bailiwick_policy::decision::Reason;
-use bailiwick_policy::lint;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::whoami::{Origin, whoami};
+use bailiwick_policy::{codec, lint};
 
 use crate::app::*;
 use crate::world::*;
@@ -295,9 +296,12 @@ fn nobody_gets_a_new_bundle_by_the_id_of_one_that_the_catalogue_dropped() {
     // A file can't give it that id either.
     let mut forged = (*world.acme_state().sets[&new]).clone();
     forged.id = old;
-    let changes = vec![bailiwick_policy::outcome::Change {
+    let changes = vec![bailiwick_policy::stored::Delta {
         before: None,
-        after: Some(Object::Set(forged.into())),
+        after: Some(Stored::Set(forged.into())),
     }];
-    assert_eq!(world.no(Command::Apply { org: id("acme"), changes }), RejectionCode::NameTaken);
+    assert_eq!(
+        world.no(Command::Apply { org: id("acme"), changes: codec::changes(changes) }),
+        RejectionCode::NameTaken
+    );
 }

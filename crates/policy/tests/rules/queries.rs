@@ -1,6 +1,7 @@
 //! Lists: each window is a part of the complete list, and nobody sees what they may not.
 
 use bailiwick_policy::access::{Class, Level};
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decision::Subject;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::name::{fold, search_form};
@@ -8,6 +9,7 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::platform::StandardSet;
 use bailiwick_policy::query::{Anchor, GroupFilter, Item, List, ListQuery, Window, item, list};
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::view::{Viewer, visible};
 use proptest::option;
 use proptest::prelude::*;
@@ -199,7 +201,7 @@ fn order(key: &str, list: &List) -> (String, String) {
 /// The list as an operator sees it, the slow way.
 fn model(state: &State, query: &ListQuery) -> (Vec<Item>, Window) {
     let viewer =
-        Viewer { credential: id("model"), label: "model".into(), kind: CredentialKind::Operator };
+        Viewer { credential: id("model"), label: "model".into(), principal: Principal::Operator };
     let org = query.org.as_ref().and_then(|org| state.orgs.get(org));
     let text = search_form(&query.text);
     let in_org = |id: &ObjectId| {
@@ -350,7 +352,7 @@ proptest! {
         for step in &steps {
             play(&mut world, step);
         }
-        let viewer = Viewer { credential: id("viewer"), label: "viewer".into(), kind: CredentialKind::Operator };
+        let viewer = Viewer { credential: id("viewer"), label: "viewer".into(), principal: Principal::Operator };
         for query in &queries {
             let (_, expected) = model(&world.state, query);
             let found = list(&world.state, &viewer, query);
@@ -366,7 +368,7 @@ proptest! {
         for step in &steps {
             play(&mut world, step);
         }
-        let viewer = Viewer { credential: id("viewer"), label: "viewer".into(), kind: CredentialKind::Operator };
+        let viewer = Viewer { credential: id("viewer"), label: "viewer".into(), principal: Principal::Operator };
         let (all, _) = model(&world.state, &query);
         for back in [false, true] {
             let mut walked: Vec<Item> = Vec::new();
@@ -397,10 +399,10 @@ proptest! {
         let owner = Viewer {
             credential: id("acme-ann"),
             label: "ann".into(),
-            kind: CredentialKind::User { org: id("acme"), user: id("ann") },
+            principal: Principal::User { org: id("acme"), user: id("ann") },
         };
-        let gate = Viewer { kind: CredentialKind::EnforcementPoint { org: id("acme") }, ..owner.clone() };
-        let operator = Viewer { kind: CredentialKind::Operator, ..owner.clone() };
+        let gate = Viewer { principal: Principal::EnforcementPoint { org: id("acme") }, ..owner.clone() };
+        let operator = Viewer { principal: Principal::Operator, ..owner.clone() };
         for query in &queries {
             prop_assert_eq!(list(&world.state, &gate, query), empty_as(&list(&world.state, &gate, query)), "{:?}", query);
             let seen = list(&world.state, &owner, query);
@@ -426,7 +428,7 @@ proptest! {
             let id = object.id();
             prop_assert!(!visible(&gate, &world.state, &id) && item(&world.state, &gate, &id).is_none());
             let of = match &object {
-                Object::Credential(credential) => credential.kind.org().cloned(),
+                Stored::Credential(credential) => credential.kind.org().cloned(),
                 _other => id.org().cloned(),
             };
             let of_all = matches!(id, ObjectId::Cluster | ObjectId::Platform | ObjectId::Clock);
@@ -513,7 +515,7 @@ fn ag_30_a_group_shows_how_many_have_it_and_whether_it_is_the_default() {
 fn a_suspended_holder_is_let_in_no_longer() {
     let mut world = World::acme();
     let ann: &User = &world.acme_state().users["ann"];
-    world.state.put(&Object::User(User { active: false, ..ann.clone() }.into()));
+    world.state.put(&Stored::User(User { active: false, ..ann.clone() }.into()));
     assert_eq!(Viewer::of_secret(&world.state, &secret(10)), None);
     assert!(Viewer::of_secret(&world.state, &secret(11)).is_some_and(|gate| gate.may_check(
         &world.state,
@@ -546,7 +548,7 @@ fn um_15_ac_1_predefined_bundles_are_listed_with_the_orgs_own() {
         sets: vec![standard("Explore"), standard("Reports")],
         ..(*world.state.platform).clone()
     };
-    world.state.put(&Object::Platform(platform.into()));
+    world.state.put(&Stored::Platform(platform.into()));
     let own = PermissionSet {
         org: id("acme"),
         id: id("Night"),
@@ -555,7 +557,7 @@ fn um_15_ac_1_predefined_bundles_are_listed_with_the_orgs_own() {
         grants: Vec::new().into(),
         meta: Meta::default(),
     };
-    world.state.put(&Object::Set(own.into()));
+    world.state.put(&Stored::Set(own.into()));
     let query = |text: &str, anchor: Anchor| ListQuery {
         org: Some(id("acme")),
         list: List::Sets,

@@ -1,9 +1,9 @@
 //! Access reviews (UM-33 to UM-38).
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentValue};
-use bailiwick_policy::command::{Command, Extended, Field, PutMode, StoreRow, Verb};
+use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::preview::preview;
@@ -12,6 +12,7 @@ use bailiwick_policy::report::reviews::{
     ItemFilter, ObservedUsage, ReviewItem, ReviewPage, review_page, reviews,
 };
 use bailiwick_policy::review::{LastUse, Note, ReviewCommand, SeenRight, Verdict};
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, world};
@@ -334,7 +335,7 @@ fn um_37_a_large_review_is_closed_and_deleted_in_bounded_batches() {
     done(&mut world, "ann", delete(0));
     assert!(page(&world, "ann").is_some());
     done(&mut world, "ann", delete(1));
-    assert!(!world.acme_state().objects().any(|object| object.is_record()));
+    assert!(!world.acme_state().objects().any(|object| object.record().is_some()));
 }
 
 #[test]
@@ -403,7 +404,11 @@ fn um_28_an_erasure_redacts_reviewed_users_reviewers_and_comments() {
     let before = items(&world, "ann").len();
     for user in ["sam", "nor"] {
         world.ok(suspend(user_id(user)));
-        done(&mut world, "ann", Extended::EraseUser { id: id(user) }.into_command(&id("acme")));
+        done(
+            &mut world,
+            "ann",
+            Mutation::EraseUser { org: id("acme"), id: id(user) }.into_command(),
+        );
     }
     let after = items(&world, "ann");
     let text = format!("{after:?}");

@@ -1,20 +1,22 @@
 //! Scheduled changes.
 
+use bailiwick_policy::codec;
 use bailiwick_policy::command::*;
 use bailiwick_policy::execute::Executed;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::limits::{
     SCHEDULE_AHEAD_MS_MAX, SCHEDULES_FINISHED_MAX, SCHEDULES_OF_ONE_MAX,
 };
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
-use bailiwick_policy::outcome::{Change, Outcome, RejectionCode};
+use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::record::{Record, RecordId};
 use bailiwick_policy::schedule::{
     Failure, NOT_DUE, NewSchedule, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus,
 };
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, RecordId};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::visible;
 
@@ -225,9 +227,10 @@ fn nobody_can_forge_or_force_a_schedule() {
         assert_eq!(world.no(step(forced)), RejectionCode::Forbidden);
     }
     let mut other = self::world();
-    let revert = Command::Revert { of: Revision(1), changes: changes.clone() };
+    let revert = Command::Revert { of: Revision(1), changes: codec::changes(changes.clone()) };
     assert_eq!(other.no(revert), RejectionCode::NotUndoable);
-    let apply = Command::Apply { org: row.org.expect("an organisation"), changes };
+    let apply =
+        Command::Apply { org: row.org.expect("an organisation"), changes: codec::changes(changes) };
     assert_eq!(other.no(apply), RejectionCode::WrongKind);
 }
 
@@ -278,7 +281,7 @@ fn a_preview_shows_the_scheduled_change() {
     let proposal = world.proposed("acme-ann", later.clone());
     let shown = |command| {
         let preview = preview(&world.state, &by("acme-bob"), &[command], Tick(world.now), true);
-        (preview.changes.iter().filter_map(Change::id).collect::<Vec<_>>(), preview.impact)
+        (preview.changes.iter().filter_map(Delta::id).collect::<Vec<_>>(), preview.impact)
     };
     let direct = shown(close("north-1"));
     assert_eq!(direct.0, [store_id("north-1")]);
@@ -314,7 +317,7 @@ fn an_erasure_reaches_schedules() {
     schedule(&mut world, "jzeb-1", close("north-1"));
     schedule(&mut world, "acme-ann", give("jzeb", "Care", "zone:North"));
     world.ok(suspend(user_id("jzeb")));
-    world.ok(Extended::EraseUser { id: id("jzeb") }.into_command(&id("acme")));
+    world.ok(Mutation::EraseUser { org: id("acme"), id: id("jzeb") }.into_command());
     let records = format!("{:?}", world.acme_state().records.schedules().collect::<Vec<_>>());
     assert!(records.contains("erased-") && !records.contains("jzeb"), "{records}");
 }
@@ -330,12 +333,12 @@ fn the_stored_form_never_changes() {
     assert_eq!(serde_json::to_string(&command.as_extended()).unwrap(), request);
     world.state.revision = Revision(99);
     let object = world.ok_row(command).changes.remove(0).after.expect("a record");
-    let record = Record::from_object(&object).expect("a record");
+    let record = object.record().expect("a record");
     let value = concat!(
         r#"{"schedule":{"id":100,"due":1760000000000,"time_zone":null,"#,
         r#""command":{"suspend":{"target":{"store":["acme","north-1"]}}},"credential":"operator-1","#,
         r#""user":null,"reason":null,"approved":false,"status":"pending","failure":null}}"#
     );
     assert_eq!(serde_json::to_string(&record.value).unwrap(), value);
-    assert_eq!((object.id().to_string(), record.to_object()), ("schedule:100".to_owned(), object));
+    assert_eq!(object.id().to_string(), "schedule:100");
 }

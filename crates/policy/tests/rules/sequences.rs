@@ -4,9 +4,10 @@
 use bailiwick_policy::access::{Class, Grant, Level, Levels, Narrow};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{CredentialKind, Object, Platform, UserType};
+use bailiwick_policy::object::{CredentialKind, Platform, UserType};
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::Place;
+use bailiwick_policy::stored::Stored;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -374,6 +375,6 @@ pub fn world() -> World {
 pub fn world_of_own_endpoints() -> World {
     let mut world = world();
     let platform = Platform { endpoints: Vec::new(), ..(*world.state.platform).clone() };
-    world.state.put(&Object::Platform(platform.into()));
+    world.state.put(&Stored::Platform(platform.into()));
     world
 }

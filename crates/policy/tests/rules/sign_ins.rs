@@ -1,13 +1,14 @@
 //! Sign-ins through an identity provider.
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::issuer::{Issuer, IssuerOptionsEdit, SignIn};
 use bailiwick_policy::limits::{SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::sign_in::{ID_TOKEN_USED, SIGN_IN_ENDED, SignInCommand, VerifiedToken};
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::Viewer;
 
@@ -44,7 +45,7 @@ fn token(world: &World, user: &str) -> VerifiedToken {
 }
 
 fn wrap(command: SignInCommand) -> Command {
-    Extended::SignIn(command).into_command(&id("acme"))
+    Mutation::SignIn { org: id("acme"), request: command }.into_command()
 }
 
 fn start(byte: u8, token: VerifiedToken) -> Command {
@@ -106,12 +107,15 @@ fn no_credential_can_submit_a_sign_in_or_edit_its_record() {
     let value = AttachmentValue::SignIn(record.expect("a sign-in"));
     let target = |name: &str| ObjectId::Credential(id(name));
     let forged = start(201, token(&world, "ann"));
+    for nested in
+        [propose(forged.clone()), compound(vec![rename("Other"), forged.clone()], Vec::new())]
+    {
+        assert_eq!(world.no(nested), RejectionCode::WrongKind);
+    }
     for command in [
         forged.clone(),
         refresh(200, token(&world, "bob")),
         end(200),
-        propose(forged.clone()),
-        compound(vec![rename("Other"), forged.clone()], Vec::new()),
         forged.with_idempotency(Idempotency::new(b"key", b"request")),
         compound(Vec::new(), vec![AttachmentEdit::Set { target: target("acme-ann"), value }]),
         compound(
@@ -132,7 +136,7 @@ fn an_erased_users_credential_does_not_pass_for_a_node() {
     let kind = CredentialKind::User { org: id("acme"), user: id("bob") };
     world.ok(credential("sso-node-2", kind, 202));
     world.ok(suspend(user_id("bob")));
-    world.ok(Extended::EraseUser { id: id("bob") }.into_command(&id("acme")));
+    world.ok(Mutation::EraseUser { org: id("acme"), id: id("bob") }.into_command());
     for former in ["acme-bob", "sso-node-2"] {
         let forged = start(201, token(&world, "ann"));
         assert_eq!(world.rejection_as(by(former), forged).code, RejectionCode::Forbidden);

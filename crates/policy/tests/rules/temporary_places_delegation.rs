@@ -1,13 +1,12 @@
 //! Temporary places are no way around the delegation rules (UM-32).
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind};
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::outcome::RejectionCode::{self, *};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::powers::AdminRights;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::temporary_places::{attachment_id, settled};
 use bailiwick_policy::version::ClusterVersion;
 
@@ -87,7 +86,8 @@ fn um_32_only_an_owner_makes_a_temporary_place_permanent() {
     let mut world = world();
     world.ok(promote("kit", "Care", &[NORTH_2], hours(0, 2)));
     let before = world.state.get(&attachment_id(&id("acme"), &id("kit")));
-    let forged = Command::Revert { of: Revision(1), changes: vec![Change { before, after: None }] };
+    let forged =
+        Command::Revert { of: Revision(1), changes: vec![Delta { before, after: None }.into()] };
     let kind = AttachmentKind::TemporaryPlaces;
     let clear = compound(Vec::new(), vec![AttachmentEdit::Clear { target: user_id("kit"), kind }]);
     for command in [forged, clear] {
@@ -135,7 +135,7 @@ fn um_32_no_history_with_temporary_places_gives_more_than_its_actor_may() {
             let Some(row) = executed.row else { continue };
             if AdminRights::of(&before, "acme", actor).is_some_and(|rights| !rights.is_owner()) {
                 judged += 1;
-                widened += usize::from(row.changes.iter().any(|it| it.as_attachment().is_some()));
+                widened += usize::from(row.changes.iter().any(|it| it.attachment_key().is_some()));
                 let fault = fault(&before, &world.state, actor, &row.changes);
                 assert_eq!(fault, None, "seed {seed}, step {step}");
             }

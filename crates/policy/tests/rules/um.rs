@@ -8,6 +8,7 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, PlaceLevel};
 use bailiwick_policy::platform::{Platform, StandardSet};
 use bailiwick_policy::query::{Anchor, Item, List, ListQuery, list};
+use bailiwick_policy::stored::Stored;
 
 use crate::people::*;
 use crate::world::*;
@@ -1048,7 +1049,7 @@ fn what_the_catalogue_drops_stays_as_an_inert_tombstone() {
     platform.modules.retain(|module| module.id.as_str() != "Member Care/Customer Profile");
     platform.sets.retain(|set| !is_dropped(set));
     platform.version += 1;
-    world.state.put(&Object::Platform(platform.into()));
+    world.state.put(&Stored::Platform(platform.into()));
     assert_eq!(
         may(&world, "sid", "Member Care/Customer Profile:view", "zone:South").reason,
         Reason::ModuleUnknown

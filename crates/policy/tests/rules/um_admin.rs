@@ -4,10 +4,11 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{Change, RejectionCode};
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::powers::{AdminModule, AdminRights};
+use bailiwick_policy::stored::{Delta, Stored};
 
 use crate::people::*;
 use crate::world::*;
@@ -265,9 +266,9 @@ fn um_4_undo_gives_no_more_than_is_held() {
 }
 
 /// Puts an object by the most general command, which undoes an entry.
-fn put(world: &World, after: Object) -> Command {
+fn put(world: &World, after: Stored) -> Command {
     let before = world.state.get(&after.id());
-    Command::Revert { of: Revision(1), changes: vec![Change { before, after: Some(after) }] }
+    Command::Revert { of: Revision(1), changes: vec![Delta { before, after: Some(after) }.into()] }
 }
 
 #[test]
@@ -277,7 +278,7 @@ fn um_4_membership_gives_what_the_groups_controls_hold() {
         let user = &world.acme_state().users[user];
         let mut more = user.more().clone();
         more.groups = vec![Membership { group: id(group), bounds: Bounds::ALWAYS }];
-        put(world, Object::User(user.with_more(more).into()))
+        put(world, Stored::User(user.with_more(more).into()))
     };
     let (pickers, keepers, nobody) = (
         with_group(&world, "sam", "pickers"),
@@ -317,7 +318,7 @@ fn um_4_controls_give_their_scopes_to_those_who_have_them() {
             controls: vec![grant].into(),
             ..(*world.acme_state().user_groups["nobody"]).clone()
         };
-        put(world, Object::UserGroup(group.into()))
+        put(world, Stored::UserGroup(group.into()))
     };
     for (control, at) in
         [("stock", &["zone:North"][..]), ("orders", &["zone:South"]), ("orders", &[])]
@@ -337,7 +338,7 @@ fn um_4_controls_give_their_scopes_to_those_who_have_them() {
         scopes: vec![id("acme.stock"), id("order.order_read")].into(),
         ..(**control).clone()
     };
-    let command = put(&world, Object::Control(grown.into()));
+    let command = put(&world, Stored::Control(grown.into()));
     assert_eq!(no(&mut world, NORTH, command), RejectionCode::DelegationExceedsOwn);
 }
 

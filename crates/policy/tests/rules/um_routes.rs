@@ -6,9 +6,10 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{Change, RejectionCode};
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::reference;
+use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_policy::{codec, reference};
 
 use crate::app::break_glass;
 use crate::people::*;
@@ -108,14 +109,21 @@ fn um_4_filling_a_control_and_giving_it_in_one_plan_gives_no_scopes() {
     let grant = ControlGrant { control: id("new"), places: Vec::new(), bounds: Bounds::ALWAYS };
     let group =
         UserGroup { controls: vec![grant].into(), ..(*state.user_groups["nobody"]).clone() };
-    let objects = [Object::Control(filled.into()), Object::UserGroup(group.into())];
+    let objects = [Stored::Control(filled.into()), Stored::UserGroup(group.into())];
     let changes = objects
-        .map(|after| bailiwick_policy::outcome::Change {
+        .map(|after| bailiwick_policy::stored::Delta {
             before: world.state.get(&after.id()),
             after: Some(after),
         })
         .to_vec();
-    assert_eq!(no(&mut world, ADMIN, Command::Revert { of: Revision(1), changes }), EXCEEDS);
+    assert_eq!(
+        no(
+            &mut world,
+            ADMIN,
+            Command::Revert { of: Revision(1), changes: codec::changes(changes) }
+        ),
+        EXCEEDS
+    );
 }
 
 #[test]
@@ -296,16 +304,23 @@ fn um_4_nobody_gets_by_a_moved_store_what_its_giver_does_not_hold() {
     let care = SetGrant { set: id("care"), places: north_1(), bounds: Bounds::ALWAYS };
     let with_care = sid.with_more(UserMore { sets: vec![care], ..sid.more().clone() });
     let changes = vec![
-        Change {
-            before: Some(Object::Store(store.clone())),
-            after: Some(Object::Store(south.into())),
+        Delta {
+            before: Some(Stored::Store(store.clone())),
+            after: Some(Stored::Store(south.into())),
         },
-        Change {
-            before: Some(Object::User(sid.clone())),
-            after: Some(Object::User(with_care.into())),
+        Delta {
+            before: Some(Stored::User(sid.clone())),
+            after: Some(Stored::User(with_care.into())),
         },
     ];
-    assert_eq!(no(&mut world, ADMIN, Command::Revert { of: Revision(3), changes }), EXCEEDS);
+    assert_eq!(
+        no(
+            &mut world,
+            ADMIN,
+            Command::Revert { of: Revision(3), changes: codec::changes(changes) }
+        ),
+        EXCEEDS
+    );
 }
 
 #[test]
@@ -548,13 +563,13 @@ fn create_scope(name: &str, own: bool) -> Command {
 fn an_endpoint_keeps_the_method_of_its_id() {
     let mut world = people();
     let old = world.acme_state().endpoints["GET /v2/webhooks"].clone();
-    let forged = Object::Endpoint(Endpoint { method: "POST".into(), ..(*old).clone() }.into());
-    let change = bailiwick_policy::outcome::Change {
-        before: Some(Object::Endpoint(old)),
+    let forged = Stored::Endpoint(Endpoint { method: "POST".into(), ..(*old).clone() }.into());
+    let change = bailiwick_policy::stored::Delta {
+        before: Some(Stored::Endpoint(old)),
         after: Some(forged),
     };
     assert_eq!(
-        world.no(Command::Revert { of: Revision(1), changes: vec![change] }),
+        world.no(Command::Revert { of: Revision(1), changes: vec![change.into()] }),
         RejectionCode::EndpointInvalid
     );
 }
@@ -606,13 +621,13 @@ fn ag_37_a_store_that_leaves_its_zone_needs_the_right_in_the_org() {
 fn ag_16_a_store_that_is_put_names_its_group_by_id() {
     let mut world = people();
     let store = Store { group: Some(id("Old")), ..(**world.store("north-1")).clone() };
-    let change = bailiwick_policy::outcome::Change {
+    let change = bailiwick_policy::stored::Delta {
         before: world.state.get(&store_id("north-1")),
-        after: Some(Object::Store(store.into())),
+        after: Some(Stored::Store(store.into())),
     };
     for command in [
-        Command::Revert { of: Revision(1), changes: vec![change.clone()] },
-        Command::Apply { org: id("acme"), changes: vec![change] },
+        Command::Revert { of: Revision(1), changes: vec![change.clone().into()] },
+        Command::Apply { org: id("acme"), changes: vec![change.into()] },
     ] {
         assert_eq!(world.no(command), RejectionCode::GroupUnknown);
     }

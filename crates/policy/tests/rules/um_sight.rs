@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use bailiwick_policy::command::*;
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decision::Subject;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::query::{Anchor, Item, List, ListQuery, Window, item, list};
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::view::{Viewer, reduced, visible, visible_part};
 use proptest::prelude::*;
 
@@ -411,7 +413,7 @@ fn an_auditor_of_a_place_sees_its_part_of_an_entry_and_hears_nothing_of_the_rest
         let row = AuditRow { reason: Some("for the summer".into()), ..row.clone() };
         let seen = visible_part(&viewer, &world.state, row).expect("a part of it");
         let objects: Vec<String> =
-            seen.changes.iter().filter_map(Change::id).map(|id| id.to_string()).collect();
+            seen.changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect();
         (objects.join(" "), seen.reason.is_some())
     };
     assert_eq!(seen(&both), ("store:north-1".to_owned(), false));
@@ -431,15 +433,15 @@ proptest! {
         }
         for user in USERS {
             let kind = CredentialKind::User { org: id("acme"), user: id(user) };
-            let viewer = Viewer { credential: id("x"), label: "x".into(), kind };
+            let viewer = Viewer { credential: id("x"), label: "x".into(), principal: (&kind).into() };
             let Some(shown) = reduced(&world.state, &viewer) else { continue };
             // The org's own record contains everything else, so it is there whether the person can see it or not.
-            let counted = |object: &Object| !matches!(object, Object::Org(_) | Object::Platform(_) | Object::Cluster(_) | Object::Clock(_));
+            let counted = |object: &Stored| !matches!(object, Stored::Org(_) | Stored::Platform(_) | Stored::Cluster(_) | Stored::Clock(_));
             let seen = world.state.objects().filter(counted).map(|object| object.id()).filter(|id| visible(&viewer, &world.state, id));
             prop_assert_eq!(shown.objects().filter(counted).map(|object| object.id()).collect::<Vec<_>>(), seen.collect::<Vec<_>>(), "{}", user);
             // Pages are computed without that reduced state. They must equal what it would show to somebody who sees
             // all of it.
-            let whole = Viewer { kind: CredentialKind::Operator, ..viewer.clone() };
+            let whole = Viewer { principal: Principal::Operator, ..viewer.clone() };
             for of in lists().into_iter().filter(|of| *of != List::Orgs) {
                 for anchor in [Anchor::Start, Anchor::After("north-1".to_owned()), Anchor::Before("north-2/t1".to_owned()), Anchor::End] {
                     let query = ListQuery { org: Some(id("acme")), list: of.clone(), text: String::new(), anchor, limit: 3 };

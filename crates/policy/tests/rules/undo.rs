@@ -1,21 +1,23 @@
 //! Undo: the changes of an entry are reversed, and checked like a command.
 
+use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{CredentialKind, Group, Object, Retired, Store};
-use bailiwick_policy::outcome::{Change, Outcome, RejectionCode};
+use bailiwick_policy::object::{CredentialKind, Group, Store};
+use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::plan::is_undoable;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored, Tombstone};
 use proptest::prelude::*;
 
 use crate::sequences::{play, steps, world};
 use crate::world::*;
 
 /// The content of a state, without times, authors and retired ids.
-fn said(state: &State) -> Vec<Object> {
-    content(state).into_iter().filter(|object| !matches!(object, Object::Retired(_))).collect()
+fn said(state: &State) -> Vec<Stored> {
+    content(state).into_iter().filter(|object| !matches!(object, Stored::Tombstone(_))).collect()
 }
 
 #[test]
@@ -117,7 +119,7 @@ fn ag_9_a_name_that_another_has_by_now_is_neither_given_back_nor_taken_by_a_file
     let file = |world: &World, document: &Document| {
         let changes =
             document.changes(&world.state, world.acme_state(), false).expect("a good document");
-        Command::Apply { org: id("acme"), changes }
+        Command::Apply { org: id("acme"), changes: codec::changes(changes) }
     };
     // `other` and `OTHER` count as the same name.
     let command = file(&world, &document);
@@ -169,29 +171,30 @@ fn credentials_orgs_and_the_clusters_own_are_not_undone() {
 fn a_forged_inverse_is_refused() {
     let mut world = World::acme();
     world.ok(remove(till_id("north-1", "t1")));
-    let revert = |changes: Vec<Change>| Command::Revert { of: Revision(3), changes };
-    let edit = |object: Object, change: &dyn Fn(&mut Object)| {
+    let revert =
+        |changes: Vec<Delta>| Command::Revert { of: Revision(3), changes: codec::changes(changes) };
+    let edit = |object: Stored, change: &dyn Fn(&mut Stored)| {
         let mut after = object.clone();
         change(&mut after);
-        vec![Change { before: Some(object), after: Some(after) }]
+        vec![Delta { before: Some(object), after: Some(after) }]
     };
     let group = |name: &str, edited: &dyn Fn(&mut Group)| {
-        edit(Object::Group(World::acme().group(name).clone()), &|o| {
-            if let Object::Group(group) = o {
+        edit(Stored::Group(World::acme().group(name).clone()), &|o| {
+            if let Stored::Group(group) = o {
                 edited(std::sync::Arc::make_mut(group));
             }
         })
     };
     let store = |edited: &dyn Fn(&mut Store)| {
-        edit(Object::Store(World::acme().store("south-1").clone()), &|o| {
-            if let Object::Store(store) = o {
+        edit(Stored::Store(World::acme().store("south-1").clone()), &|o| {
+            if let Stored::Store(store) = o {
                 edited(std::sync::Arc::make_mut(store));
             }
         })
     };
     let retired = world.acme_state().retired.values().next().expect("the till's id").clone();
-    let unretire = vec![Change { before: Some(Object::Retired(retired)), after: None }];
-    let retire = Retired {
+    let unretire = vec![Delta { before: Some(Stored::Tombstone(retired)), after: None }];
+    let retire = Tombstone {
         org: id("acme"),
         what: "store:south-1".into(),
         meta: bailiwick_policy::object::Meta::default(),
@@ -201,8 +204,8 @@ fn a_forged_inverse_is_refused() {
         (RejectionCode::BuiltinImmutable, group("Admin", &|g| g.active = false)),
         (
             RejectionCode::BuiltinImmutable,
-            vec![Change {
-                before: Some(Object::Group(World::acme().group("Admin").clone())),
+            vec![Delta {
+                before: Some(Stored::Group(World::acme().group("Admin").clone())),
                 after: None,
             }],
         ),
@@ -211,9 +214,9 @@ fn a_forged_inverse_is_refused() {
         (RejectionCode::IdRetired, unretire),
         (
             RejectionCode::NotUndoable,
-            vec![Change { before: None, after: Some(Object::Retired(retire.into())) }],
+            vec![Delta { before: None, after: Some(Stored::Tombstone(retire.into())) }],
         ),
-        (RejectionCode::NotUndoable, vec![Change { before: None, after: None }]),
+        (RejectionCode::NotUndoable, vec![Delta { before: None, after: None }]),
         (RejectionCode::NothingNamed, Vec::new()),
     ];
     for (code, changes) in cases {
@@ -264,8 +267,8 @@ proptest! {
             }
         }
         // Credentials and deleted users can't be restored.
-        let stays = |change: &Change| match (&change.before, &change.after) {
-            (_, Some(Object::Credential(_))) | (Some(Object::User(_)), None) => false,
+        let stays = |change: &Delta| match (&change.before, &change.after) {
+            (_, Some(Stored::Credential(_))) | (Some(Stored::User(_)), None) => false,
             _other => true,
         };
         let all = rows.iter().all(|row| row.actor != Actor::System && row.changes.iter().all(stays));

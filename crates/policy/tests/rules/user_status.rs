@@ -1,28 +1,23 @@
 //! Suspending and resuming several users in one change.
 
-use bailiwick_policy::command::{Command, Extended, PutMode, UserRow};
+use bailiwick_policy::command::{Command, PutMode, UserRow};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, world};
-use crate::directories::{create_directory, link};
+use crate::directories::{create_directory, edit, link};
 use crate::maker::{approval, approve};
 use crate::people::*;
 use crate::world::*;
 
 fn set_active(users: &[&str], active: bool) -> Command {
     let users = users.iter().map(|user| id(user)).collect();
-    Extended::SetUsersActive { users, active }.into_command(&id("acme"))
+    Mutation::SetUsersActive { org: id("acme"), users, active }.into_command()
 }
 
 fn is_active(world: &World, user: &str) -> bool {
     world.acme_state().users[user].active
-}
-
-#[test]
-fn the_stored_form_never_changes() {
-    let stored = serde_json::to_string(&set_active(&["sam"], false).as_extended()).unwrap();
-    assert_eq!(stored, r#"{"set_users_active":{"users":["sam"],"active":false}}"#);
 }
 
 #[test]
@@ -94,4 +89,27 @@ fn the_suspension_of_a_linked_user_is_local() {
     world.ok(link("hr", user_id("sam")));
     world.ok(set_active(&["sam"], false));
     assert!(world.acme_state().attachments.link(&user_id("sam")).unwrap().suspended);
+}
+
+#[test]
+fn a_directory_cannot_reactivate_a_deactivated_user_who_was_then_suspended() {
+    for suspension in [suspend(user_id("sam")), set_active(&["sam"], false)] {
+        let mut world = world();
+        world.ok(create_directory("hr", "zone:North", 90));
+        world.ok(link("hr", user_id("sam")));
+        world.ok_as(by("hr"), edit(&world, "sam", |sam| sam.active = false));
+        assert!(world.ok(suspension).changed);
+        world.ok_as(by("hr"), edit(&world, "sam", |sam| sam.active = true));
+        assert!(!is_active(&world, "sam"));
+    }
+}
+
+#[test]
+fn any_suspension_warns_if_too_few_approvers_remain() {
+    for suspension in [suspend(user_id("bob")), set_active(&["bob", "sam"], false)] {
+        let mut world = world();
+        world.ok(approval(true));
+        let warnings = world.ok_as(by("acme-ann"), suspension).warnings;
+        assert!(warnings.iter().any(|it| it.contains("only one owner")), "{warnings:?}");
+    }
 }

@@ -7,11 +7,13 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::decision::{Reason, Request, Subject};
 use bailiwick_policy::execute::{Executed, execute};
 use bailiwick_policy::ids::*;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
-use bailiwick_policy::reference;
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::view::Viewer;
+use bailiwick_policy::{codec, reference};
 
 /// A moment in 2025, in milliseconds since 1970.
 pub const START: u64 = 1_750_000_000_000;
@@ -124,6 +126,8 @@ impl World {
 
     /// Executes an envelope, and checks that a follower reaches the same state from its step.
     pub fn execute(&mut self, envelope: &Envelope) -> Executed {
+        let sent = codec::without_key(&envelope.command);
+        assert_eq!(Mutation::from(&*sent).into_command(), *sent, "decoding must lose nothing");
         let mut follower = self.state.clone();
         let executed = execute(&mut self.state, envelope);
         let mut step = executed.step(&self.state);
@@ -473,8 +477,8 @@ pub fn undo(row: &bailiwick_policy::outcome::AuditRow) -> Command {
 }
 
 /// The objects of a state without their times and authors.
-pub fn content(state: &State) -> Vec<Object> {
-    let blank = |mut object: Object| {
+pub fn content(state: &State) -> Vec<Stored> {
+    let blank = |mut object: Stored| {
         *object.meta_mut() = Meta::default();
         object
     };

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::access::Level;
 use bailiwick_policy::document::{BadDocument, Document, PolicyFile};
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::Delta;
 use serde_json::{Map, Value, json};
 
 /// Fields that `null` can't clear.
@@ -27,7 +27,7 @@ pub fn changes(
     org: &OrgState,
     file: &Value,
     prune: bool,
-) -> Result<Vec<Change>, BadDocument> {
+) -> Result<Vec<Delta>, BadDocument> {
     let file: PolicyFile =
         serde_json::from_value(file.clone()).unwrap_or_else(|why| unreachable!("{why}: {file}"));
     Document::from_file(file, org, prune)?.changes(state, org, prune)

@@ -7,9 +7,9 @@ use bailiwick_policy::access::{Class, Grant, Level, Levels, Narrow};
 use bailiwick_policy::decision::{Request, Subject};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::Change;
 use bailiwick_policy::path::template;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -34,8 +34,8 @@ pub const LITERALS: [&str; 9] =
     ["a", "b", "customers", "aaaaaaaa", "aaaaaaaab", "aaaaaaaac", "A", "a.b", "é%20b"];
 
 /// An org with these fields, and the others empty.
-pub fn org(code: &str, active: bool, default: Option<&str>) -> Object {
-    Object::Org(Arc::new(Org {
+pub fn org(code: &str, active: bool, default: Option<&str>) -> Stored {
+    Stored::Org(Arc::new(Org {
         org: code.parse().unwrap(),
         name: code.parse().unwrap(),
         active,
@@ -45,8 +45,8 @@ pub fn org(code: &str, active: bool, default: Option<&str>) -> Object {
     }))
 }
 
-pub fn store(org: &str, code: &str, active: bool, group: Option<&str>) -> Object {
-    Object::Store(Arc::new(Store {
+pub fn store(org: &str, code: &str, active: bool, group: Option<&str>) -> Stored {
+    Stored::Store(Arc::new(Store {
         org: org.parse().unwrap(),
         code: code.parse().unwrap(),
         name: code.parse().unwrap(),
@@ -60,8 +60,8 @@ pub fn store(org: &str, code: &str, active: bool, group: Option<&str>) -> Object
     }))
 }
 
-pub fn till(org: &str, store: &str, code: &str, active: bool) -> Object {
-    Object::Till(Arc::new(Till {
+pub fn till(org: &str, store: &str, code: &str, active: bool) -> Stored {
+    Stored::Till(Arc::new(Till {
         org: org.parse().unwrap(),
         store: store.parse().unwrap(),
         code: code.parse().unwrap(),
@@ -71,9 +71,9 @@ pub fn till(org: &str, store: &str, code: &str, active: bool) -> Object {
     }))
 }
 
-pub fn resource(org: &str, id: &str) -> Object {
+pub fn resource(org: &str, id: &str) -> Stored {
     let description = Arc::from("");
-    Object::Resource(Arc::new(Resource {
+    Stored::Resource(Arc::new(Resource {
         org: org.parse().unwrap(),
         id: id.parse().unwrap(),
         description,
@@ -88,9 +88,9 @@ pub fn endpoint(
     resource: Option<&str>,
     class: Class,
     level: Level,
-) -> Object {
+) -> Stored {
     let template = template(path).expect("a template");
-    Object::Endpoint(Arc::new(Endpoint {
+    Stored::Endpoint(Arc::new(Endpoint {
         org: org.parse().unwrap(),
         id: format!("{method} {}", template.canonical).parse().unwrap(),
         method: method.into(),
@@ -111,7 +111,7 @@ pub fn group(
     active: bool,
     wildcard: bool,
     grants: &[(&str, Class, Levels)],
-) -> Object {
+) -> Stored {
     let mut grants: Vec<Grant> = grants
         .iter()
         .filter(|(.., levels)| !levels.is_empty())
@@ -124,7 +124,7 @@ pub fn group(
         .collect();
     grants.sort_by(|left, right| (&left.resource, left.class).cmp(&(&right.resource, right.class)));
     grants.dedup_by(|left, right| (&left.resource, left.class) == (&right.resource, right.class));
-    Object::Group(Arc::new(Group {
+    Stored::Group(Arc::new(Group {
         org: org.parse().unwrap(),
         id: id.parse().unwrap(),
         name: id.parse().unwrap(),
@@ -138,18 +138,18 @@ pub fn group(
 }
 
 /// The same org or store, which only observes its access group.
-pub fn observing(mut object: Object) -> Object {
+pub fn observing(mut object: Stored) -> Stored {
     match &mut object {
-        Object::Org(org) => Arc::make_mut(org).default_observe = org.default_group.is_some(),
-        Object::Store(store) => Arc::make_mut(store).observe = store.group.is_some(),
+        Stored::Org(org) => Arc::make_mut(org).default_observe = org.default_group.is_some(),
+        Stored::Store(store) => Arc::make_mut(store).observe = store.group.is_some(),
         _other => {}
     }
     object
 }
 
 /// The same group with its cells narrowed, one for each item of `narrows`.
-pub fn narrowing(mut object: Object, narrows: &[Option<Narrow>]) -> Object {
-    if let Object::Group(group) = &mut object {
+pub fn narrowing(mut object: Stored, narrows: &[Option<Narrow>]) -> Stored {
+    if let Stored::Group(group) = &mut object {
         let group = Arc::make_mut(group);
         for (cell, narrow) in Arc::make_mut(&mut group.grants).iter_mut().zip(narrows) {
             cell.narrow = narrow.clone().map(Narrow::in_order);
@@ -200,7 +200,7 @@ pub fn path_template() -> impl Strategy<Value = String> {
 }
 
 /// Any object that a decision could read, and a zone that none does.
-pub fn object() -> impl Strategy<Value = Object> {
+pub fn object() -> impl Strategy<Value = Stored> {
     let of = || select(&ORGS[..]);
     prop_oneof![
         1 => (of(), active(), option::of(select(&GROUPS[..]))).prop_map(|(o, a, g)| org(o, a, g)),
@@ -226,7 +226,7 @@ pub fn object() -> impl Strategy<Value = Object> {
 /// A step of a random history.
 #[derive(Clone, Debug)]
 pub enum Act {
-    Put(Object),
+    Put(Stored),
     Remove(ObjectId),
 }
 
@@ -236,21 +236,21 @@ pub fn act() -> impl Strategy<Value = Act> {
 }
 
 /// Applies steps to a state, and returns the resulting changes. A step that needs a missing org or object is left out.
-pub fn play(state: &mut State, acts: &[Act]) -> Vec<Change> {
+pub fn play(state: &mut State, acts: &[Act]) -> Vec<Delta> {
     let mut changes = Vec::new();
     for act in acts {
         let change = match act {
             Act::Put(object)
-                if !matches!(object, Object::Org(_))
+                if !matches!(object, Stored::Org(_))
                     && object.org().is_some_and(|org| !state.orgs.contains_key(org)) =>
             {
                 continue;
             }
             Act::Put(object) => {
-                Change { before: state.get(&object.id()), after: Some(object.clone()) }
+                Delta { before: state.get(&object.id()), after: Some(object.clone()) }
             }
             Act::Remove(id) => match state.get(id) {
-                Some(before) => Change { before: Some(before), after: None },
+                Some(before) => Delta { before: Some(before), after: None },
                 None => continue,
             },
         };

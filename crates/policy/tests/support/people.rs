@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level};
-use bailiwick_policy::attachment::{Attachment, AttachmentValue};
 use bailiwick_policy::decision::{Ask, Context, EntityAction, Request, Subject};
 use bailiwick_policy::group_sets::normalise;
 use bailiwick_policy::ids::*;
@@ -13,6 +12,7 @@ use bailiwick_policy::permission::{Action, Actions, ModuleGrant, Permission};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::*;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -118,9 +118,9 @@ fn grants() -> impl Strategy<Value = Vec<ModuleGrant>> {
     })
 }
 
-fn zone(of: &str, code: &str, parent: Option<&str>, suspended: bool) -> Object {
+fn zone(of: &str, code: &str, parent: Option<&str>, suspended: bool) -> Stored {
     let parent = parent.filter(|parent| *parent > code).map(id);
-    Object::Zone(Arc::new(Zone {
+    Stored::Zone(Arc::new(Zone {
         org: id(of),
         code: id(code),
         name: id(code),
@@ -130,9 +130,9 @@ fn zone(of: &str, code: &str, parent: Option<&str>, suspended: bool) -> Object {
     }))
 }
 
-fn concept(of: &str, code: &str, parent: Option<&str>, suspended: bool) -> Object {
+fn concept(of: &str, code: &str, parent: Option<&str>, suspended: bool) -> Stored {
     let parent = parent.filter(|parent| *parent > code).map(id);
-    Object::Concept(Arc::new(Concept {
+    Stored::Concept(Arc::new(Concept {
         org: id(of),
         code: id(code),
         name: id(code),
@@ -143,7 +143,7 @@ fn concept(of: &str, code: &str, parent: Option<&str>, suspended: bool) -> Objec
 }
 
 /// All zones and concepts, each at the top.
-pub fn sites(of: &str) -> Vec<Object> {
+pub fn sites(of: &str) -> Vec<Stored> {
     ZONES
         .iter()
         .map(|code| zone(of, code, None, false))
@@ -151,16 +151,16 @@ pub fn sites(of: &str) -> Vec<Object> {
         .collect()
 }
 
-fn sited(mut object: Object, zone: Option<&str>, concept: Option<&str>) -> Object {
-    if let Object::Store(store) = &mut object {
+fn sited(mut object: Stored, zone: Option<&str>, concept: Option<&str>) -> Stored {
+    if let Stored::Store(store) = &mut object {
         let store = Arc::make_mut(store);
         (store.zone, store.concept) = (zone.map(id), concept.map(id));
     }
     object
 }
 
-fn routed(mut object: Object, routes: Routes) -> Object {
-    if let Object::Endpoint(endpoint) = &mut object {
+fn routed(mut object: Stored, routes: Routes) -> Stored {
+    if let Stored::Endpoint(endpoint) = &mut object {
         // Endpoints whose routes are those that the template implies have no record of them.
         let blank = Routes { instance: endpoint.template.contains('{'), ..Routes::default() };
         Arc::make_mut(endpoint).routes = (routes != blank).then(|| Arc::new(routes));
@@ -189,7 +189,7 @@ fn routes() -> impl Strategy<Value = Routes> {
 }
 
 /// An endpoint that can be reached by scopes and permissions, with or without a resource.
-pub fn routed_endpoint() -> impl Strategy<Value = Object> {
+pub fn routed_endpoint() -> impl Strategy<Value = Stored> {
     let resource = prop_oneof![2 => Just(None), 1 => select(&RESOURCES[..]).prop_map(Some)];
     (select(&ORGS[..]), super::method(), path_template(), resource, any::<bool>(), routes())
         .prop_map(|(of, method, path, resource, read, routes)| {
@@ -211,7 +211,7 @@ fn user_type() -> impl Strategy<Value = UserType> {
     prop_oneof![4 => Just(UserType::Standard), 2 => Just(UserType::Admin), 1 => Just(UserType::Owner)]
 }
 
-fn user() -> impl Strategy<Value = Object> {
+fn user() -> impl Strategy<Value = Stored> {
     let member = (select(&USER_GROUPS[..]), bounds())
         .prop_map(|(group, bounds)| Membership { group: id(group), bounds });
     let set = (select(&SETS[..]), places(0), bounds()).prop_map(|(set, places, bounds)| SetGrant {
@@ -247,12 +247,12 @@ fn user() -> impl Strategy<Value = Object> {
                 meta: Meta::default(),
                 more: None,
             };
-            Object::User(Arc::new(blank.with_more(more)))
+            Stored::User(Arc::new(blank.with_more(more)))
         },
     )
 }
 
-fn user_group() -> impl Strategy<Value = Object> {
+fn user_group() -> impl Strategy<Value = Stored> {
     let control =
         (select(&CONTROLS[..]), places(0), bounds()).prop_map(|(control, places, bounds)| {
             ControlGrant { control: id(control), places, bounds }
@@ -262,7 +262,7 @@ fn user_group() -> impl Strategy<Value = Object> {
             controls.sort();
             controls.dedup_by(|left, right| left.control == right.control);
             let (id, name) = (id(group), id(group));
-            Object::UserGroup(Arc::new(UserGroup {
+            Stored::UserGroup(Arc::new(UserGroup {
                 org: of.parse().unwrap(),
                 id,
                 name,
@@ -280,15 +280,15 @@ fn own_group(user: &str) -> UserGroupId {
     id(&format!("sets-of-{}", user.to_lowercase()))
 }
 
-fn sets_of_group(org: OrgCode, group: UserGroupId, mut sets: Vec<SetGrant>) -> Object {
+fn sets_of_group(org: OrgCode, group: UserGroupId, mut sets: Vec<SetGrant>) -> Stored {
     normalise(&mut sets);
     let target = ObjectId::UserGroup(org.clone(), group);
     let value = AttachmentValue::PermissionSets(sets);
-    Attachment { org, target, value, meta: Meta::default() }.to_object()
+    Attachment { org, target, value, meta: Meta::default() }.into()
 }
 
 /// The permission sets of a user group.
-pub fn group_sets() -> impl Strategy<Value = Object> {
+pub fn group_sets() -> impl Strategy<Value = Stored> {
     let set = (select(&SETS[..]), places(1), bounds()).prop_map(|(set, places, bounds)| SetGrant {
         set: id(set),
         places,
@@ -320,7 +320,7 @@ pub fn inheriting(mut state: State, users: &[&str]) -> State {
         };
         more.groups.push(Membership { group: group.clone(), bounds });
         more.groups.sort();
-        state.put(&Object::UserGroup(Arc::new(UserGroup {
+        state.put(&Stored::UserGroup(Arc::new(UserGroup {
             org: user.org.clone(),
             id: group.clone(),
             name: id(group.as_str()),
@@ -330,12 +330,12 @@ pub fn inheriting(mut state: State, users: &[&str]) -> State {
             meta: Meta::default(),
         })));
         state.put(&sets_of_group(user.org.clone(), group, sets));
-        state.put(&Object::User(Arc::new(user.with_more(more))));
+        state.put(&Stored::User(Arc::new(user.with_more(more))));
     }
     state
 }
 
-fn application() -> impl Strategy<Value = Object> {
+fn application() -> impl Strategy<Value = Stored> {
     let role = (select(&ROLES[..]), bounds())
         .prop_map(|(role, bounds)| RoleGrant { role: id(role), bounds });
     let group = option::of(select(&GROUPS[..]));
@@ -351,7 +351,7 @@ fn application() -> impl Strategy<Value = Object> {
         .prop_map(|(of, application, extension, active, mut roles, scopes, group)| {
             roles.sort();
             roles.dedup_by(|left, right| left.role == right.role);
-            Object::Application(Arc::new(Application {
+            Stored::Application(Arc::new(Application {
                 org: id(of),
                 id: id(application),
                 name: id(application),
@@ -372,10 +372,10 @@ fn application() -> impl Strategy<Value = Object> {
         })
 }
 
-fn key() -> impl Strategy<Value = Object> {
+fn key() -> impl Strategy<Value = Stored> {
     (select(&ORGS[..]), select(&APPLICATIONS[..]), 0u8..3, prop::bool::weighted(0.3), bounds())
         .prop_map(|(of, application, number, revoked, bounds)| {
-            Object::Credential(Arc::new(Credential {
+            Stored::Credential(Arc::new(Credential {
                 id: id(&format!("{of}-{application}-{number}")),
                 label: id("key"),
                 kind: CredentialKind::Application { org: id(of), application: id(application) },
@@ -388,7 +388,7 @@ fn key() -> impl Strategy<Value = Object> {
 }
 
 /// Any object that concerns users and applications.
-pub fn people_object() -> impl Strategy<Value = Object> {
+pub fn people_object() -> impl Strategy<Value = Stored> {
     let of = || select(&ORGS[..]);
     let description = || Arc::<str>::from("");
     prop_oneof![
@@ -403,16 +403,16 @@ pub fn people_object() -> impl Strategy<Value = Object> {
         1 => key(),
         5 => routed_endpoint(),
         1 => (of(), select(&SCOPES[6..8]), any::<bool>())
-            .prop_map(move |(o, s, own)| Object::Scope(Arc::new(Scope { org: id(o), id: id(s), description: description(), own, meta: Meta::default() }))),
+            .prop_map(move |(o, s, own)| Stored::Scope(Arc::new(Scope { org: id(o), id: id(s), description: description(), own, meta: Meta::default() }))),
         2 => (of(), select(&ENTITIES[..]))
-            .prop_map(|(o, e)| Object::Entity(Arc::new(Entity { org: id(o), id: id(e), name: id(e), meta: Meta::default() }))),
-        3 => (of(), select(&CONTROLS[..3]), ids(&SCOPES, 4)).prop_map(move |(o, c, scopes)| Object::Control(Arc::new(Control {
+            .prop_map(|(o, e)| Stored::Entity(Arc::new(Entity { org: id(o), id: id(e), name: id(e), meta: Meta::default() }))),
+        3 => (of(), select(&CONTROLS[..3]), ids(&SCOPES, 4)).prop_map(move |(o, c, scopes)| Stored::Control(Arc::new(Control {
             org: id(o), id: id(c), name: id(c), description: description(), audience: None, scopes: Arc::new(scopes), meta: Meta::default(),
         }))),
-        3 => (of(), select(&SETS[..3]), grants()).prop_map(move |(o, s, grants)| Object::Set(Arc::new(PermissionSet {
+        3 => (of(), select(&SETS[..3]), grants()).prop_map(move |(o, s, grants)| Stored::Set(Arc::new(PermissionSet {
             org: id(o), id: id(s), name: id(s), description: description(), grants: Arc::new(grants), meta: Meta::default(),
         }))),
-        2 => (of(), select(&ROLES[..]), ids(&PRIVILEGES, 3)).prop_map(move |(o, r, rights)| Object::Role(Arc::new(Role {
+        2 => (of(), select(&ROLES[..]), ids(&PRIVILEGES, 3)).prop_map(move |(o, r, rights)| Stored::Role(Arc::new(Role {
             org: id(o), id: id(r), name: id(r), description: description(), rights: Arc::new(rights), meta: Meta::default(),
         }))),
     ]
@@ -424,12 +424,12 @@ fn tick() -> impl Strategy<Value = Tick> {
 }
 
 /// The replicated time, up to which all bounds have taken effect.
-pub fn clock() -> impl Strategy<Value = Object> {
-    tick().prop_map(|tick| Object::Clock(Arc::new(Clock { tick, meta: Meta::default() })))
+pub fn clock() -> impl Strategy<Value = Stored> {
+    tick().prop_map(|tick| Stored::Clock(Arc::new(Clock { tick, meta: Meta::default() })))
 }
 
 /// A small catalogue, some of which may be missing.
-pub fn platform() -> impl Strategy<Value = Object> {
+pub fn platform() -> impl Strategy<Value = Stored> {
     let scope = |(name, level, implies): (&str, ScopeLevel, &[&str])| {
         let (domain, entity) = name.split_once('.').unwrap();
         PlatformScope {
@@ -498,7 +498,7 @@ pub fn platform() -> impl Strategy<Value = Object> {
             rights,
             internal: of == "agent",
         };
-        Object::Platform(Arc::new(Platform {
+        Stored::Platform(Arc::new(Platform {
             version,
             modules,
             sets: vec![StandardSet {

@@ -8,9 +8,10 @@ use bailiwick_pdp::consistency::ReadError;
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::impact;
-use bailiwick_policy::object::{Meta, Object};
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::object::Meta;
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::view::without_issuer_hosts;
 use bailiwick_rpc::api::DiffReply;
 use bailiwick_rpc::call::DiffRequest;
@@ -50,7 +51,7 @@ async fn diff(
     let of = org.clone();
     let mut changes = cx.read_audit(move |audit| changes_between(audit, &of, low, high)).await?;
     if from > to {
-        changes = changes.iter().map(Change::inverse).collect();
+        changes = changes.iter().map(Delta::inverse).collect();
     }
     if cx.viewer().org().is_some() {
         changes = changes.into_iter().filter_map(without_issuer_hosts).collect();
@@ -67,8 +68,8 @@ async fn diff(
             if before.clock <= after.clock { (&before, &after) } else { (&after, &before) };
         let timed = earlier
             .flipping(later.clock)
-            .map(|id| Change { before: before.get(id), after: after.get(id) });
-        let all: Vec<Change> = changes
+            .map(|id| Delta { before: before.get(id), after: after.get(id) });
+        let all: Vec<Delta> = changes
             .iter()
             .cloned()
             .chain(timed.filter(|change| change.org() == Some(&org)))
@@ -86,7 +87,7 @@ async fn diff(
 
 /// Whether a change affects every org: a change to the platform's catalogue, or to the clock, which
 /// starts and expires time-limited grants.
-fn affects_all_orgs(change: &Change) -> bool {
+fn affects_all_orgs(change: &Delta) -> bool {
     matches!(change.id(), Some(ObjectId::Platform | ObjectId::Clock))
 }
 
@@ -95,7 +96,7 @@ fn affects_all_orgs(change: &Change) -> bool {
 fn merge_changes(
     rows: impl Iterator<Item = AuditRow>,
     org: &OrgCode,
-    into: &mut BTreeMap<String, Change>,
+    into: &mut BTreeMap<String, Delta>,
 ) {
     for change in
         rows.flat_map(|row| row.changes).filter(|c| c.org() == Some(org) || affects_all_orgs(c))
@@ -115,8 +116,8 @@ fn merge_changes(
 }
 
 /// Whether the two sides differ in more than who modified them and when.
-fn differs(change: &Change) -> bool {
-    let without_meta = |object: &Option<Object>| {
+fn differs(change: &Delta) -> bool {
+    let without_meta = |object: &Option<Stored>| {
         object.clone().map(|mut object| {
             *object.meta_mut() = Meta::default();
             object
@@ -140,7 +141,7 @@ fn changes_between(
     org: &OrgCode,
     low: Revision,
     high: Revision,
-) -> Result<Vec<Change>, Error> {
+) -> Result<Vec<Delta>, Error> {
     if audit.floor()? > Revision(low.0.saturating_add(1)) {
         return Err(ReadError::Indeterminate(Reason::Compacted).into());
     }

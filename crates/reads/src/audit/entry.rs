@@ -4,9 +4,10 @@ use bailiwick_pdp::Error;
 use bailiwick_policy::audit::{restores, undoes, undone_by};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::plan;
 use bailiwick_policy::report::history::audit_part;
+use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::{ApiError, AuditEntry, encode_command};
 use bailiwick_rpc::call::{AuditEntryRequest, InverseRequest};
 use bailiwick_rpc::limits::FRAME_BYTES_MAX;
@@ -81,12 +82,8 @@ pub async fn inverse(cx: Context, org: Option<OrgCode>, of: Revision) -> Result<
             row.command
         )));
     }
-    let command = match plan::inverse(&row) {
-        Command::Revert { of, changes } => {
-            Command::Revert { of, changes: changes.into_iter().map(redact::secrets).collect() }
-        }
-        other => other,
-    };
+    let changes = plan::inverse_changes(&row).into_iter().map(redact::secrets).collect();
+    let command = Command::Revert { of: row.revision, changes };
     let bytes = encode_command(&command)?;
     if bytes.len() > UNDO_BYTES_MAX {
         return Err(Error::BadRequest(format!(
@@ -137,8 +134,8 @@ pub(super) fn find_undo(
     audit: &dyn AuditLog,
     row: &AuditRow,
 ) -> Result<(Option<Revision>, usize), Error> {
-    let Command::Revert { changes, .. } = plan::inverse(row) else { return Ok((None, 0)) };
-    let mut restored = changes.iter().rev().filter_map(Change::id);
+    let changes = plan::inverse_changes(row);
+    let mut restored = changes.iter().rev().filter_map(Delta::id);
     let Some(object) =
         restored.find(|id| !matches!(id, ObjectId::Proposal(..) | ObjectId::Override(..)))
     else {

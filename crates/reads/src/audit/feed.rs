@@ -209,7 +209,11 @@ mod tests {
         };
         let kind =
             CredentialKind::User { org: "acme".parse().unwrap(), user: "bob".parse().unwrap() };
-        let user = Viewer { credential: "bob".parse().unwrap(), label: "Bob".into(), kind };
+        let user = Viewer {
+            credential: "bob".parse().unwrap(),
+            label: "Bob".into(),
+            principal: (&kind).into(),
+        };
         assert_eq!((has_hash(&memory.operator()), has_hash(&user)), (true, false));
     }
 }

@@ -3,8 +3,9 @@
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::relations::{changes_group_sets, related_objects};
+use bailiwick_policy::stored::Delta;
 
 /// Entries that are read as the iterator reaches them, because one can take megabytes.
 pub type AuditRows<'a> = Box<dyn Iterator<Item = Result<AuditRow, Error>> + 'a>;
@@ -64,7 +65,7 @@ pub enum AuditSubject {
 
 impl AuditSubject {
     fn matches(&self, row: &AuditRow) -> bool {
-        let any = |matches: &dyn Fn(&Change) -> bool| row.changes.iter().any(matches);
+        let any = |matches: &dyn Fn(&Delta) -> bool| row.changes.iter().any(matches);
         match self {
             Self::Org(org) if row.org.is_some() => row.org.as_ref() == Some(org),
             Self::Org(org) => any(&|change| change.org() == Some(org)),

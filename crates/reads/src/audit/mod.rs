@@ -12,6 +12,7 @@ mod search;
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::At;
 
 pub use entry::{entry, inverse};
@@ -63,7 +64,7 @@ fn encoded_size(change: &Change) -> usize {
 }
 
 /// Takes as many leading changes as fit into one reply, with their secrets redacted.
-fn take_fitting(changes: impl IntoIterator<Item = Change>) -> Vec<Change> {
+fn take_fitting(changes: impl IntoIterator<Item = Delta>) -> Vec<Change> {
     let mut bytes = 0;
     let fits = |change: &Change| {
         bytes += encoded_size(change);
@@ -92,13 +93,14 @@ mod tests {
 
     use bailiwick_policy::command::Actor;
     use bailiwick_policy::ids::{RequestId, Tick};
-    use bailiwick_policy::object::{Meta, Object, Zone};
+    use bailiwick_policy::object::{Meta, Zone};
+    use bailiwick_policy::stored::Stored;
 
     use super::*;
 
-    pub(super) fn zone(name: &str, by: &str) -> Object {
+    pub(super) fn zone(name: &str, by: &str) -> Stored {
         let meta = Meta { updated_by: by.into(), ..Meta::default() };
-        Object::Zone(Arc::new(Zone {
+        Stored::Zone(Arc::new(Zone {
             org: "acme".parse().unwrap(),
             code: "north".parse().unwrap(),
             name: name.parse().unwrap(),
@@ -108,7 +110,7 @@ mod tests {
         }))
     }
 
-    pub(super) fn row(revision: u64, org: Option<&str>, changes: Vec<Change>) -> AuditRow {
+    pub(super) fn row(revision: u64, org: Option<&str>, changes: Vec<Delta>) -> AuditRow {
         AuditRow {
             revision: Revision(revision),
             at: Tick(revision),
@@ -123,16 +125,16 @@ mod tests {
         }
     }
 
-    pub(super) fn change(before: Option<Object>, after: Option<Object>) -> Vec<Change> {
-        vec![Change { before, after }]
+    pub(super) fn change(before: Option<Stored>, after: Option<Stored>) -> Vec<Delta> {
+        vec![Delta { before, after }]
     }
 
     #[test]
     fn an_org_sees_what_the_clusters_entries_change_for_it() {
         let org: OrgCode = "acme".parse().unwrap();
-        let platform = change(None, Some(Object::Platform(Arc::default())));
+        let platform = change(None, Some(Stored::Platform(Arc::default())));
         let ours = change(None, Some(zone("N", "the cluster")));
-        let seen = |of: Option<&str>, command: &str, changes: Vec<Change>| {
+        let seen = |of: Option<&str>, command: &str, changes: Vec<Delta>| {
             restrict_to_org(AuditRow { command: command.into(), ..row(1, of, changes) }, &org)
                 .map(|row| row.changes)
         };

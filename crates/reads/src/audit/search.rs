@@ -2,15 +2,17 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::audit::credentials_of;
+use bailiwick_policy::codec;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::name::fold;
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::attachments::attachment_ids;
 use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::report::relations::ObjectHistory;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Delta;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 
@@ -129,7 +131,7 @@ impl Search {
         let row = if let Some(org) = &self.org { restrict_to_org(row, org) } else { Some(row) };
         let row = row.and_then(|row| audit_part(viewer, state, row)).or(bare)?;
         let own = row.changes.iter().filter(|change| self.is_relevant(change));
-        let mut listed: Vec<Change> = own.take(PAGE_CHANGES).cloned().collect();
+        let mut listed: Vec<Delta> = own.take(PAGE_CHANGES).cloned().collect();
         for change in &row.changes {
             let found = history.map(|history| history.events(&row, change)).unwrap_or_default();
             if !found.is_empty() && listed.len() < PAGE_CHANGES {
@@ -140,14 +142,15 @@ impl Search {
         let is_match = self.actors.as_ref().is_none_or(|actors| actors.contains(&row.actor))
             && (self.objects.is_none() || !listed.is_empty() || !events.is_empty())
             && (self.text.is_empty()
-                || AuditEntry::from_row(&row, state).mentions(&row.changes, &self.text)
+                || AuditEntry::from_row(&row, state)
+                    .mentions(&codec::changes(row.changes.clone()), &self.text)
                 || events.iter().any(|event| fold(&event.text).contains(&self.text)));
         truncate_events(&mut events, row.revision);
         is_match.then_some(Found { row, listed, events })
     }
 
     /// Whether a change is about the requested object, or no object was requested.
-    fn is_relevant(&self, change: &Change) -> bool {
+    fn is_relevant(&self, change: &Delta) -> bool {
         let Some(objects) = &self.objects else { return true };
         change.id().is_some_and(|id| objects.contains(&id))
     }
@@ -258,7 +261,7 @@ impl Search {
     }
 
     /// Builds the entry for a page, with all its changes for a feed, and otherwise the listed ones.
-    fn build_entry(&self, row: &AuditRow, listed: Vec<Change>, state: &State) -> AuditEntry {
+    fn build_entry(&self, row: &AuditRow, listed: Vec<Delta>, state: &State) -> AuditEntry {
         let changes = if self.is_feed {
             take_fitting(row.changes.iter().cloned())
         } else {
@@ -273,7 +276,7 @@ struct Found {
     /// The part that the viewer sees.
     row: AuditRow,
     /// The first few changes that concern the query's object.
-    listed: Vec<Change>,
+    listed: Vec<Delta>,
     events: Vec<HistoryEvent>,
 }
 
@@ -327,8 +330,9 @@ pub(crate) fn find_first_not_before(
 #[cfg(test)]
 mod tests {
     use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
+    use bailiwick_policy::credential::Principal;
     use bailiwick_policy::ids::UserId;
-    use bailiwick_policy::object::{CredentialKind, UserType};
+    use bailiwick_policy::object::UserType;
     use bailiwick_policy::permission::ModuleGrant;
     use bailiwick_policy::place::Place;
     use bailiwick_policy::plan;
@@ -398,7 +402,7 @@ mod tests {
             ObjectId::Store(org.clone(), "s0".parse().unwrap()),
         ];
         let changes =
-            removed.iter().map(|id| Change { before: state.get(id), after: None }).collect();
+            removed.iter().map(|id| Delta { before: state.get(id), after: None }.into()).collect();
         let pruned = memory.commit(Command::Apply { org, changes });
         let row = memory.audit.first_from(pruned).unwrap().unwrap();
         let undone_by = memory.commit(plan::inverse(&row));
@@ -465,7 +469,7 @@ mod tests {
         let viewer = Viewer {
             credential: "bob".parse().unwrap(),
             label: "Bob".into(),
-            kind: CredentialKind::User { org, user: bob },
+            principal: Principal::User { org, user: bob },
         };
         let view = memory.view();
         let found = |text: &str| {

@@ -4,6 +4,7 @@ use bailiwick_policy::attachment::{Attachment, AttachmentKind};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::object::Object;
+use bailiwick_policy::stored::{self, Stored};
 use serde::{Deserialize, Serialize};
 
 use super::{At, bounded};
@@ -44,6 +45,12 @@ pub struct AttachmentsReply {
 impl AttachmentsReply {
     /// The attachments of the kinds that this build knows.
     pub fn attachments(&self) -> impl Iterator<Item = Attachment> {
-        self.objects.iter().filter_map(Attachment::from_object)
+        self.decoded().filter_map(|attachment| attachment.released())
+    }
+
+    /// Like [`Self::attachments`], with the kinds that are newer than the released type.
+    #[doc(hidden)]
+    pub fn decoded(&self) -> impl Iterator<Item = stored::Attachment> {
+        self.objects.iter().filter_map(|object| Stored::from(object.clone()).attachment().cloned())
     }
 }

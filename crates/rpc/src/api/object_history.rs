@@ -1,7 +1,6 @@
 //! The reply of `Reports::object_history`.
 
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::report::attachments::changed_object;
 pub use bailiwick_policy::report::relations::HistoryEvent;
 use serde::{Deserialize, Serialize};
 
@@ -25,7 +24,10 @@ impl HistoryReply {
         self.page.entries.iter().flat_map(|entry| {
             let events = events_of(&self.events, entry.revision);
             let is_own = events.is_empty()
-                || entry.changes.iter().any(|change| changed_object(change) == self.object);
+                || entry
+                    .changes
+                    .iter()
+                    .any(|change| change.id().map(ObjectId::subject) == self.object);
             is_own
                 .then_some(None)
                 .into_iter()

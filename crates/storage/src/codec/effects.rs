@@ -9,6 +9,7 @@ use bailiwick_policy::effects::{AuditHeader, Effects, Position, Step, Write};
 use bailiwick_policy::erasure::Erasure;
 use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_policy::outcome::Recorded;
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::VersionRange;
 use bytes::Bytes;
 use flate2::Compression;
@@ -75,6 +76,27 @@ struct StepRecord {
     erasure: Option<Erasure>,
 }
 
+impl StepRecord {
+    /// Also refuses an attachment or a record with an unknown kind or field, which would otherwise
+    /// be applied as a tombstone.
+    fn decode(bytes: &[u8]) -> Result<Self, Fault> {
+        let record: Self = strict::from_slice(PLACE, bytes)?;
+        let written = record.writes.iter().filter_map(|write| match write {
+            Write::Put(object) => Some(object),
+            Write::Remove(_) => None,
+        });
+        let rewritten = record.erasure.iter().flat_map(|erasure| &erasure.rewritten);
+        match written.chain(rewritten).find(|object| object.is_undecodable()).map(Stored::id) {
+            Some(id) => Err(Fault::new(
+                FaultKind::Newer,
+                PLACE,
+                format_args!("unknown kind or field in `{id}`"),
+            )),
+            None => Ok(record),
+        }
+    }
+}
+
 impl EncodedStep {
     /// Encodes a step, and verifies that it can be decoded.
     pub fn new(step: Step) -> Result<Self, StepError> {
@@ -93,7 +115,7 @@ impl EncodedStep {
         let plain = strict::to_positional(&record);
         let inflated_len = plain.len();
         ensure_within(inflated_len, STEP_INFLATED_BYTES_MAX)?;
-        strict::from_slice::<StepRecord>(PLACE, &plain).map_err(StepError::Undecodable)?;
+        StepRecord::decode(&plain).map_err(StepError::Undecodable)?;
         let is_deflated = inflated_len > PLAIN_STEP_BYTES;
         let bytes = if is_deflated { deflate(&plain) } else { plain };
         ensure_within(bytes.len(), STEP_BYTES_MAX)?;
@@ -108,9 +130,9 @@ impl EncodedStep {
     /// Decodes the step.
     pub fn decode(&self) -> Result<Step, Fault> {
         let record = if self.is_deflated {
-            strict::from_slice(PLACE, &inflate(&self.bytes)?)?
+            StepRecord::decode(&inflate(&self.bytes)?)?
         } else {
-            strict::from_slice(PLACE, &self.bytes)?
+            StepRecord::decode(&self.bytes)?
         };
         let StepRecord {
             tick,
@@ -166,6 +188,8 @@ fn inflate(deflated: &[u8]) -> Result<Vec<u8>, Fault> {
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::object::Meta;
+    use bailiwick_policy::stored::Tombstone;
     use bailiwick_policy::version::ClusterVersion;
     use proptest::prelude::*;
 
@@ -192,6 +216,22 @@ mod tests {
         step.forget = (0..STEP_BYTES_MAX / 15).map(|_| RequestId(rand::random())).collect();
         let error = EncodedStep::new(step).unwrap_err();
         assert!(matches!(error, StepError::TooLarge { limit: STEP_BYTES_MAX, .. }), "{error}");
+    }
+
+    #[test]
+    fn an_attachment_with_an_unknown_field_halts_the_node() {
+        let step = |json: &str| {
+            let what = format!("attachment:link:user:ann\n{json}").into();
+            let link = Tombstone { org: "acme".parse().unwrap(), what, meta: Meta::default() };
+            Step { writes: vec![Write::Put(Stored::Tombstone(link.into()))], ..step_with_stores(0) }
+        };
+        assert!(EncodedStep::new(step(r#"{"link":{"directory":"okta"}}"#)).is_ok());
+        let error =
+            EncodedStep::new(step(r#"{"link":{"directory":"okta","later":1}}"#)).unwrap_err();
+        assert!(
+            matches!(&error, StepError::Undecodable(it) if it.kind == FaultKind::Newer),
+            "{error}"
+        );
     }
 
     #[test]

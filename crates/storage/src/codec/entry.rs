@@ -5,9 +5,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_bytes::{ByteBuf, Bytes as ByteSlice};
 
-use super::frame;
 use super::record::{LogIdRecord, MembershipRecord};
-use super::strict;
+use super::{frame, strict};
 use crate::fault::Fault;
 use crate::types::{Entry, EntryPayload, Payload};
 

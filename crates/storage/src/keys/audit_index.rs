@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::relations::{changes_group_sets, related_objects};
+use bailiwick_policy::stored::Delta;
 
 use super::object;
 use crate::fault::Fault;
@@ -92,7 +93,7 @@ pub(crate) fn revision(key: &[u8]) -> Result<Revision, Fault> {
 fn orgs(row: &AuditRow) -> BTreeSet<&OrgCode> {
     match &row.org {
         Some(org) => BTreeSet::from([org]),
-        None => row.changes.iter().filter_map(Change::org).collect(),
+        None => row.changes.iter().filter_map(Delta::org).collect(),
     }
 }
 
@@ -100,7 +101,7 @@ fn orgs(row: &AuditRow) -> BTreeSet<&OrgCode> {
 pub(crate) fn keys(row: &AuditRow) -> Vec<Vec<u8>> {
     let org = orgs(row).into_iter().cloned().map(AuditSubject::Org);
     let actor = AuditSubject::Actor(row.actor.clone());
-    let objects = row.changes.iter().filter_map(Change::id).map(AuditSubject::Object);
+    let objects = row.changes.iter().filter_map(Delta::id).map(AuditSubject::Object);
     org.chain([actor]).chain(objects).map(|subject| subject.key(row.revision)).collect()
 }
 

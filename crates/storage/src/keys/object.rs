@@ -5,6 +5,7 @@
 
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::Object;
+use bailiwick_policy::stored::Stored;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 
@@ -84,13 +85,13 @@ fn join(kind: u8, parts: &[&str]) -> Vec<u8> {
 }
 
 /// The value of an object.
-pub(crate) fn value(object: &Object) -> Vec<u8> {
+pub(crate) fn value(object: &Stored) -> Vec<u8> {
     frame::wrap(VERSION, &body(object))
 }
 
 /// The object by position, without its kind: also what the content hash is made of.
-pub(crate) fn body(object: &Object) -> Vec<u8> {
-    match object {
+pub(crate) fn body(object: &Stored) -> Vec<u8> {
+    match &Object::from(object.clone()) {
         Object::Cluster(o) => strict::to_positional(o),
         Object::Org(o) => strict::to_positional(o),
         Object::Zone(o) => strict::to_positional(o),
@@ -119,7 +120,7 @@ pub(crate) fn body(object: &Object) -> Vec<u8> {
 }
 
 /// The object of a row; one that lies under another's key is a fault.
-pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Object, Fault> {
+pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Stored, Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
     let kind = key.first().copied().unwrap_or(0);
     let object = match kind {
@@ -157,7 +158,7 @@ pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Object, Fault> {
             format_args!("`{}` is stored under the wrong key", object.id()),
         ));
     }
-    Ok(object)
+    Ok(object.into())
 }
 
 fn read<T: DeserializeOwned>(payload: &[u8]) -> Result<Arc<T>, Fault> {

@@ -8,14 +8,13 @@ use std::time::Instant;
 
 use super::shared::LogShared;
 use crate::engine::{Batch, Engine, Space};
-use crate::failpoint;
 use crate::fault::Fault;
 use crate::health::Health;
-use crate::keys;
 use crate::planted_bugs::{self, Planted};
 use crate::progress::Marks;
 use crate::types::{Entry, LogId, Vote};
 use crate::worker::Step;
+use crate::{failpoint, keys};
 
 /// Told once what was asked for is on disk, or never will be.
 pub(crate) type Done = Box<dyn FnOnce(Result<(), Fault>) + Send>;

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::issuer::*;
-use bailiwick_policy::object::{Object, Platform, Settings};
+use bailiwick_policy::object::{Platform, Settings};
+use bailiwick_policy::stored::Stored;
 
 use super::{id, meta};
 
@@ -61,7 +62,7 @@ fn of_tenant() -> Issuer {
 }
 
 /// Each with the name of its golden file.
-pub(crate) fn objects() -> Vec<(&'static str, Object)> {
+pub(crate) fn objects() -> Vec<(&'static str, Stored)> {
     let platform = Platform {
         version: 8,
         issuer_hosts: vec!["login.example.com".into()],
@@ -74,13 +75,13 @@ pub(crate) fn objects() -> Vec<(&'static str, Object)> {
         ..Settings::blank(id("acme"), meta())
     };
     vec![
-        ("object-settings-v1-issuers", Object::Settings(Arc::new(settings(false)))),
-        ("object-settings-v1-issuers-approval", Object::Settings(Arc::new(settings(true)))),
+        ("object-settings-v1-issuers", Stored::Settings(Arc::new(settings(false)))),
+        ("object-settings-v1-issuers-approval", Stored::Settings(Arc::new(settings(true)))),
         (
             "object-settings-v1-issuers-tenant",
-            Object::Settings(Arc::new(Settings { issuers: vec![of_tenant()], ..settings(false) })),
+            Stored::Settings(Arc::new(Settings { issuers: vec![of_tenant()], ..settings(false) })),
         ),
-        ("object-platform-v1-issuer-hosts", Object::Platform(Arc::new(platform))),
+        ("object-platform-v1-issuer-hosts", Stored::Platform(Arc::new(platform))),
     ]
 }
 

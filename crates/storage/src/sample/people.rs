@@ -9,6 +9,7 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant, Permission};
 use bailiwick_policy::place::{Bounds, Place, PlaceLevel};
 use bailiwick_policy::platform::*;
+use bailiwick_policy::stored::Stored;
 
 use super::{id, meta};
 
@@ -63,11 +64,11 @@ fn grants() -> Vec<ModuleGrant> {
 }
 
 /// One of each kind, with the name of its golden file.
-pub(super) fn objects() -> Vec<(&'static str, Object)> {
+pub(super) fn objects() -> Vec<(&'static str, Stored)> {
     vec![
         (
             "object-scope-v1",
-            Object::Scope(Arc::new(Scope {
+            Stored::Scope(Arc::new(Scope {
                 org: org(),
                 id: id("audit.read all"),
                 description: "with a blank".into(),
@@ -77,7 +78,7 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-entity-v1",
-            Object::Entity(Arc::new(Entity {
+            Stored::Entity(Arc::new(Entity {
                 org: org(),
                 id: id("ticket"),
                 name: id("Ticket"),
@@ -86,7 +87,7 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-access-control-v1",
-            Object::Control(Arc::new(Control {
+            Stored::Control(Arc::new(Control {
                 org: org(),
                 id: id("tickets"),
                 name: id("Tickets"),
@@ -98,7 +99,7 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-user-group-v1",
-            Object::UserGroup(Arc::new(UserGroup {
+            Stored::UserGroup(Arc::new(UserGroup {
                 org: org(),
                 id: id("pickers"),
                 name: id("Pickers"),
@@ -114,7 +115,7 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-permission-set-v1",
-            Object::Set(Arc::new(PermissionSet {
+            Stored::Set(Arc::new(PermissionSet {
                 org: org(),
                 id: id("care"),
                 name: id("Care"),
@@ -125,7 +126,7 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-role-v1",
-            Object::Role(Arc::new(Role {
+            Stored::Role(Arc::new(Role {
                 org: org(),
                 id: id("exporter"),
                 name: id("Exporter"),
@@ -139,7 +140,7 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-application-v1",
-            Object::Application(Arc::new(Application {
+            Stored::Application(Arc::new(Application {
                 org: org(),
                 id: id("erp"),
                 name: id("ERP"),
@@ -156,7 +157,7 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-break-glass-v1",
-            Object::Override(Arc::new(Override {
+            Stored::Override(Arc::new(Override {
                 org: org(),
                 store: id("north-7"),
                 group: id("pos"),
@@ -167,25 +168,25 @@ pub(super) fn objects() -> Vec<(&'static str, Object)> {
         ),
         (
             "object-settings-v1",
-            Object::Settings(Arc::new(Settings {
+            Stored::Settings(Arc::new(Settings {
                 contact: Some("poc@example.com".into()),
                 least_privilege_registration: true,
                 ..Settings::blank(org(), meta())
             })),
         ),
-        ("object-platform-v1", Object::Platform(Arc::new(platform()))),
+        ("object-platform-v1", Stored::Platform(Arc::new(platform()))),
         (
             "object-clock-v1",
-            Object::Clock(Arc::new(Clock { tick: Tick(1_700_000_000_900), meta: meta() })),
+            Stored::Clock(Arc::new(Clock { tick: Tick(1_700_000_000_900), meta: meta() })),
         ),
     ]
 }
 
 /// Credentials of the kinds that came later.
-pub(super) fn credentials() -> Vec<(&'static str, Object)> {
+pub(super) fn credentials() -> Vec<(&'static str, Stored)> {
     let credential = |name: &str, kind, bounds| {
         let secret = Secret::TokenHash([u8::try_from(name.len()).unwrap(); 32]);
-        Object::Credential(Arc::new(Credential {
+        Stored::Credential(Arc::new(Credential {
             id: id(name),
             label: id("made later"),
             kind,

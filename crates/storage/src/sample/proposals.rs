@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use bailiwick_policy::command::{Command, Field};
 use bailiwick_policy::ids::{OrgCode, RequestId, Revision, Tick};
-use bailiwick_policy::object::{Object, Proposal, Settings};
+use bailiwick_policy::object::{Proposal, Settings};
+use bailiwick_policy::stored::Stored;
 
 use super::{id, meta};
 
@@ -13,8 +14,8 @@ fn org() -> OrgCode {
 }
 
 /// A proposal of a command.
-pub(crate) fn proposal(command: Command) -> Object {
-    Object::Proposal(Arc::new(Proposal {
+pub(crate) fn proposal(command: Command) -> Stored {
+    Stored::Proposal(Arc::new(Proposal {
         org: org(),
         id: RequestId(0x018b_cfe5_6800_0000_0000_0000_0000_0009),
         maker: id("ann-laptop"),
@@ -28,7 +29,7 @@ pub(crate) fn proposal(command: Command) -> Object {
 }
 
 /// Each with the name of its golden file, the proposal first.
-pub(crate) fn objects() -> Vec<(&'static str, Object)> {
+pub(crate) fn objects() -> Vec<(&'static str, Stored)> {
     let allocate = Command::Allocate {
         org: org(),
         stores: vec![id("north-7")],
@@ -39,7 +40,7 @@ pub(crate) fn objects() -> Vec<(&'static str, Object)> {
     let settings = Settings { approval_required: true, ..Settings::blank(org(), meta()) };
     vec![
         ("object-proposal-v1", proposal(allocate)),
-        ("object-settings-v1-approval", Object::Settings(Arc::new(settings))),
+        ("object-settings-v1-approval", Stored::Settings(Arc::new(settings))),
     ]
 }
 

@@ -7,15 +7,14 @@ use std::sync::Arc;
 
 use super::format::Writer;
 use super::{SnapshotFile, SnapshotStore, Temporary};
-use crate::disk;
 use crate::engine::Engine;
-use crate::failpoint;
 use crate::fault::Fault;
 use crate::planted_bugs::{self, Planted};
 use crate::state::Shared;
 use crate::state::persist::mark_of;
 use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::views::View;
+use crate::{disk, failpoint};
 
 /// Bytes of audit rows that a snapshot carries at most. Beyond it the oldest stay behind: a receiver then lacks
 /// them, its audit has a floor, and questions about older revisions are answered `compacted` there; nodes that have

@@ -24,10 +24,9 @@ pub(crate) use install::{Installed, install};
 pub use receive::Receiving;
 
 use crate::chain::ChainVerdict;
-use crate::disk;
-use crate::failpoint;
 use crate::fault::{Fault, FaultKind};
 use crate::types::{LogId, Snapshot, SnapshotMeta};
+use crate::{disk, failpoint};
 
 /// A finished file: read-only, verified when it was written or received. The handle keeps it readable even when a
 /// newer snapshot has taken its place.

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
 use bailiwick_policy::ids::{RequestId, Revision};
-use bailiwick_policy::object::Object;
-use bailiwick_policy::outcome::{Change, Recorded};
+use bailiwick_policy::outcome::Recorded;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use tokio::sync::oneshot;
 
 use super::backfill;
@@ -36,7 +36,7 @@ pub(crate) struct Written {
     /// Outcomes that were recorded or, without one, forgotten; in that order, since an id can be used again.
     pub(crate) requests: Vec<(RequestId, Option<Arc<Recorded>>)>,
     /// Erasures, each with the objects that it rewrote just before its own audit entry.
-    pub(crate) erasures: Vec<(Arc<Job>, Vec<Change>)>,
+    pub(crate) erasures: Vec<(Arc<Job>, Vec<Delta>)>,
     mark: Watermark,
 }
 
@@ -119,7 +119,7 @@ const SYNC_EVERY: Duration = if cfg!(test) { Duration::MAX } else { Duration::fr
 /// Coalesces what several batches wrote: of each object and each request only its last state.
 #[derive(Default)]
 struct Coalesced {
-    objects: BTreeMap<Vec<u8>, Option<Object>>,
+    objects: BTreeMap<Vec<u8>, Option<Stored>>,
     requests: BTreeMap<RequestId, Option<Arc<Recorded>>>,
     rows: Vec<Arc<Chained>>,
     jobs: Vec<Arc<Job>>,
@@ -355,7 +355,8 @@ impl<E: Engine> Step for Persister<E> {
 mod tests {
     use bailiwick_policy::command::Actor;
     use bailiwick_policy::ids::Tick;
-    use bailiwick_policy::outcome::{AuditRow, Change, Outcome};
+    use bailiwick_policy::outcome::{AuditRow, Outcome};
+    use bailiwick_policy::stored::Delta;
 
     use super::*;
     use crate::engine::Op;
@@ -389,7 +390,7 @@ mod tests {
         for (before, after) in
             [(None, Some(before.clone())), (Some(before.clone()), Some(after.clone()))]
         {
-            let row = AuditRow { changes: vec![Change { before, after }], ..sample::audit_row(1) };
+            let row = AuditRow { changes: vec![Delta { before, after }], ..sample::audit_row(1) };
             let rows = vec![Arc::new(keys::audit::chain(&[0; 32], row))];
             coalesced.add(Written { rows, ..Written::default() });
         }

@@ -1,8 +1,9 @@
 //! Erasure: what it rewrites, that every route leads to the same bytes, and what verifying detects.
 
-use bailiwick_policy::command::{Extended, Field, UserRow};
+use bailiwick_policy::command::{Field, UserRow};
 use bailiwick_policy::effects::{Effects, EntryId, Position};
 use bailiwick_policy::ids::{ObjectId, Revision};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::version::ClusterVersion;
@@ -169,7 +170,7 @@ fn user(user: &str) -> ObjectId {
 }
 
 fn erase(user: &str) -> Command {
-    Extended::EraseUser { id: id(user) }.into_command(&id("acme"))
+    Mutation::EraseUser { org: id("acme"), id: id(user) }.into_command()
 }
 
 fn default_group() -> Command {

@@ -6,20 +6,18 @@ use std::sync::Arc;
 
 use bailiwick_policy::effects::{Effects, EntryId, Write};
 use bailiwick_policy::ids::{RequestId, Revision, Tick};
-use bailiwick_policy::object::Object;
-use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 use sha2::{Digest, Sha256};
 
 use crate::codec::{Logged, decode_payload};
 use crate::identity::{Identity, IdentityExpectation};
-use crate::keys;
 use crate::keys::watermark::Watermark;
-use crate::sample;
 use crate::snapshot::format;
 use crate::state::load::with_mark;
-use crate::{Payload, decode_entry, encode_entry};
+use crate::{Payload, decode_entry, encode_entry, keys, sample};
 
 pub(super) fn golden(name: &str, written: &[u8]) -> Vec<u8> {
     let path = path(name);
@@ -101,11 +99,11 @@ fn objects_with_what_they_got_later() {
 fn suspended_places() {
     for mut object in sample::objects() {
         let name = match &mut object {
-            Object::Zone(zone) => {
+            Stored::Zone(zone) => {
                 Arc::make_mut(zone).suspended = true;
                 "object-zone-v1-suspended"
             }
-            Object::Concept(concept) => {
+            Stored::Concept(concept) => {
                 Arc::make_mut(concept).suspended = true;
                 "object-concept-v1-suspended"
             }
@@ -133,7 +131,7 @@ fn proposals() {
     let (_, proposal) = &all[0];
     let key = keys::object::key(&proposal.id());
     assert_eq!(golden("object-proposal-v1-key", &key), key);
-    let changes = vec![Change { before: Some(proposal.clone()), after: None }];
+    let changes = vec![Delta { before: Some(proposal.clone()), after: None }];
     let chained = keys::audit::chain(&[3; 32], AuditRow { changes, ..sample::audit_row(9) });
     let value = golden("audit-v1-approved", &chained.value);
     assert_eq!(keys::audit::decode(&keys::audit::key(Revision(9)), &value), Ok(chained));
@@ -155,7 +153,7 @@ fn issuers_of_tokens() {
 fn an_audit_row_about_every_kind() {
     let changes = sample::later_objects()
         .into_iter()
-        .map(|object| Change { before: None, after: Some(object) })
+        .map(|object| Delta { before: None, after: Some(object) })
         .collect();
     let chained = keys::audit::chain(&[3; 32], AuditRow { changes, ..sample::audit_row(8) });
     let value = golden("audit-v1-every-kind", &chained.value);

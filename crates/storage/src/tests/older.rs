@@ -7,10 +7,11 @@ use bailiwick_policy::access::{Class, Level};
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decision::{Reason, Request, Subject};
 use bailiwick_policy::execute::execute;
-use bailiwick_policy::object::{Endpoint, Group, GroupKind, Meta, Object};
+use bailiwick_policy::object::{Endpoint, Group, GroupKind, Meta};
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 
 use super::golden::golden;
 use super::*;
@@ -18,8 +19,8 @@ use crate::engine::{Batch, Space};
 use crate::fault::FaultKind;
 use crate::keys;
 
-fn group(id_: &str, name: &str) -> Object {
-    Object::Group(Arc::new(Group {
+fn group(id_: &str, name: &str) -> Stored {
+    Stored::Group(Arc::new(Group {
         org: id("acme"),
         id: id(id_),
         name: id(name),
@@ -34,7 +35,7 @@ fn group(id_: &str, name: &str) -> Object {
 
 /// Two groups that both show as `Kiosk`, one whose name shows nothing, and a template with text beside its parameter: what the
 /// rules let through at first.
-fn objects() -> Vec<(&'static str, Object)> {
+fn objects() -> Vec<(&'static str, Stored)> {
     // At first, text beside a parameter was part of it.
     let endpoint = Endpoint {
         org: id("acme"),
@@ -53,7 +54,7 @@ fn objects() -> Vec<(&'static str, Object)> {
         ("object-access-group-v1-kiosk", group("kiosk", "Kiosk")),
         ("object-access-group-v1-kiosk-invisible", group("kiosk-2", "Kiosk\u{200b}")),
         ("object-access-group-v1-blank", group("group", "\u{3164}")),
-        ("object-endpoint-v1-verb", Object::Endpoint(Arc::new(endpoint))),
+        ("object-endpoint-v1-verb", Stored::Endpoint(Arc::new(endpoint))),
     ]
 }
 
@@ -110,7 +111,7 @@ async fn what_todays_rules_would_refuse_opens_and_works() {
             "{reference:?}"
         );
     }
-    let (_, Object::Endpoint(verb)) = objects().remove(3) else {
+    let (_, Stored::Endpoint(verb)) = objects().remove(3) else {
         unreachable!("the endpoint is the last")
     };
     assert_eq!(

@@ -231,8 +231,8 @@ impl Backend {
                           `Origin`, or use a key";
             return Err(Error::Forbidden(detail.to_owned()).into());
         }
-        let principal = self.pdp.authenticate(&caller)?;
-        let (tenant, admission) = (Tenant::from_viewer(&principal), self.pdp.admission());
+        let authenticated = self.pdp.authenticate(&caller)?;
+        let (tenant, admission) = (Tenant::from_viewer(&authenticated), self.pdp.admission());
         admission.admit_connection(tenant, &connection.slot).map_err(Error::from)?;
 
         let path = path.map_err(|error| Problem::bad_request(error.body_text()))?;
@@ -242,7 +242,7 @@ impl Backend {
         let org = org.map_err(|error| Problem::invalid("org", error))?;
         // Some operations of the service imply the caller's organisation, whatever the path says.
         if let Some(org) = &org
-            && principal.kind.org().is_some_and(|own| own != org)
+            && authenticated.principal.org().is_some_and(|own| own != org)
         {
             return Err(Error::org_not_found(org).into());
         }

@@ -3,10 +3,11 @@
 
 use std::marker::PhantomData;
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind, AttachmentValue};
-use bailiwick_policy::command::{Command, Compound};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::query::List;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{CredentialId, RequestId};
-use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeReply, MemberChangeRequest};
 use bailiwick_storage::{LogId, PeerNode};
@@ -76,13 +76,10 @@ pub enum ChangeResult {
     },
 }
 
-fn ensure_operator(kind: &CredentialKind) -> Result<(), ApiError> {
-    match kind {
-        CredentialKind::Operator => Ok(()),
-        CredentialKind::User { .. }
-        | CredentialKind::EnforcementPoint { .. }
-        | CredentialKind::Application { .. }
-        | CredentialKind::Invitation { .. } => Err(ApiError::new(
+fn ensure_operator(principal: &Principal) -> Result<(), ApiError> {
+    match principal {
+        Principal::Operator => Ok(()),
+        _other => Err(ApiError::new(
             ApiError::FORBIDDEN,
             "only a platform operator can change the cluster membership",
         )),
@@ -175,7 +172,7 @@ impl Membership {
         let viewer = Viewer::of_credential(&self.views.load().state, &operation.credential);
         let authorized = viewer
             .ok_or_else(|| ApiError::new(ApiError::FORBIDDEN, "the credential is not valid"))
-            .and_then(|v| ensure_operator(&v.kind));
+            .and_then(|v| ensure_operator(&v.principal));
         if let Err(error) = authorized {
             return ChangeResult::Refused(error);
         }

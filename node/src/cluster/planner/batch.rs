@@ -7,9 +7,11 @@ use bailiwick_policy::effects::{EntryId, Position, Step};
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::execute::{execute_with, is_retry};
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::outcome::{Change, Outcome, Rejection, RejectionCode};
-use bailiwick_policy::plan::{ClusterEvent, Plan, plan};
+use bailiwick_policy::mutation::Submission;
+use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
+use bailiwick_policy::plan::{ClusterEvent, Plan, plan_submission};
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Delta;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
 use bailiwick_storage::codec::{EncodedStep, StepError, encode_effects};
@@ -100,7 +102,7 @@ impl Batch {
         &mut self,
         envelope: &Envelope,
         verdict: Verdict,
-    ) -> (Answer, Vec<Change>) {
+    ) -> (Answer, Vec<Delta>) {
         self.add_command_with(envelope, verdict, plan_or_plant)
     }
 
@@ -110,9 +112,9 @@ impl Batch {
         envelope: &Envelope,
         verdict: Verdict,
         redactor: &Redactor,
-    ) -> (Answer, Vec<Change>) {
-        self.add_command_with(envelope, verdict, |state, envelope, now| {
-            let mut planned = plan_or_plant(state, envelope, now)?;
+    ) -> (Answer, Vec<Delta>) {
+        self.add_command_with(envelope, verdict, |state, submission, now| {
+            let mut planned = plan_or_plant(state, submission, now)?;
             if let Some(erasure) = &mut planned.erasure {
                 erasure.include_earlier_values(state, redactor);
             }
@@ -124,15 +126,15 @@ impl Batch {
         &mut self,
         envelope: &Envelope,
         verdict: Verdict,
-        plan: impl FnOnce(&State, &Envelope, Tick) -> Result<Plan, Rejection>,
-    ) -> (Answer, Vec<Change>) {
+        plan: impl FnOnce(&State, Submission<'_>, Tick) -> Result<Plan, Rejection>,
+    ) -> (Answer, Vec<Delta>) {
         self.requests += 1;
         // A retry gets the recorded outcome, whatever has happened since.
         if verdict == Verdict::Differs && !is_retry(&self.tip, envelope) {
             return (Answer::Ready(Proposed::PreviewOutdated), Vec::new());
         }
-        let checked_plan = |state: &State, envelope: &Envelope, now| {
-            let planned = plan(state, envelope, now)?;
+        let checked_plan = |state: &State, submission: Submission<'_>, now| {
+            let planned = plan(state, submission, now)?;
             // The impact was never compared, so the change must not take effect.
             if verdict == Verdict::Rejected { Err(preview_outdated()) } else { Ok(planned) }
         };
@@ -210,8 +212,8 @@ impl Batch {
     fn execute(
         &mut self,
         envelope: &Envelope,
-        plan: impl FnOnce(&State, &Envelope, Tick) -> Result<Plan, Rejection>,
-    ) -> Result<(Answer, Vec<Change>), StepError> {
+        plan: impl FnOnce(&State, Submission<'_>, Tick) -> Result<Plan, Rejection>,
+    ) -> Result<(Answer, Vec<Delta>), StepError> {
         let executed = execute_with(&mut self.tip, envelope, plan);
         let index = self.push(executed.step(&self.tip))?;
         Ok((Answer::Step(index, executed.outcome), executed.changes))
@@ -256,9 +258,9 @@ fn failed(cause: &str) -> Answer {
     Answer::Ready(Proposed::Failed(ApiError::new(ApiError::BAD_REQUEST, message)))
 }
 
-fn plan_or_plant(state: &State, envelope: &Envelope, now: Tick) -> Result<Plan, Rejection> {
-    if Planted::StricterRule.is_active() && envelope.reason.as_deref() == Some("planted") {
+fn plan_or_plant(state: &State, submission: Submission<'_>, now: Tick) -> Result<Plan, Rejection> {
+    if Planted::StricterRule.is_active() && submission.reason.is_some_and(|it| &**it == "planted") {
         return Err(Rejection::new(RejectionCode::Forbidden, "rejected by a planted rule"));
     }
-    plan(state, envelope, now)
+    plan_submission(state, submission, now)
 }

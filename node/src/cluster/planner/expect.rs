@@ -8,11 +8,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bailiwick_pdp::task::BackgroundPool;
+use bailiwick_policy::codec::without_key;
 use bailiwick_policy::command::{Actor, Envelope};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
-use bailiwick_policy::outcome::{Change, Rejection, RejectionCode};
+use bailiwick_policy::outcome::{Rejection, RejectionCode};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Delta;
 use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::ApiError;
 use futures::future::BoxFuture;
@@ -104,7 +106,7 @@ impl Comparisons {
     }
 
     /// Invalidates the comparisons that depend on any of these changes.
-    pub(super) fn invalidate(&mut self, changes: &[Change]) {
+    pub(super) fn invalidate(&mut self, changes: &[Delta]) {
         for (scope, comparison) in &mut self.by_scope {
             comparison.is_invalidated |= changes.iter().any(|change| {
                 scope.is_none()
@@ -125,12 +127,12 @@ fn scope_of(state: &State, envelope: &Envelope) -> Scope {
         Actor::Credential(id) => state.credentials.get(id).and_then(|known| known.kind.org()),
         Actor::System => None,
     };
-    own.cloned().or_else(|| envelope.command.without_idempotency().org().cloned())
+    own.cloned().or_else(|| without_key(&envelope.command).org().cloned())
 }
 
 /// Previews a command on a state, and compares the digest with the expected one.
 pub fn compare_preview(state: &State, envelope: &Envelope, expected: &str) -> Verdict {
-    let command = envelope.command.without_idempotency();
+    let command = without_key(&envelope.command);
     let commands = std::slice::from_ref(&*command);
     let current = preview(state, &envelope.actor, commands, envelope.proposed_at, true);
     if current.rejected.is_some() {

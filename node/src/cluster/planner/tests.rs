@@ -6,9 +6,10 @@ use std::time::Duration;
 use bailiwick_policy::command::{Actor, Command, EndpointRow, Field, PutMode, StoreRow, TillRow};
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::{RequestId, Tick};
+use bailiwick_policy::mutation::Submission;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
-use bailiwick_policy::plan::{Plan, plan};
+use bailiwick_policy::plan::{Plan, plan_submission};
 use bailiwick_policy::preview::preview;
 use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::ApiError;
@@ -476,10 +477,10 @@ fn a_panic_while_planning_costs_one_request() {
 #[test]
 fn an_oversized_step_is_rejected_and_the_rejection_is_recorded() {
     let (answer, state) = plan_between(|batch, envelope| {
-        let oversized = |state: &State, envelope: &Envelope, now| {
+        let oversized = |state: &State, submission: Submission<'_>, now| {
             let noise = (0..STEP_BYTES_MAX / 15).map(|_| RequestId(rand::random()).to_string());
             let actor_label = noise.collect::<String>().into();
-            plan(state, envelope, now).map(|plan| Plan { actor_label, ..plan })
+            plan_submission(state, submission, now).map(|plan| Plan { actor_label, ..plan })
         };
         batch.add_command_with(envelope, Verdict::Matches, oversized).0
     });

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_policy::command::Actor;
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::CredentialId;
-use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{ApiError, UpgradeReply, UpgradeRequest};
@@ -184,7 +184,7 @@ impl Upgrader {
         deadline: Instant,
     ) -> Attempt {
         let viewer = Viewer::of_credential(&self.views.load().state, credential);
-        if viewer.is_none_or(|viewer| viewer.kind != CredentialKind::Operator) {
+        if viewer.is_none_or(|viewer| viewer.principal != Principal::Operator) {
             let message = "only a platform operator can upgrade the cluster";
             return Err(refuse(ApiError::FORBIDDEN, message));
         }

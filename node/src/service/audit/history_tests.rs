@@ -1,11 +1,10 @@
 //! The histories of objects, as an operator and as the admin of one zone read them.
 
-use bailiwick_policy::command::{
-    Assign, Command, Extended, Field, PutMode, StoreRow, UserRow, Verb,
-};
+use bailiwick_policy::command::{Assign, Command, Field, PutMode, StoreRow, UserRow, Verb};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::{ObjectId, Revision, Tick};
 use bailiwick_policy::moment::moment;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Audience;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_rpc::api::{AuditFeedRequest, AuditQuery, HistoryReply, decode_command};
@@ -61,8 +60,11 @@ fn members(verb: Verb, users: &[&str], not_after: Option<Tick>) -> Command {
 
 fn group_sets(verb: Verb) -> Command {
     let sets = vec![Assign::new("Care").at(vec![Place::Org])];
-    Extended::AssignGroupSets(AssignGroupSets { group: "Leads".into(), verb, sets })
-        .into_command(&id("acme"))
+    Mutation::AssignGroupSets {
+        org: id("acme"),
+        request: AssignGroupSets { group: "Leads".into(), verb, sets },
+    }
+    .into_command()
 }
 
 /// The time at which the entry after the next few is made.

@@ -18,9 +18,9 @@ use bailiwick_admin::suggest::{CallLog, read_log};
 use bailiwick_admin::yaml::{Budget, DEPTH_MAX};
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Command;
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, StoreCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
-use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::query::{GroupFilter, Item};
 use bailiwick_policy::selector::{Selector, SelectorError, select_stores};
 use bailiwick_rpc::api::At;
@@ -109,12 +109,10 @@ impl Service {
         format: ExportFormat,
     ) -> Result<Exported, FileError> {
         let export = move |seen: &OrgView| {
-            let caller = match &seen.viewer.kind {
-                CredentialKind::Operator => Caller::Operator,
-                CredentialKind::User { org, user } => Caller::User { org, id: user.as_str() },
-                CredentialKind::Application { .. }
-                | CredentialKind::EnforcementPoint { .. }
-                | CredentialKind::Invitation { .. } => Caller::Other,
+            let caller = match &seen.viewer.principal {
+                Principal::Operator => Caller::Operator,
+                Principal::User { org, user } => Caller::User { org, id: user.as_str() },
+                _other => Caller::Other,
             };
             let revision = seen.view.revision;
             let policy = policy_file::export(caller, &seen.view.state, &seen.org)?;

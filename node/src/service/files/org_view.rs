@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bailiwick_admin::backend::{CallError, Reader};
 use bailiwick_pdp::Error;
-use bailiwick_policy::attachment::Attachment;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
@@ -13,6 +12,7 @@ use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::query::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Attachment;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::{Viewer, reduced};
 use bailiwick_reads::browse;

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{IssuerId, ObjectId, OrgCode, PrivilegeId, Tick};
 use bailiwick_policy::issuer::IssuerOptions;
-use bailiwick_policy::object::{CredentialKind, Meta, Settings};
+use bailiwick_policy::object::{Meta, Settings};
 use bailiwick_policy::platform::Privilege;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::{Viewer, visible};
@@ -80,7 +81,7 @@ impl Applied {
         if !self.created.contains(id) || self.snapshot.revision() != self.revision {
             return self.snapshot.entry(id);
         }
-        let viewer = Viewer { kind: CredentialKind::Operator, ..self.snapshot.viewer.clone() };
+        let viewer = Viewer { principal: Principal::Operator, ..self.snapshot.viewer.clone() };
         Snapshot { viewer, ..self.snapshot.clone() }.entry(id)
     }
 }

@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Work};
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind};
+use bailiwick_policy::codec::Decoded;
 use bailiwick_policy::command::{Actor, Command, Idempotency};
-use bailiwick_policy::group_sets::assigns_group_sets;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::stored::Delta;
+use bailiwick_reads::outcome::rejection_body;
 use bailiwick_rpc::api::{At, Receipt, RejectionBody, SubmitReply, SubmitRequest, encode_command};
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_storage::AuditReader;
@@ -97,7 +97,7 @@ impl Service {
         submission: Submission,
     ) -> Result<Resolution, Error> {
         let Submission { mut command, reads, expect, reason, idempotency } = submission;
-        let at_version_1 = version_1_rejection(&command, idempotency.is_some());
+        let feature = Decoded { idempotency, mutation: Mutation::from(&command) }.feature();
         if let Some(idempotency) = idempotency {
             command = command.with_idempotency(idempotency);
         }
@@ -107,11 +107,12 @@ impl Service {
         let cx = self.admit(caller, Access::Any, write::request_size(&request)).await?;
         // A leader of the first release would reject the command without saying why. This node
         // may lag behind an upgrade, so it asks the leader before it refuses.
-        if let Some(rejection) = at_version_1
-            && cx.latest().state.cluster_version < ClusterVersion::V2
-            && cx.read(&At::Linearizable).await?.view.state.cluster_version < ClusterVersion::V2
+        if let Some(feature) = feature
+            && cx.latest().state.cluster_version < feature.version
+            && let Err(rejection) =
+                feature.check(cx.read(&At::Linearizable).await?.view.state.cluster_version)
         {
-            return Ok(Resolution::Rejected(rejection));
+            return Ok(Resolution::Rejected(rejection_body(&rejection)));
         }
         let deadline = Instant::now() + READ_WAIT;
         let options = WriteOptions { deadline, client_rules: RULES };
@@ -143,47 +144,6 @@ impl Service {
     pub fn receipt(&self, revision: Revision) -> Receipt {
         write::receipt(&self.0, revision)
     }
-}
-
-/// Why cluster version 1 cannot apply a command, if it cannot. Planning gives such a command the
-/// code of the released rules, which does not name the cause.
-fn version_1_rejection(command: &Command, has_key: bool) -> Option<RejectionBody> {
-    let command = if let Command::Propose { command, .. } = command { &**command } else { command };
-    let (feature, remedy) = match command.as_compound() {
-        _ if has_key => ("an idempotency key", "omit the key"),
-        _ if assigns_group_sets(command) => ("a user group with permission sets", "omit them"),
-        Some(compound) if compound.attachments.is_empty() => {
-            ("this combination of changes", "make them in separate requests")
-        }
-        Some(compound) if compound.name().starts_with("directory") => {
-            ("a directory", "import the users from a file")
-        }
-        Some(compound) if matches!(compound.attachments[..], [AttachmentEdit::Issuer { .. }]) => {
-            ("an issuer option", "omit it")
-        }
-        Some(compound)
-            if compound.attachments.iter().any(|it| it.kind() == AttachmentKind::Labels) =>
-        {
-            ("a label", "omit it")
-        }
-        Some(_) => {
-            ("an external ID, a service account, an action table or a search right", "omit it")
-        }
-        None if command.as_erasure().is_some() => ("erasing a user", "only remove the user"),
-        None if command.as_review_command().is_some() => {
-            ("an access review", "review an export of the users")
-        }
-        None if command.as_schedule_command().is_some() => {
-            ("a scheduled change", "make it directly")
-        }
-        None if command.split_expiry().is_some() => ("a credential with a lifetime", "omit it"),
-        None => return None,
-    };
-    let message = format!(
-        "{feature} requires cluster version 2, but the cluster is at version 1: upgrade every \
-         node, then raise the cluster version, or {remedy}"
-    );
-    Some(RejectionBody { code: "version_required".to_owned(), message, ..RejectionBody::default() })
 }
 
 fn first_request(cx: &Context, state: &State, idempotency: Idempotency) -> Option<RequestId> {
@@ -246,7 +206,7 @@ async fn created_at(cx: &Context, revision: Revision) -> Result<Vec<ObjectId>, E
         let row = audit.rows(revision, 1)?.pop();
         let row = row.filter(|row| row.revision == revision && row.actor == actor);
         let changes = row.iter().flat_map(|row| &row.changes);
-        Ok(changes.filter(|change| change.before.is_none()).filter_map(Change::id).collect())
+        Ok(changes.filter(|change| change.before.is_none()).filter_map(Delta::id).collect())
     };
     cx.service.audit.read(read).await
 }

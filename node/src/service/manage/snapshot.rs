@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::query::{self, Item, ListQuery};
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::view::{Viewer, visible};
 use bailiwick_reads::browse;
+use bailiwick_reads::outcome::rejection_body;
 use bailiwick_rpc::api::RejectionBody;
 
 use crate::service::access::Context;
@@ -61,8 +62,8 @@ impl Snapshot {
 
     /// Why the cluster's version is too old for a command, if it is.
     pub fn version_rejection(&self, command: &Command) -> Option<RejectionBody> {
-        super::version_1_rejection(command, false)
-            .filter(|_| self.state.cluster_version < ClusterVersion::V2)
+        let feature = Mutation::from(command).operation().feature?;
+        feature.check(self.state.cluster_version).err().as_ref().map(rejection_body)
     }
 
     /// One object.

@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
-use bailiwick_policy::command::Extended;
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::ids::{ApplicationId, CredentialId, OrgCode, RequestId};
-use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{At, SubmitReply, SubmitRequest, encode_command};
@@ -67,12 +67,10 @@ impl Service {
 
 /// The directory whose key a credential is.
 fn directory_of(state: &State, credential: &CredentialId) -> Option<(OrgCode, ApplicationId)> {
-    let CredentialKind::Application { org, application } = &state.credentials.get(credential)?.kind
-    else {
-        return None;
-    };
-    state.orgs.get(org)?.attachments.directory(org, application)?;
-    Some((org.clone(), application.clone()))
+    match state.principal(&state.credentials.get(credential)?.kind) {
+        Principal::Directory { org, id } => Some((org, id)),
+        _other => None,
+    }
 }
 
 impl DirectorySession {
@@ -104,7 +102,7 @@ impl DirectorySession {
 
     /// Commits a change, and returns a view that includes it.
     async fn commit(&self, change: Provision) -> Result<DirectoryView, ProvisionError> {
-        let command = Extended::Provision(change).into_command(&self.org);
+        let command = Mutation::Provision { org: self.org.clone(), request: change }.into_command();
         let request = SubmitRequest {
             request_id: RequestId(rand::random()).remade_at(self.cx.service.pdp.reader().now()),
             command: encode_command(&command).map_err(Error::from)?,

@@ -173,7 +173,8 @@ fn collect(
 mod tests {
     use bailiwick_pdp::usage::OwnedRequest;
     use bailiwick_policy::decision::{Ask, Context, Request, Subject};
-    use bailiwick_policy::object::{CredentialKind, Meta, Object, Org, Scope, User, UserType};
+    use bailiwick_policy::object::{CredentialKind, Meta, Org, Scope, User, UserType};
+    use bailiwick_policy::stored::Stored;
     use bailiwick_policy::view::Viewer;
 
     use super::*;
@@ -213,7 +214,7 @@ mod tests {
                 own: false,
                 meta: Meta::default(),
             };
-            [Object::Org(acme.into()), Object::User(ann.into()), Object::Scope(stock.into())]
+            [Stored::Org(acme.into()), Stored::User(ann.into()), Stored::Scope(stock.into())]
                 .iter()
                 .for_each(|object| state.put(object));
             state
@@ -250,7 +251,11 @@ mod tests {
         for (id, kind) in
             [("pos", gateway.clone()), ("pos", gateway), ("op", CredentialKind::Operator)]
         {
-            let viewer = Viewer { credential: id.parse().unwrap(), label: "".into(), kind };
+            let viewer = Viewer {
+                credential: id.parse().unwrap(),
+                label: "".into(),
+                principal: (&kind).into(),
+            };
             recorder.record_credential(Revision(1), &viewer);
         }
         assert_eq!(recorder.requeue(recorder.take().into_iter()), 1);

@@ -6,8 +6,8 @@ use bailiwick_admin::action_table::{self, format_condition};
 use bailiwick_admin::results::attachments::{ActionRowRecord, ActionTableView};
 use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::action_table::ActionTable;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::ids::ScopeId;
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 
 use super::scopes::entity_id;
 use crate::api::Api;

@@ -6,6 +6,7 @@ use bailiwick_admin::rights::read_rights;
 use bailiwick_policy::command::{Command, Field, GroupRef, NewKey, Verb};
 use bailiwick_policy::ids::{ApplicationId, ObjectId};
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::query::List;
 use bailiwick_policy::whoami::Who;
@@ -139,9 +140,12 @@ pub(crate) async fn default_role_note<A: Api>(
     context: &Context<'_, A>,
     command: &Command,
 ) -> Option<String> {
-    let compound = command.as_compound();
-    let command = compound.as_ref().and_then(|parts| parts.commands.first()).unwrap_or(command);
-    let Command::RegisterApplication { org, id, roles: None, .. } = command else { return None };
+    let mutation = Mutation::from(command);
+    let first =
+        if let Mutation::Compound { parts, .. } = &mutation { parts.first()? } else { &mutation };
+    let Command::RegisterApplication { org, id, roles: None, .. } = first.command()? else {
+        return None;
+    };
     let subject = format!("application:{id}");
     let request = WhatCanRequest {
         org: Some(org.clone()),

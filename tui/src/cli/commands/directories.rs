@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use bailiwick_admin::directories::DirectoryRef;
 use bailiwick_admin::keys::{self, Lifetime, Rotation};
-use bailiwick_policy::attachment::{Attachment, AttachmentKind};
 use bailiwick_policy::command::{Command, NewKey};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::place::Place;
+use bailiwick_policy::stored::{Attachment, AttachmentKind};
 use bailiwick_rpc::api::{ApiError, AttachmentsRequest, DirectoriesRequest};
 use bailiwick_rpc::token::Token;
 

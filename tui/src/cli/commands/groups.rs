@@ -2,9 +2,10 @@
 //! AC-21, AC-22, UM-25).
 
 use bailiwick_admin::results::item::{ItemView, Member, Related};
-use bailiwick_policy::command::{Command, Extended, Reference, Verb};
+use bailiwick_policy::command::{Command, Reference, Verb};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::query::{Item, List};
 
 use super::bundle::{self, Kind};
@@ -96,7 +97,11 @@ async fn assign_sets<A: Api>(
     versions::require_version_2(context, "a user group with permission sets").await?;
     let group = Reference::from(args.holder.as_str());
     let sets = assignments(&args.bundles, &args.places.places, bounds);
-    Ok(Extended::AssignGroupSets(AssignGroupSets { group, verb, sets }).into_command(&org))
+    Ok(Mutation::AssignGroupSets {
+        org: org.clone(),
+        request: AssignGroupSets { group, verb, sets },
+    }
+    .into_command())
 }
 
 /// Applications cannot be members. They are passed on so that the cluster explains why (AC-6).

@@ -4,7 +4,6 @@ use std::path::Path;
 
 use bailiwick_admin::results::object::IssuerView;
 use bailiwick_admin::yaml;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::{Command, Field};
 use bailiwick_policy::ids::{IssuerId, ObjectId};
 use bailiwick_policy::issuer::{
@@ -12,6 +11,7 @@ use bailiwick_policy::issuer::{
     SignIn, TokenSubject,
 };
 use bailiwick_policy::query::Item;
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest};
 use serde::Serialize;
 use serde_json::json;

@@ -21,9 +21,8 @@ use crate::cli::document::read_document;
 use crate::cli::escape::safe_json_lines;
 use crate::cli::exit::CliError;
 use crate::cli::input::{file_error, read_sets};
-use crate::cli::read;
 use crate::cli::render::{Render, Text};
-use crate::cli::selection;
+use crate::cli::{read, selection};
 
 /// The command for an allocation that ends by itself. It needs a reason.
 pub(crate) async fn break_glass<A: Api>(

@@ -4,12 +4,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use bailiwick_admin::results::item::{ItemView, Related};
-use bailiwick_policy::attachment::AttachmentValue;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::{ObjectId, UserId};
 use bailiwick_policy::object::Profile;
 use bailiwick_policy::permission::Permission;
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::token::Token;
 
 use super::{assignments, ms, nothing_to_change, require_names};

@@ -1,9 +1,9 @@
 //! User imports: providers' files, statuses, external IDs and several groups (UM-18).
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentValue};
-use bailiwick_policy::command::Compound;
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::directory::Link;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 

@@ -6,8 +6,9 @@ use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
 use bailiwick_policy::command::GroupRef;
 use bailiwick_policy::ids::ResourceId;
 use bailiwick_policy::name::{has_words, search_form};
-use bailiwick_policy::object::{Group, GroupKind, Meta, Object};
+use bailiwick_policy::object::{Group, GroupKind, Meta};
 use bailiwick_policy::query::GroupFilter;
+use bailiwick_policy::stored::Stored;
 
 use super::allocate::group_cells;
 use super::grants::{self, EDIT, NEW, NEW_LIKE, Sheet};
@@ -279,7 +280,7 @@ pub static SHEET: Sheet = Sheet {
             grants: Arc::default(),
             meta: Meta::default(),
         };
-        Some(Object::Group(Arc::new(group)))
+        Some(Stored::Group(Arc::new(group)))
     },
     rows: List::Resources,
     row: "resource",

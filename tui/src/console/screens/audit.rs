@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
-use bailiwick_policy::report::attachments::changed_objects;
+use bailiwick_policy::report::attachments::subjects;
 use bailiwick_rpc::api::{AuditEntry, AuditQuery, AuditReply, HistoryEvent};
 
 use super::answers::sheet::{Sheet, output_style, padded};
@@ -353,8 +353,10 @@ fn describe(model: &Model, entry: &AuditEntry) -> String {
     {
         return operation;
     }
-    let objects: Vec<String> =
-        changed_objects(&entry.changes).iter().map(ToString::to_string).collect();
+    let objects: Vec<String> = subjects(entry.changes.iter().filter_map(|change| change.id()))
+        .iter()
+        .map(ToString::to_string)
+        .collect();
     let (command, listed) = (&entry.command, objects.join(", "));
     match entry.changes_total.saturating_sub(entry.changes.len() as u64) {
         _ if objects.is_empty() => format!("ran `{command}`"),

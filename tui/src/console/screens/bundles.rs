@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use bailiwick_policy::command::Reference;
-use bailiwick_policy::object::{Control, Meta, Object, PermissionSet, Role};
+use bailiwick_policy::object::{Control, Meta, PermissionSet, Role};
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::platform::PrivilegeKind;
+use bailiwick_policy::stored::Stored;
 
 use super::grants::{EDIT, NEW, NEW_LIKE, OPEN, Sheet, TICKS, staged_id};
 use super::prelude::*;
@@ -83,7 +84,7 @@ pub static SET_SHEET: Sheet = Sheet {
             grants: Arc::default(),
             meta: Meta::default(),
         };
-        Some(Object::Set(Arc::new(set)))
+        Some(Stored::Set(Arc::new(set)))
     },
     rows: List::Modules,
     row: "sub-module",
@@ -177,7 +178,7 @@ pub static CONTROL_SHEET: Sheet = Sheet {
             scopes: Arc::default(),
             meta: Meta::default(),
         };
-        Some(Object::Control(Arc::new(control)))
+        Some(Stored::Control(Arc::new(control)))
     },
     rows: List::Scopes,
     row: "scope",
@@ -228,7 +229,7 @@ pub static ROLE_SHEET: Sheet = Sheet {
             rights: Arc::default(),
             meta: Meta::default(),
         };
-        Some(Object::Role(Arc::new(role)))
+        Some(Stored::Role(Arc::new(role)))
     },
     rows: List::Privileges,
     row: "privilege",

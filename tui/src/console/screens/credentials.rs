@@ -1,5 +1,6 @@
 //! Credentials: who can sign in, and as what.
 
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::object::{Credential, CredentialKind};
 use bailiwick_policy::report::abilities::Ability;
 
@@ -126,15 +127,15 @@ fn as_credential(item: &Item) -> Option<&Arc<Credential>> {
 
 /// What a credential is for, in words: its kind, and who signs in with it.
 fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
-    match kind {
-        CredentialKind::Operator => ("operator", "all organisations".to_owned()),
-        CredentialKind::User { org, user } => ("user", format!("{user} of {org}")),
-        CredentialKind::EnforcementPoint { org } => ("gateway", org.to_string()),
-        CredentialKind::Application { org, application } => match kind.role() {
-            Some(role) => (role.name(), "all organisations".to_owned()),
-            None => ("application", format!("{application} of {org}")),
-        },
-        CredentialKind::Invitation { org, user } => {
+    match Principal::from(kind) {
+        Principal::Operator => ("operator", "all organisations".to_owned()),
+        Principal::User { org, user } => ("user", format!("{user} of {org}")),
+        Principal::EnforcementPoint { org } => ("gateway", org.to_string()),
+        Principal::Application { org, application: id } | Principal::Directory { org, id } => {
+            ("application", format!("{id} of {org}"))
+        }
+        Principal::Platform(role) => (role.name(), "all organisations".to_owned()),
+        Principal::Invitation { org, user } => {
             ("invitation", format!("{user} of {org}, single use"))
         }
     }

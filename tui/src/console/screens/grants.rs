@@ -14,7 +14,8 @@ use std::mem::discriminant;
 use bailiwick_policy::access::Narrow;
 use bailiwick_policy::ids::{GroupId, OrgCode, Revision};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::{GroupKind, Object};
+use bailiwick_policy::object::GroupKind;
+use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{AuditEntry, AuditQuery, GetReply};
 
 use self::cells::Selection;
@@ -38,7 +39,7 @@ pub struct Sheet {
     /// The screen that lists the bundles.
     pub view: View,
     /// Creates a bundle of this name that grants nothing.
-    pub blank: fn(OrgCode, Name) -> Option<Object>,
+    pub blank: fn(OrgCode, Name) -> Option<Stored>,
     pub rows: List,
     /// The heading of the rows.
     pub row: &'static str,
@@ -290,12 +291,12 @@ pub fn bundle_of(item: &Item) -> Option<Bundle> {
     })
 }
 
-pub fn item_of(object: Object) -> Option<Item> {
+pub fn item_of(object: Stored) -> Option<Item> {
     Some(match object {
-        Object::Group(group) => Item::Group { group, explicit: 0, inherited: 0, default: false },
-        Object::Set(set) => Item::Set { set, standard: false, users: 0 },
-        Object::Control(control) => Item::Control { control, predefined: false, groups: 0 },
-        Object::Role(role) => {
+        Stored::Group(group) => Item::Group { group, explicit: 0, inherited: 0, default: false },
+        Stored::Set(set) => Item::Set { set, standard: false, users: 0 },
+        Stored::Control(control) => Item::Control { control, predefined: false, groups: 0 },
+        Stored::Role(role) => {
             Item::Role { role, predefined: false, internal: false, users: 0, applications: 0 }
         }
         _ => return None,
@@ -441,7 +442,7 @@ fn respond(model: &mut Model, _: QueryKey, _: &Read, result: Result<Response, Ca
 /// The open bundle as it was before an audit entry, with the entry's revision.
 fn version_before(model: &Model, entry: &AuditEntry) -> Option<(Bundle, Option<Revision>)> {
     let change = entry.changes.iter().find(|change| change.id() == model.grants.open)?;
-    Some((bundle_of(&item_of(change.before.clone()?)?)?, Some(entry.revision)))
+    Some((bundle_of(&item_of(change.before.clone()?.into())?)?, Some(entry.revision)))
 }
 
 fn column(model: &mut Model) -> (&mut u8, u8) {

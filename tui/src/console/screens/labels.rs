@@ -1,11 +1,11 @@
 //! The labels of stores: their column in lists, and the line of a form that edits them.
 
 use bailiwick_admin::cell;
-use bailiwick_policy::attachment::AttachmentKind;
 use bailiwick_policy::labels::{
     InvalidLabel, LabelKey, LabelValue, Labels, difference, parse_edit,
 };
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::stored::AttachmentKind;
 use bailiwick_rpc::api::AttachmentsRequest;
 
 use super::prelude::*;
@@ -32,7 +32,7 @@ pub fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let rows = model.rows(QueryKey::Rows(model.view, 0)).iter().take(PAGE_ROWS_MAX);
     let targets: Vec<ObjectId> = rows.filter_map(target).collect();
     if !targets.is_empty() {
-        let (org, kind, at) = (model.org.clone(), Some(AttachmentKind::Labels), model.at());
+        let (org, kind, at) = (model.org.clone(), AttachmentKind::Labels.released(), model.at());
         let request =
             AttachmentsRequest { org, targets, kind, at, ..AttachmentsRequest::default() };
         queries.push(Query::read(key(model), Read::Attachments(request), Fresh::OnChange));

@@ -1,7 +1,9 @@
 //! Pending changes: the staged edits, and exactly what the one under the cursor would do. If others have changed its objects, their
 //! version stands beside the operator's, who applies the edit on top of it, keeps it staged, or drops it.
 
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
@@ -125,7 +127,13 @@ fn equivalent_command(model: &Model) -> Option<Vec<String>> {
             let mode = if staged.propose { "--propose" } else { "--dry-run" };
             of_org(staged.command.org(), &["schedule", "--when", &moment(timing.due.at), mode])
         }
-        None if staged.command.as_schedule_command().is_some() => of_org(staged.command.org(), &[]),
+        None if matches!(
+            Mutation::from(&staged.command),
+            Mutation::Schedule { .. } | Mutation::CancelSchedule { .. }
+        ) =>
+        {
+            of_org(staged.command.org(), &[])
+        }
         None => of_org(staged.command.org(), &[verb]),
     };
     words.extend(staged.words()?);
@@ -393,13 +401,18 @@ fn theirs(theme: &Theme, sent: &PreviewReply, now: &PreviewReply) -> Vec<TextLin
         return vec![(format!("▲ cannot rebase your change: {body}"), theme.warn)];
     }
     let change = |reply: &PreviewReply, id: &ObjectId| {
-        reply.changes.iter().find(|change| change.id().as_ref() == Some(id)).cloned()
+        reply
+            .changes
+            .iter()
+            .find(|change| change.id().as_ref() == Some(id))
+            .cloned()
+            .map(Delta::from)
     };
     let mut out = Vec::new();
     // The lists of what was read are sorted.
     for (id, revision) in now.reads.iter().filter(|read| sent.reads.binary_search(read).is_err()) {
         let sides = (change(sent, id), change(now, id).map(|change| change.before));
-        let id = id.as_attachment().map_or_else(|| id.clone(), |(_, target)| target);
+        let id = id.clone().subject();
         let (Some(mine), Some(theirs)) = sides else {
             out.push((
                 format!(

@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_admin::results::object::ObjectRecord;
+use bailiwick_policy::codec;
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::object::Object;
+use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::PreviewReply;
 use serde_json::Value;
 
@@ -13,21 +14,21 @@ use crate::show::fields;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Baseline {
-    objects: BTreeMap<ObjectId, Object>,
+    objects: BTreeMap<ObjectId, Stored>,
     /// Descriptions of others' edits that the change leaves intact.
     pub kept: BTreeSet<String>,
 }
 
 impl Baseline {
     /// Records an object, unless an earlier version of it is recorded.
-    pub fn record(&mut self, object: Object) {
+    pub fn record(&mut self, object: Stored) {
         self.objects.entry(object.id()).or_insert(object);
     }
 
     /// Takes the objects that a preview has read as seen by the operator.
     pub fn accept(&mut self, reply: &PreviewReply) {
         for object in reply.changes.iter().filter_map(|change| change.before.clone()) {
-            self.objects.insert(object.id(), object);
+            self.objects.insert(object.id(), object.into());
         }
     }
 
@@ -40,14 +41,14 @@ impl Baseline {
         own: &BTreeSet<Revision>,
     ) -> Option<(String, PreviewReply)> {
         let (mut message, mut outdated) = (None, Vec::new());
-        for (at, change) in reply.changes.iter().enumerate() {
+        for (at, change) in codec::deltas(&reply.changes).iter().enumerate() {
             let Some(theirs) = &change.before else { continue };
             let (id, meta) = (theirs.id(), theirs.meta());
             let Some(base) = self.objects.get(&id) else { continue };
             if base.meta().revision >= meta.revision || own.contains(&meta.revision) {
                 continue;
             }
-            let id = id.as_attachment().map_or(id, |(_, target)| target);
+            let id = id.subject();
             let edit = format!("{} changed {id} in r{}", meta.updated_by, meta.revision);
             let mine = changed_parts(theirs, change.after.as_ref());
             if changed_parts(base, Some(theirs)).is_disjoint(&mine) {
@@ -67,7 +68,7 @@ impl Baseline {
                 read.1 = base.meta().revision;
             }
             if let Some(change) = earlier.changes.get_mut(at) {
-                change.before = Some(base);
+                change.before = Some(base.into());
             }
         }
         Some((message, earlier))
@@ -75,14 +76,14 @@ impl Baseline {
 }
 
 /// The names of the parts in which two versions of an object differ.
-fn changed_parts(before: &Object, after: Option<&Object>) -> BTreeSet<String> {
+fn changed_parts(before: &Stored, after: Option<&Stored>) -> BTreeSet<String> {
     let (before, after) = (parts(before), after.map(parts).unwrap_or_default());
     let names = before.keys().chain(after.keys());
     names.filter(|name| before.get(*name) != after.get(*name)).cloned().collect()
 }
 
 /// The parts of an object that can be edited independently: its fields, and each entry of a list.
-fn parts(object: &Object) -> BTreeMap<String, Value> {
+fn parts(object: &Stored) -> BTreeMap<String, Value> {
     const METADATA: [&str; 3] = ["updated_by", "updated_at", "revision"];
     const ENTRY_KEYS: [&str; 7] =
         ["resource", "class", "module", "set", "role", "group", "control"];

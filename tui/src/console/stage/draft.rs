@@ -11,6 +11,7 @@ use bailiwick_policy::ids::{GroupId, ObjectId, Revision, StoreCode, Tick};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::name::Name;
 use bailiwick_policy::query::Item;
+use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{PreviewReply, encode_command};
 use serde_bytes::ByteBuf;
 
@@ -151,7 +152,7 @@ impl Staged {
         let Some(verb) = self.title.strip_suffix(&format!(" {target}")) else { return };
         let read = reply.changes.iter().filter_map(|change| change.before.as_ref());
         let names = read.filter(|object| object.id() == *target).filter_map(|object| {
-            let fields = fields(&ObjectRecord::from(object));
+            let fields = fields(&ObjectRecord::from(&Stored::from(object.clone())));
             Some((target.clone(), fields.get("name")?.as_str()?.to_owned()))
         });
         self.title = format!("{verb} {}", sentence::object(target, &names.collect()));
@@ -178,7 +179,7 @@ impl Staged {
             .and_then(|change| change.before.clone())
             .filter(|read| Some(read.meta().revision) > cells.revision());
         let rebased = read.and_then(|read| {
-            Cells { bundle: bundle_of(&item_of(read)?)?, ..cells.clone() }.ready()
+            Cells { bundle: bundle_of(&item_of(read.into())?)?, ..cells.clone() }.ready()
         });
         let Some(rebased) = rebased else { return false };
         *self = rebased.succeeding(self);

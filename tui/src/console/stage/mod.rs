@@ -18,7 +18,7 @@ use std::sync::OnceLock;
 use bailiwick_policy::command::{Command, GroupRef};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, StoreCode, ZoneCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
-use bailiwick_policy::object::Object;
+use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{PreviewReply, RejectionBody};
 use bailiwick_rpc::token::Token;
 use serde_bytes::ByteBuf;
@@ -185,10 +185,10 @@ impl Stage {
     }
 
     /// Records an object in the baselines of the edits that are about it.
-    fn record(&mut self, object: &Object) {
+    fn record(&mut self, object: &Stored) {
         let id = object.id();
         let naming: Vec<StagedId> = match object {
-            Object::Store(store) => self.naming(&store.code).map(|(staged, _)| staged.id).collect(),
+            Stored::Store(store) => self.naming(&store.code).map(|(staged, _)| staged.id).collect(),
             _ => Vec::new(),
         };
         for staged in &mut self.edits {

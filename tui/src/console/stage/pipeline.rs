@@ -3,10 +3,11 @@
 //! The command that is sent is the one that was previewed, with the objects that the preview read and the preview's digest.
 //! Only `send` sends a new write, and only a confirmation calls it. `resend` repeats a write under its old id.
 
+use bailiwick_policy::codec;
 use bailiwick_policy::ids::{RequestId, StoreCode, Tick};
-use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
+use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, RejectionBody, SubmitReply, SubmitRequest,
 };
@@ -83,7 +84,7 @@ pub fn staged(model: &mut Model, result: Result<(), &'static str>, text: impl In
         return model.notify(Tone::Warn, why);
     }
     let rows = model.rows(QueryKey::Rows(model.view, 0)).iter().cloned().filter_map(object_of);
-    let shown: Vec<Object> = rows.chain(model.org_record.clone().map(Object::Org)).collect();
+    let shown: Vec<Stored> = rows.chain(model.org_record.clone().map(Stored::Org)).collect();
     for object in &shown {
         model.stage.record(object);
     }
@@ -330,7 +331,8 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
         SubmitOutcome::Committed { receipt, revision, changed, warnings } => {
             // No undo is promised if the preview left some changes out. It can be tried.
             let (can_undo, is_whole) = (
-                staged.timing.is_none() && is_undoable(&staged.command, &sent.reply.changes),
+                staged.timing.is_none()
+                    && is_undoable(&staged.command, &codec::deltas(&sent.reply.changes)),
                 sent.reply.changes_total <= sent.reply.changes.len() as u64,
             );
             let (id, title, proposed) = (staged.id, staged.title(), staged.propose);

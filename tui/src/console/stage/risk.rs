@@ -1,5 +1,6 @@
 //! How much a confirmation asks for. That depends only on the access that is lost.
 
+use bailiwick_policy::codec;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::Impact;
@@ -44,7 +45,8 @@ pub fn is_irreversible(command: &Command, reply: &PreviewReply) -> bool {
         Command::RotateKey { overlap_ms: Some(1..), .. } => false,
         _ => {
             reply.changes.iter().any(ends_sign_in)
-                || (reply.impact.takes_access() && !is_undoable(command, &reply.changes))
+                || (reply.impact.takes_access()
+                    && !is_undoable(command, &codec::deltas(&reply.changes)))
         }
     }
 }

@@ -4,6 +4,7 @@ use bailiwick_policy::access::{Class, Levels};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ResourceId;
 use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, among, counted, stores_and_tills};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
@@ -64,9 +65,8 @@ pub fn outcome(theme: &Theme, command: &Command, reply: &PreviewReply) -> Vec<Te
         _ => None,
     };
     let mut lines = Vec::from_iter(revoked.map(|text| (text.to_owned(), theme.bad)));
-    let plain = command.split_expiry().map(|(plain, _)| plain);
-    if let Command::CreateCredential { kind: CredentialKind::Operator, .. } =
-        plain.as_ref().unwrap_or(command)
+    if let Some(Command::CreateCredential { kind: CredentialKind::Operator, .. }) =
+        Mutation::from(command).command()
     {
         lines.push(("▲ Its holder gets full access to every organisation".to_owned(), theme.warn));
     }

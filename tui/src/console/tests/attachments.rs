@@ -2,9 +2,9 @@
 
 use bailiwick_admin::action_table::parse_row;
 use bailiwick_policy::action_table::ActionTable;
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentValue};
-use bailiwick_policy::command::Compound;
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
 
 use super::changes::{assert_shows, title};

@@ -1,9 +1,10 @@
 //! Labels and selectors in the lists of stores and tills.
 
-use bailiwick_policy::attachment::AttachmentEdit;
-use bailiwick_policy::command::{Command, Compound, PutMode, StoreRow};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, PutMode, StoreRow};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::labels::parse_edit;
+use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_policy::version::ClusterVersion;
 
 use super::changes::{assert_shows, title};

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::Field;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::name::shown;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::{Existing, Findings};
 use crate::import::notes::UserNote;

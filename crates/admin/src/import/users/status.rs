@@ -3,8 +3,9 @@
 //! A file lifts a suspension only on request. It may be older than the suspension, or come from a
 //! system that knows nothing of it.
 
-use bailiwick_policy::command::{Command, Extended};
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, UserId};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::shown;
 
 use super::{Existing, Findings};
@@ -126,7 +127,8 @@ pub(super) fn fall_back(row: &mut UserImport, existing: &Existing, findings: &mu
 pub(super) fn bulk(rows: &[UserImport], org: &OrgCode, active: bool) -> Option<Command> {
     let users: Vec<UserId> =
         with_change(rows, StatusChange { active, is_in_batch: true }).collect();
-    (!users.is_empty()).then(|| Extended::SetUsersActive { users, active }.into_command(org))
+    (!users.is_empty())
+        .then(|| Mutation::SetUsersActive { org: org.clone(), users, active }.into_command())
 }
 
 /// The commands that give users this status one by one, at cluster version 1.

@@ -26,7 +26,7 @@ pub use selection::consistency;
 
 use super::{Connection, headers};
 use crate::admission::Tenant;
-use crate::authn::Principal;
+use crate::authn::Authenticated;
 use crate::authzen::request::{Evaluations, SearchKind};
 use crate::authzen::{SearchReply, SearchRequest};
 use crate::{Error, Pdp};
@@ -105,8 +105,8 @@ impl Backend {
         if head.method != Method::POST {
             return Err(Failure::Method("POST"));
         }
-        let (caller, principal) = self.authenticate(connection, &head.headers)?;
-        let tenant = Tenant::from_viewer(&principal);
+        let (caller, authenticated) = self.authenticate(connection, &head.headers)?;
+        let tenant = Tenant::from_viewer(&authenticated);
         let admission = self.pdp.admission();
         admission.admit_connection(tenant, &connection.slot).map_err(Error::from)?;
         let selection = selection::parse(&head.headers)?;
@@ -129,7 +129,7 @@ impl Backend {
         // An operation reserves its own memory if it has to wait.
         drop((body, memory));
         let deadline = Instant::now() + EVALUATION_TIMEOUT;
-        let reply = self.pdp.evaluate(principal, selection, request, deadline).await?;
+        let reply = self.pdp.evaluate(authenticated, selection, request, deadline).await?;
         Ok(self.respond(&reply.body, reply.revision, reply.staleness_ms))
     }
 
@@ -137,7 +137,7 @@ impl Backend {
         &self,
         connection: &Connection,
         headers: &HeaderMap,
-    ) -> Result<(CallerIdentity, Principal), Error> {
+    ) -> Result<(CallerIdentity, Authenticated), Error> {
         let caller = connection.caller(headers)?;
         if caller == CallerIdentity::default() {
             return Err(Error::Unauthenticated(
@@ -146,8 +146,8 @@ impl Backend {
                     .to_owned(),
             ));
         }
-        let principal = self.pdp.authenticate(&caller)?;
-        Ok((caller, principal))
+        let authenticated = self.pdp.authenticate(&caller)?;
+        Ok((caller, authenticated))
     }
 
     fn respond(&self, body: &impl Serialize, revision: Revision, staleness_ms: u64) -> Response {

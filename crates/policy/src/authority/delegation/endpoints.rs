@@ -12,15 +12,15 @@ use super::{Delegation, Snapshot};
 use crate::decide::evaluate::{Cell, MatchedEndpoint, OwnReach, Templates};
 use crate::model::ids::{EndpointId, GroupId, ObjectId, ScopeId};
 use crate::model::object::{Group, Routes};
-use crate::model::outcome::Change;
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
 use crate::model::scopes;
 use crate::model::state::OrgState;
+use crate::model::stored::Delta;
 
 impl Delegation<'_> {
     /// Describes the changed endpoints that open calls which the giver may not open.
-    pub(super) fn endpoints_excess(&self, changes: &[Change]) -> Vec<String> {
+    pub(super) fn endpoints_excess(&self, changes: &[Delta]) -> Vec<String> {
         let mut ids = BTreeSet::new();
         for change in changes {
             if let Some(ObjectId::Endpoint(_, id)) = change.id() {

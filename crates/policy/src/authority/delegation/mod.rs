@@ -38,25 +38,24 @@ use std::collections::BTreeSet;
 pub(crate) use self::giver::Giver;
 use self::holder::Holder;
 use crate::authority::rights::{AdminModule, AdminRights};
-use crate::model::group_sets::group_of_sets;
 use crate::model::ids::{ApplicationId, GroupId, ObjectId, UserGroupId, UserId};
 use crate::model::object::{
-    Application, Credential, CredentialKind, Group, Object, Org, Store, User, UserGroup,
+    Application, Credential, CredentialKind, Group, Org, Store, User, UserGroup,
 };
-use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
 use crate::model::scopes::tighter;
 use crate::model::state::{OrgState, State};
-use crate::model::temporary_places;
+use crate::model::stored::{Delta, Grants, Stored};
 
 /// Rejects a plan that grants access which `giver` does not hold. `giver` belongs to the state
 /// before the plan, and `after` is the state after it.
 pub(crate) fn check(
     giver: &AdminRights<'_>,
     after: &State,
-    changes: &[Change],
+    changes: &[Delta],
 ) -> Result<(), Rejection> {
     let Some(org) = after.orgs.get(&giver.org.org.org) else { return Ok(()) };
     let excess = Delegation::new(giver, after, org, changes).plan_excess(changes);
@@ -108,19 +107,19 @@ impl<'a> Delegation<'a> {
         giver: &'a AdminRights<'a>,
         state: &'a State,
         org: &'a OrgState,
-        changes: &[Change],
+        changes: &[Delta],
     ) -> Self {
         Self {
             giver,
             before: Snapshot { state: giver.state, org: giver.org },
             after: Snapshot { state, org },
-            changed: changes.iter().filter_map(Change::id).collect(),
+            changed: changes.iter().filter_map(Delta::id).collect(),
             giver_rights: OnceCell::new(),
             giver_places: OnceCell::new(),
         }
     }
 
-    fn plan_excess(&self, changes: &[Change]) -> BTreeSet<String> {
+    fn plan_excess(&self, changes: &[Delta]) -> BTreeSet<String> {
         let org = self.after.org;
         let mut recipients = Recipients::default();
         let mut excess = BTreeSet::new();
@@ -128,56 +127,62 @@ impl<'a> Delegation<'a> {
             // Of all removals, only that of an endpoint can grant access. It is checked below.
             let Some(object) = &change.after else { continue };
             match object {
-                Object::User(user) => {
+                Stored::User(user) => {
                     recipients.users.insert(&user.id);
                 }
-                Object::UserGroup(group) => {
+                Stored::UserGroup(group) => {
                     recipients.groups.insert(&group.id);
                 }
-                Object::Application(application) => {
+                Stored::Application(application) => {
                     recipients.applications.insert(&application.id);
                 }
-                Object::Set(set) => {
+                Stored::Set(set) => {
                     recipients.users.extend(org.set_users.get(&set.id).into_iter().flatten());
                     recipients.groups.extend(org.attachments.groups_with_set(set.id.as_str()));
                 }
-                Object::Retired(_) => {
-                    let group = group_of_sets(object).and_then(|id| org.user_groups.get(&id));
-                    recipients.groups.extend(group.map(|group| &group.id));
-                    let user = temporary_places::user_of(object).and_then(|id| org.users.get(&id));
-                    recipients.users.extend(user.map(|user| &user.id));
-                }
-                Object::Role(role) => {
+                Stored::Attachment(attachment) => match attachment.grants() {
+                    Grants::GroupSets(group, _) => {
+                        recipients.groups.extend(org.user_groups.get(group).map(|it| &it.id))
+                    }
+                    Grants::TemporaryPlaces(user, _) => {
+                        recipients.users.extend(org.users.get(user).map(|it| &it.id))
+                    }
+                    Grants::Nothing => {}
+                },
+                Stored::Role(role) => {
                     recipients.users.extend(org.role_users.get(&role.id).into_iter().flatten());
                     let applications = org.role_applications.get(&role.id);
                     recipients.applications.extend(applications.into_iter().flatten());
                 }
-                Object::Control(control) => {
+                Stored::Control(control) => {
                     let groups = org.control_groups.get(&control.id);
                     recipients.groups.extend(groups.into_iter().flatten());
                 }
-                Object::Credential(credential) => {
+                Stored::Credential(credential) => {
                     excess.extend(self.credential_excess(change.before.as_ref(), credential));
                 }
-                Object::Store(store) => excess.extend(self.store_excess(store)),
-                Object::Org(settings) => excess.extend(self.default_group_excess(settings)),
-                Object::Group(group) => excess.extend(self.cells_excess(group)),
+                Stored::Store(store) => excess.extend(self.store_excess(store)),
+                Stored::Org(settings) => excess.extend(self.default_group_excess(settings)),
+                Stored::Group(group) => excess.extend(self.cells_excess(group)),
                 // Endpoints take calls from each other, so they are checked together below.
-                Object::Endpoint(_) => {}
+                Stored::Endpoint(_) => {}
                 // A proposal is checked with its author's rights when it is approved.
-                Object::Proposal(_) => {}
+                Stored::Proposal(_) => {}
                 // These grant nothing by themselves.
-                Object::Zone(_)
-                | Object::Concept(_)
-                | Object::Till(_)
-                | Object::Resource(_)
-                | Object::Scope(_)
-                | Object::Entity(_)
-                | Object::Override(_)
-                | Object::Settings(_)
-                | Object::Cluster(_)
-                | Object::Platform(_)
-                | Object::Clock(_) => {}
+                Stored::Tombstone(_)
+                | Stored::Record(_)
+                | Stored::Erasure(_)
+                | Stored::Zone(_)
+                | Stored::Concept(_)
+                | Stored::Till(_)
+                | Stored::Resource(_)
+                | Stored::Scope(_)
+                | Stored::Entity(_)
+                | Stored::Override(_)
+                | Stored::Settings(_)
+                | Stored::Cluster(_)
+                | Stored::Platform(_)
+                | Stored::Clock(_) => {}
             }
         }
         excess.extend(self.endpoints_excess(changes));
@@ -225,11 +230,11 @@ impl<'a> Delegation<'a> {
 
     /// Whoever issues a credential can use it, so a credential that is new, restored or extended
     /// grants all access of its subject.
-    fn credential_excess(&self, old: Option<&Object>, credential: &Credential) -> Vec<String> {
+    fn credential_excess(&self, old: Option<&Stored>, credential: &Credential) -> Vec<String> {
         if credential.revoked {
             return Vec::new();
         }
-        if let Some(Object::Credential(old)) = old
+        if let Some(Stored::Credential(old)) = old
             && !old.revoked
             && tighter(old.bounds, credential.bounds) == credential.bounds
         {

@@ -9,14 +9,14 @@ use super::people::Touched;
 use super::symbols::SymbolTable;
 use super::{Index, key};
 use crate::model::ids::{GroupId, ObjectId, OrgCode, StoreCode};
-use crate::model::object::{Object, Store};
-use crate::model::outcome::Change;
+use crate::model::object::Store;
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
 
 impl Index {
     /// Advances the index by changes that led to `state_after`, in their order.
-    pub fn apply(&mut self, state_after: &State, changes: &[Change]) {
+    pub fn apply(&mut self, state_after: &State, changes: &[Delta]) {
         self.written += changes.len() as u64;
         let mut stale: Vec<(OrgCode, Stale)> = Vec::new();
         if changes.iter().any(is_of_platform) {
@@ -46,9 +46,9 @@ impl Index {
         self.refresh(state_after, stale);
     }
 
-    fn put(&mut self, state: &State, object: &Object, stale: &mut Vec<(OrgCode, Stale)>) {
+    fn put(&mut self, state: &State, object: &Stored, stale: &mut Vec<(OrgCode, Stale)>) {
         match object {
-            Object::Org(org) => {
+            Stored::Org(org) => {
                 if self.orgs.get(org.org.as_str()).is_none() {
                     self.orgs.add(
                         &org.org,
@@ -62,8 +62,8 @@ impl Index {
                     put_org(record, org);
                 }
             }
-            Object::Store(store) => self.put_store(state, store),
-            Object::Till(till) => {
+            Stored::Store(store) => self.put_store(state, store),
+            Stored::Till(till) => {
                 if let Some(number) = self.number(&till.org) {
                     self.subjects.put_till(key(number, &till.store), &till.code, Some(till.active));
                 }
@@ -81,10 +81,10 @@ impl Index {
 
     /// Updates the stores of a zone or a concept that was suspended, resumed or moved. A move matters only if a place is
     /// suspended now, or was before these changes (`gates`).
-    fn put_stores_below(&mut self, state: &State, change: &Change, gates: bool) {
+    fn put_stores_below(&mut self, state: &State, change: &Delta, gates: bool) {
         let place = match change.after.as_ref().or(change.before.as_ref()) {
-            Some(Object::Zone(zone)) => Place::Zone(zone.code.clone()),
-            Some(Object::Concept(concept)) => Place::Concept(concept.code.clone()),
+            Some(Stored::Zone(zone)) => Place::Zone(zone.code.clone()),
+            Some(Stored::Concept(concept)) => Place::Concept(concept.code.clone()),
             _no_gate => return,
         };
         let org = change
@@ -221,18 +221,18 @@ impl Index {
 }
 
 /// Returns what decides whether a zone or a concept closes its stores: its own flag, and the place above it (AG-37).
-fn gate(object: &Option<Object>) -> (bool, Option<Place>) {
+fn gate(object: &Option<Stored>) -> (bool, Option<Place>) {
     match object {
-        Some(Object::Zone(zone)) => (zone.suspended, zone.parent.clone().map(Place::Zone)),
-        Some(Object::Concept(concept)) => {
+        Some(Stored::Zone(zone)) => (zone.suspended, zone.parent.clone().map(Place::Zone)),
+        Some(Stored::Concept(concept)) => {
             (concept.suspended, concept.parent.clone().map(Place::Concept))
         }
         _no_gate => (false, None),
     }
 }
 
-fn is_of_platform(change: &Change) -> bool {
-    let is = |side: &Option<Object>| matches!(side, Some(Object::Platform(_)));
+fn is_of_platform(change: &Delta) -> bool {
+    let is = |side: &Option<Stored>| matches!(side, Some(Stored::Platform(_)));
     is(&change.before) || is(&change.after)
 }
 

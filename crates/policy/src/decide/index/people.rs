@@ -14,12 +14,11 @@ use super::persistent_vec::PersistentVec;
 use super::place_id::PlaceId;
 use super::principal::{self, GroupKeys, PrincipalRecord};
 use super::symbols::SymbolTable;
-use crate::model::group_sets::group_of_sets;
 use crate::model::ids::*;
-use crate::model::object::{CredentialKind, Object, Store};
-use crate::model::outcome::Change;
+use crate::model::object::{CredentialKind, Store};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Grants, Stored};
 
 type Table<K, V> = GenericHashMap<K, V, FixedState, DefaultSharedPtr>;
 
@@ -173,22 +172,26 @@ pub enum Touched {
 
 impl Touched {
     /// Returns what a change affects, by the object before it and the object after it.
-    pub fn by(change: &Change) -> impl Iterator<Item = (OrgCode, Self)> + '_ {
+    pub fn by(change: &Delta) -> impl Iterator<Item = (OrgCode, Self)> + '_ {
         change.before.iter().chain(&change.after).filter_map(Self::by_object)
     }
 
-    fn by_object(object: &Object) -> Option<(OrgCode, Self)> {
+    fn by_object(object: &Stored) -> Option<(OrgCode, Self)> {
         let what = match object {
-            Object::Zone(_) | Object::Concept(_) => Self::Trees,
-            Object::User(o) => Self::User(o.id.clone()),
-            Object::Scope(_) | Object::Entity(_) => Self::Names,
-            Object::Control(o) => Self::Control(o.id.clone()),
-            Object::UserGroup(o) => Self::Group(o.id.clone()),
-            Object::Retired(_) => Self::Group(group_of_sets(object)?),
-            Object::Set(o) => Self::Set(o.id.clone()),
-            Object::Role(o) => Self::Role(o.id.clone()),
-            Object::Application(o) => Self::Application(o.id.clone()),
-            Object::Credential(o) => match &o.kind {
+            Stored::Zone(_) | Stored::Concept(_) => Self::Trees,
+            Stored::User(o) => Self::User(o.id.clone()),
+            Stored::Scope(_) | Stored::Entity(_) => Self::Names,
+            Stored::Control(o) => Self::Control(o.id.clone()),
+            Stored::UserGroup(o) => Self::Group(o.id.clone()),
+            Stored::Attachment(o) => match o.grants() {
+                Grants::GroupSets(group, _) => Self::Group(group.clone()),
+                // The places that are in force are stored in the user too.
+                Grants::TemporaryPlaces(..) | Grants::Nothing => return None,
+            },
+            Stored::Set(o) => Self::Set(o.id.clone()),
+            Stored::Role(o) => Self::Role(o.id.clone()),
+            Stored::Application(o) => Self::Application(o.id.clone()),
+            Stored::Credential(o) => match &o.kind {
                 CredentialKind::Application { application, .. } => {
                     Self::Application(application.clone())
                 }
@@ -198,18 +201,21 @@ impl Touched {
                 | CredentialKind::Invitation { .. } => return None,
             },
             // The platform and the clock affect orgs that these objects don't name.
-            Object::Platform(_)
-            | Object::Clock(_)
-            | Object::Cluster(_)
-            | Object::Org(_)
-            | Object::Store(_)
-            | Object::Till(_)
-            | Object::Resource(_)
-            | Object::Endpoint(_)
-            | Object::Group(_)
-            | Object::Override(_)
-            | Object::Proposal(_)
-            | Object::Settings(_) => return None,
+            Stored::Platform(_)
+            | Stored::Clock(_)
+            | Stored::Cluster(_)
+            | Stored::Org(_)
+            | Stored::Store(_)
+            | Stored::Till(_)
+            | Stored::Resource(_)
+            | Stored::Endpoint(_)
+            | Stored::Group(_)
+            | Stored::Override(_)
+            | Stored::Proposal(_)
+            | Stored::Settings(_)
+            | Stored::Tombstone(_)
+            | Stored::Record(_)
+            | Stored::Erasure(_) => return None,
         };
         Some((object.org()?.clone(), what))
     }

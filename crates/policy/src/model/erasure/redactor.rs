@@ -8,16 +8,19 @@ use sha2::{Digest, Sha256};
 
 use super::terms::{Match, Terms};
 use crate::limits::{LABEL_VALUE_CHARS_MAX, TEXT_CHARS_MAX};
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
+use crate::model::codec::{IdKind, tombstone_id};
 use crate::model::command::Actor;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, RequestId, UserId};
 use crate::model::labels::LabelValue;
 use crate::model::name::Name;
 use crate::model::object::*;
-use crate::model::outcome::{AuditRow, Change, Outcome, Recorded};
-use crate::model::record::{Record, RecordId};
+use crate::model::outcome::{AuditRow, Outcome, Recorded};
+use crate::model::review::ReviewedUser;
 use crate::model::sign_in::has_node_prefix;
 use crate::model::state::State;
+use crate::model::stored::{
+    Attachment, AttachmentKind, AttachmentValue, Delta, RecordId, RecordValue, Stored,
+};
 
 /// The name of an erased user, and the label of their credentials.
 const ERASED_NAME: &str = "Erased user";
@@ -93,8 +96,8 @@ impl Redactor {
         (self.is_user(&other.org, &other.user) && extended != *self).then_some(extended)
     }
 
-    fn learn(&mut self, object: &Object) {
-        if let Object::User(user) = object
+    fn learn(&mut self, object: &Stored) {
+        if let Stored::User(user) = object
             && self.is_user(&user.org, &user.id)
         {
             let Profile { title: _, first, middle, last, mobile } = &user.more().profile;
@@ -106,7 +109,7 @@ impl Redactor {
                 self.terms.add(&format!("{first} {last}"));
             }
         }
-        match Attachment::from_object(object).filter(|it| self.is_user_id(&it.target)) {
+        match object.attachment().filter(|it| self.is_user_id(&it.target)) {
             Some(Attachment { value: AttachmentValue::ExternalId(id), .. }) => {
                 self.terms.add(id.as_str());
             }
@@ -164,8 +167,8 @@ impl Redactor {
         }
     }
 
-    pub(crate) fn changes(&self, changes: &mut [Change]) {
-        for Change { before, after } in changes {
+    pub(crate) fn changes(&self, changes: &mut [Delta]) {
+        for Delta { before, after } in changes {
             before.iter_mut().chain(after).for_each(|object| self.object(object));
         }
     }
@@ -184,58 +187,68 @@ impl Redactor {
         (new != *recorded).then_some(new)
     }
 
-    pub(super) fn object(&self, object: &mut Object) {
+    pub(super) fn object(&self, object: &mut Stored) {
         if object.org() != Some(&self.org) {
             return;
         }
         match object {
-            Object::User(user) if user.id == self.user => {
+            Stored::User(user) if user.id == self.user => {
                 let more =
                     UserMore { email: None, profile: Profile::default(), ..user.more().clone() };
                 let (id, name) = (self.pseudonym.clone(), erased_name());
                 *user = Arc::new(User { id, name, ..user.with_more(more) });
             }
-            Object::Credential(credential) if self.is_user_id(&credential.kind.holder()) => {
+            Stored::Credential(credential) if self.is_user_id(&credential.kind.holder()) => {
                 let Credential { id, label, kind, secret, .. } = Arc::make_mut(credential);
                 self.credential(id, label, kind, secret);
             }
-            Object::Retired(_) => self.retired(object),
-            Object::Proposal(proposal) => {
+            Stored::Tombstone(it) if self.is_label(&it.what) => {
+                Arc::make_mut(it).what = self.pseudonym_label();
+            }
+            Stored::Attachment(it) => {
+                let Attachment { target, value, .. } = Arc::make_mut(it);
+                self.attachment(target, value);
+                self.id(target);
+            }
+            Stored::Record(it) => self.record(&mut Arc::make_mut(it).value),
+            Stored::Proposal(proposal) => {
                 let proposal = Arc::make_mut(proposal);
                 self.credential_id(&mut proposal.maker);
                 proposal.user.iter_mut().for_each(|user| self.user_id(user));
                 proposal.reason.iter_mut().for_each(|reason| self.text(reason));
                 self.command(Arc::make_mut(&mut proposal.command));
             }
-            Object::Group(it) if it.kind == GroupKind::Custom => {
+            Stored::Group(it) if it.kind == GroupKind::Custom => {
                 self.description(&mut Arc::make_mut(it).description);
             }
-            Object::Resource(it) => self.description(&mut Arc::make_mut(it).description),
-            Object::Scope(it) => self.description(&mut Arc::make_mut(it).description),
-            Object::Control(it) => self.description(&mut Arc::make_mut(it).description),
-            Object::UserGroup(it) => self.description(&mut Arc::make_mut(it).description),
-            Object::Set(it) => self.description(&mut Arc::make_mut(it).description),
-            Object::Role(it) => self.description(&mut Arc::make_mut(it).description),
-            Object::Application(it) => {
+            Stored::Resource(it) => self.description(&mut Arc::make_mut(it).description),
+            Stored::Scope(it) => self.description(&mut Arc::make_mut(it).description),
+            Stored::Control(it) => self.description(&mut Arc::make_mut(it).description),
+            Stored::UserGroup(it) => self.description(&mut Arc::make_mut(it).description),
+            Stored::Set(it) => self.description(&mut Arc::make_mut(it).description),
+            Stored::Role(it) => self.description(&mut Arc::make_mut(it).description),
+            Stored::Application(it) => {
                 Arc::make_mut(it).source.iter_mut().for_each(|text| self.description(text));
             }
-            Object::Settings(it) => {
+            Stored::Settings(it) => {
                 Arc::make_mut(it).contact.iter_mut().for_each(|text| self.description(text));
             }
-            Object::User(_)
-            | Object::Credential(_)
-            | Object::Group(_)
-            | Object::Cluster(_)
-            | Object::Org(_)
-            | Object::Zone(_)
-            | Object::Concept(_)
-            | Object::Store(_)
-            | Object::Till(_)
-            | Object::Endpoint(_)
-            | Object::Entity(_)
-            | Object::Override(_)
-            | Object::Platform(_)
-            | Object::Clock(_) => {}
+            Stored::User(_)
+            | Stored::Credential(_)
+            | Stored::Group(_)
+            | Stored::Cluster(_)
+            | Stored::Org(_)
+            | Stored::Zone(_)
+            | Stored::Concept(_)
+            | Stored::Store(_)
+            | Stored::Till(_)
+            | Stored::Endpoint(_)
+            | Stored::Entity(_)
+            | Stored::Override(_)
+            | Stored::Platform(_)
+            | Stored::Clock(_)
+            | Stored::Tombstone(_)
+            | Stored::Erasure(_) => {}
         }
         if self.is_author(&object.meta().created_by) {
             object.meta_mut().created_by = self.pseudonym_label();
@@ -245,30 +258,33 @@ impl Redactor {
         }
     }
 
-    /// Redacts a retired ID, an attachment or a record.
-    fn retired(&self, object: &mut Object) {
-        if let Some(mut attachment) = Attachment::from_object(object) {
-            let original = attachment.clone();
-            self.attachment(&original.target, &mut attachment.value);
-            self.id(&mut attachment.target);
-            if attachment != original {
-                *object = attachment.to_object();
+    fn record(&self, value: &mut RecordValue) {
+        match value {
+            RecordValue::Review(review) => self.description(&mut review.name),
+            RecordValue::ReviewedUser(user) => self.reviewed_user(user),
+            RecordValue::Schedule(schedule) => {
+                self.credential_id(&mut schedule.credential);
+                schedule.user.iter_mut().for_each(|user| self.user_id(user));
+                schedule.reason.iter_mut().for_each(|reason| self.text(reason));
+                schedule.failure.iter_mut().for_each(|failure| self.text(&mut failure.message));
+                self.command(Arc::make_mut(&mut schedule.command));
             }
-        } else if let Some(mut record) = Record::from_object(object) {
-            let original = record.value.clone();
-            self.record(&mut record.value);
-            if record.value != original {
-                *object = record.to_object();
-            }
-        } else if let Object::Retired(retired) = object
-            && self.is_label(&retired.what)
-        {
-            Arc::make_mut(retired).what = self.pseudonym_label();
+        }
+    }
+
+    fn reviewed_user(&self, record: &mut ReviewedUser) {
+        if self.is_user(self.org(), &record.user) {
+            self.user_id(&mut record.user);
+            record.name = erased_name().as_str().into();
+        }
+        for decision in record.rights.iter_mut().filter_map(|right| right.decision.as_mut()) {
+            self.author(&mut decision.by);
+            decision.comment.iter_mut().for_each(|comment| self.text(comment));
         }
     }
 
     /// A label can name a person, such as the store's manager.
-    pub(super) fn store_label(&self, value: &mut LabelValue) {
+    pub(in crate::model) fn store_label(&self, value: &mut LabelValue) {
         let mut text: Arc<str> = value.as_str().into();
         self.description(&mut text);
         let text: String = text.chars().take(LABEL_VALUE_CHARS_MAX).collect();
@@ -277,26 +293,35 @@ impl Redactor {
         }
     }
 
-    pub(super) fn attachment(&self, target: &ObjectId, value: &mut AttachmentValue) {
-        if let AttachmentValue::Labels(labels) = value {
-            labels.values_mut().for_each(|value| self.store_label(value));
-        }
-        if !self.is_user_id(target) {
-            return;
-        }
-        if let AttachmentValue::ExternalId(id) = value
-            && let Ok(pseudonym) = self.pseudonym.as_str().parse()
-        {
-            *id = pseudonym;
-        }
-        if let AttachmentValue::Link(link) = value {
-            link.user_name = link.user_name.as_ref().map(|_| self.pseudonym.clone().into());
-            link.external_id = None;
+    pub(in crate::model) fn attachment(&self, target: &ObjectId, value: &mut AttachmentValue) {
+        match value {
+            AttachmentValue::Labels(labels) => {
+                labels.values_mut().for_each(|value| self.store_label(value));
+            }
+            AttachmentValue::ExternalId(_) | AttachmentValue::Link(_)
+                if !self.is_user_id(target) => {}
+            AttachmentValue::ExternalId(id) => {
+                if let Ok(pseudonym) = self.pseudonym.as_str().parse() {
+                    *id = pseudonym;
+                }
+            }
+            AttachmentValue::Link(link) => {
+                link.user_name = link.user_name.as_ref().map(|_| self.pseudonym.clone().into());
+                link.external_id = None;
+            }
+            AttachmentValue::ServiceAccount
+            | AttachmentValue::ActionTable(_)
+            | AttachmentValue::SearchRight
+            | AttachmentValue::Directory(_)
+            | AttachmentValue::IssuerOptions(_)
+            | AttachmentValue::SignIn(_)
+            | AttachmentValue::PermissionSets(_)
+            | AttachmentValue::TemporaryPlaces(_) => {}
         }
     }
 
     /// Redacts the parts of one of the user's credentials.
-    pub(super) fn credential(
+    pub(in crate::model) fn credential(
         &self,
         id: &mut CredentialId,
         label: &mut Name,
@@ -315,7 +340,7 @@ impl Redactor {
     }
 
     /// A credential that was only proposed is not in the state, and gets the number 0.
-    pub(super) fn own_credential_id(&self, id: &mut CredentialId) {
+    pub(in crate::model) fn own_credential_id(&self, id: &mut CredentialId) {
         if let Some(new) = self.credentials.get(id).cloned().or_else(|| self.numbered_credential(0))
         {
             *id = new;
@@ -323,59 +348,64 @@ impl Redactor {
     }
 
     /// Redacts text that is part of the policy. A single word there is rarely a person's name.
-    pub(super) fn description(&self, text: &mut Arc<str>) {
+    pub(in crate::model) fn description(&self, text: &mut Arc<str>) {
         if let Some(replaced) = self.terms.replace(text, Match::Distinctive) {
             *text = replaced.chars().take(TEXT_CHARS_MAX).collect::<String>().into();
         }
     }
 
-    pub(super) fn id(&self, id: &mut ObjectId) {
-        if let Some(RecordId::ReviewedUser(review, mut user)) = id.as_record()
-            && id.org() == Some(&self.org)
-        {
-            self.user_id(&mut user);
-            *id = RecordId::ReviewedUser(review, user).object_id(&self.org);
+    pub(in crate::model) fn id(&self, id: &mut ObjectId) {
+        if let ObjectId::Credential(id) = id {
+            return self.credential_id(id);
+        }
+        if id.org() != Some(&self.org) {
             return;
         }
-        if let Some((kind, mut target)) = id.as_attachment() {
-            self.id(&mut target);
-            if id.org() == Some(&self.org) {
+        match id.classify() {
+            IdKind::Object => {
+                if let ObjectId::User(_, user) = id {
+                    self.user_id(user);
+                }
+            }
+            IdKind::Tombstone(what) if self.is_label(&what) => {
+                *id = tombstone_id(&self.org, self.pseudonym_label());
+            }
+            IdKind::Attachment(kind, mut target) => {
+                self.id(&mut target);
                 *id = kind.id(&self.org, &target);
             }
-            return;
-        }
-        match id {
-            ObjectId::User(org, user) if *org == self.org => self.user_id(user),
-            ObjectId::Credential(id) => self.credential_id(id),
-            ObjectId::Retired(org, what) if *org == self.org && self.is_label(what) => {
-                *what = self.pseudonym_label();
+            IdKind::Record(RecordId::ReviewedUser(review, mut user)) => {
+                self.user_id(&mut user);
+                *id = RecordId::ReviewedUser(review, user).object_id(&self.org);
             }
-            _other => {}
+            IdKind::Record(RecordId::Schedule(_) | RecordId::Review(_))
+            | IdKind::Tombstone(_)
+            | IdKind::Erasure(_) => {}
         }
     }
 
     /// Redacts the label of an actor.
-    pub(super) fn author(&self, label: &mut Arc<str>) {
+    fn author(&self, label: &mut Arc<str>) {
         if self.is_author(label) {
             *label = self.pseudonym_label();
         }
     }
 
-    pub(super) fn user_id(&self, id: &mut UserId) {
+    pub(in crate::model) fn user_id(&self, id: &mut UserId) {
         if *id == self.user {
             *id = self.pseudonym.clone();
         }
     }
 
-    pub(super) fn is_user(&self, org: &OrgCode, id: &UserId) -> bool {
+    pub(in crate::model) fn is_user(&self, org: &OrgCode, id: &UserId) -> bool {
         *org == self.org && *id == self.user
     }
 
-    pub(super) fn is_user_id(&self, id: &ObjectId) -> bool {
+    pub(in crate::model) fn is_user_id(&self, id: &ObjectId) -> bool {
         matches!(id, ObjectId::User(org, id) if self.is_user(org, id))
     }
 
-    pub(super) fn credential_id(&self, id: &mut CredentialId) {
+    fn credential_id(&self, id: &mut CredentialId) {
         if let Some(new) = self.credentials.get(id) {
             *id = new.clone();
         }
@@ -406,6 +436,6 @@ impl Redactor {
     }
 }
 
-pub(super) fn erased_name() -> Name {
+pub(in crate::model) fn erased_name() -> Name {
     ERASED_NAME.parse().expect("the constant is a valid name")
 }

@@ -9,11 +9,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Issuer, TokenSubject};
-use crate::model::attachment::AttachmentEdit;
-use crate::model::command::{Command, Compound, Field};
+use crate::model::codec::Compound;
+use crate::model::command::{Command, Field};
 use crate::model::ids::{IssuerId, ObjectId, OrgCode};
 use crate::model::name::shown;
 use crate::model::state::OrgState;
+use crate::model::stored::AttachmentEdit;
 use crate::model::version::ClusterVersion;
 
 /// The claim that holds a token's audience, unless the options name another.

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{LastUse, RightKey, Verdict};
-use crate::model::command::{Command, Extended};
-use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
+use crate::model::ids::{ReviewId, Tick, UserId};
 use crate::model::name::Name;
 use crate::model::place::Place;
 
@@ -54,11 +53,7 @@ pub struct SeenRight {
 }
 
 impl ReviewCommand {
-    pub fn into_command(self, org: &OrgCode) -> Command {
-        Extended::Review(self).into_command(org)
-    }
-
-    /// See [`Command::name`].
+    /// The name in the audit log.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Create { .. } => "review create",
@@ -86,16 +81,6 @@ impl ReviewCommand {
             Self::Close { id, is_last: true, .. } => format!("close review {id}"),
             Self::Close { id, .. } => format!("record undecided rights of review {id}"),
             Self::Delete { id, .. } => format!("delete review {id}"),
-        }
-    }
-}
-
-impl Command {
-    /// Reverses [`ReviewCommand::into_command`]. Returns `None` for any other command.
-    pub fn as_review_command(&self) -> Option<ReviewCommand> {
-        match self.as_extended()? {
-            Extended::Review(command) => Some(command),
-            _other => None,
         }
     }
 }

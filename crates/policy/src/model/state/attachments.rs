@@ -6,15 +6,15 @@ use imbl::{OrdMap, OrdSet};
 
 use super::put::{join, leave};
 use crate::model::action_table::ActionTable;
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::*;
 use crate::model::issuer::OptionsByIssuer;
 use crate::model::labels::Labels;
 use crate::model::name::fold;
-use crate::model::object::{Object, SetGrant};
+use crate::model::object::SetGrant;
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
 
-/// The attachments of an organisation, decoded.
+/// The attachments of an organisation.
 #[derive(Clone, Debug, Default)]
 pub struct Attachments {
     by_target: OrdMap<(ObjectId, AttachmentKind), Arc<Attachment>>,
@@ -70,7 +70,7 @@ impl Attachments {
     /// The attachments of one object.
     pub fn of(&self, target: &ObjectId) -> impl Iterator<Item = &Attachment> + use<'_> {
         let target = target.clone();
-        AttachmentKind::ALL.into_iter().filter_map(move |kind| self.get(&target, kind))
+        AttachmentKind::ALL.iter().filter_map(move |kind| self.get(&target, *kind))
     }
 
     pub fn get(&self, target: &ObjectId, kind: AttachmentKind) -> Option<&Attachment> {
@@ -186,12 +186,15 @@ impl Attachments {
         self.labelled.iter().filter_map(|(store, attachment)| Some((store, attachment.labels()?)))
     }
 
-    /// All attachments in their stored form.
-    pub(super) fn objects(&self) -> impl Iterator<Item = Object> {
-        self.iter().map(Attachment::to_object)
+    pub(super) fn object(&self, target: &ObjectId, kind: AttachmentKind) -> Option<Stored> {
+        self.by_target.get(&(target.clone(), kind)).cloned().map(Stored::Attachment)
     }
 
-    pub(super) fn put(&mut self, attachment: Attachment) {
+    pub(super) fn objects(&self) -> impl Iterator<Item = Stored> {
+        self.by_target.values().cloned().map(Stored::Attachment)
+    }
+
+    pub(super) fn put(&mut self, attachment: Arc<Attachment>) {
         let (target, kind) = (attachment.target.clone(), attachment.value.kind());
         self.remove(&target, kind);
         if let Some(id) = external_id_of(&attachment) {
@@ -206,7 +209,7 @@ impl Attachments {
             sets.iter().for_each(|grant| join(&mut self.set_groups, &grant.set, group));
             self.group_sets.insert(group.clone(), Arc::new(sets.clone()));
         }
-        let attachment = Arc::new(attachment);
+
         if let (AttachmentKind::Labels, ObjectId::Store(_, store)) = (kind, &target) {
             self.labelled.insert(store.clone(), attachment.clone());
         }

@@ -6,31 +6,27 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use super::{ClassKey, Members, OrgState, State};
-use crate::model::attachment::Attachment;
-use crate::model::group_sets::{group_of_sets, stored_sets};
+use crate::model::codec::IdKind;
 use crate::model::ids::*;
 use crate::model::object::*;
-use crate::model::outcome::Change;
 use crate::model::place::{Bounds, Place};
-use crate::model::record::Record;
-use crate::model::temporary_places;
+use crate::model::stored::{Delta, Grants, Stored};
 
 /// Returns whether objects of this kind are indexed by name, or can have time limits.
-fn is_noted(object: &Object) -> bool {
+fn is_noted(object: &Stored) -> bool {
     let named =
-        matches!(object, Object::Group(_) | Object::Control(_) | Object::Set(_) | Object::Role(_));
-    let both = matches!(object, Object::User(_) | Object::UserGroup(_) | Object::Application(_));
+        matches!(object, Stored::Group(_) | Stored::Control(_) | Stored::Set(_) | Stored::Role(_));
+    let both = matches!(object, Stored::User(_) | Stored::UserGroup(_) | Stored::Application(_));
     named
         || both
-        || group_of_sets(object).is_some()
-        || temporary_places::user_of(object).is_some()
-        || matches!(object, Object::Override(_) | Object::Credential(_) | Object::Proposal(_))
+        || !matches!(object.attached_grants(), Grants::Nothing)
+        || matches!(object, Stored::Override(_) | Stored::Credential(_) | Stored::Proposal(_))
 }
 
 /// Returns the time limits in an object.
-pub(crate) fn bounds_of(object: &Object) -> Vec<Bounds> {
+pub(crate) fn bounds_of(object: &Stored) -> Vec<Bounds> {
     match object {
-        Object::User(o) => {
+        Stored::User(o) => {
             let more = o.more();
             let groups = more.groups.iter().map(|membership| membership.bounds);
             groups
@@ -38,16 +34,16 @@ pub(crate) fn bounds_of(object: &Object) -> Vec<Bounds> {
                 .chain(more.roles.iter().map(|grant| grant.bounds))
                 .collect()
         }
-        Object::UserGroup(o) => o.controls.iter().map(|grant| grant.bounds).collect(),
-        Object::Application(o) => o.roles.iter().map(|grant| grant.bounds).collect(),
-        Object::Override(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
-        Object::Credential(o) => vec![o.bounds],
-        Object::Proposal(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
-        Object::Retired(_) => {
-            let sets = stored_sets(Some(object)).into_iter().map(|grant| grant.bounds);
-            let places = temporary_places::from_object(Some(object)).into_iter();
-            sets.chain(places.map(|place| place.bounds)).collect()
-        }
+        Stored::UserGroup(o) => o.controls.iter().map(|grant| grant.bounds).collect(),
+        Stored::Application(o) => o.roles.iter().map(|grant| grant.bounds).collect(),
+        Stored::Override(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
+        Stored::Credential(o) => vec![o.bounds],
+        Stored::Proposal(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
+        Stored::Attachment(o) => match o.grants() {
+            Grants::GroupSets(_, sets) => sets.iter().map(|grant| grant.bounds).collect(),
+            Grants::TemporaryPlaces(_, places) => places.iter().map(|place| place.bounds).collect(),
+            Grants::Nothing => Vec::new(),
+        },
         _always => Vec::new(),
     }
 }
@@ -76,7 +72,7 @@ pub(super) fn leave<K: Ord + Clone, V: Ord + Clone>(
 impl State {
     /// Applies one change. All policy changes go through this function. It can't fail, and applying a change twice is the
     /// same as once.
-    pub fn apply(&mut self, change: &Change) {
+    pub fn apply(&mut self, change: &Delta) {
         match (&change.after, &change.before) {
             (Some(object), _) => self.put(object),
             (None, Some(object)) => self.remove(&object.id()),
@@ -85,71 +81,72 @@ impl State {
     }
 
     /// Adds an object, or replaces the one with its id. A state is loaded by calling this for each of its objects.
-    pub fn put(&mut self, object: &Object) {
+    pub fn put(&mut self, object: &Stored) {
         if let Some(old) = is_noted(object).then(|| self.get(&object.id())).flatten() {
             self.note(&old, false);
         }
         match object {
-            Object::Cluster(o) => self.cluster = Some(o.clone()),
-            Object::Org(o) => match self.orgs.get_mut(&o.org) {
+            Stored::Cluster(o) => self.cluster = Some(o.clone()),
+            Stored::Org(o) => match self.orgs.get_mut(&o.org) {
                 Some(org) => Arc::make_mut(org).org = o.clone(),
                 None => {
                     self.orgs.insert(o.org.clone(), Arc::new(OrgState::new(o.clone())));
                 }
             },
-            Object::Zone(o) => self.in_org(&o.org, |org| org.put_zone(&o.code, Some(o))),
-            Object::Concept(o) => self.in_org(&o.org, |org| org.put_concept(&o.code, Some(o))),
-            Object::Store(o) => self.in_org(&o.org, |org| org.put_store(o)),
-            Object::Till(o) => self.in_org(&o.org, |org| {
+            Stored::Zone(o) => self.in_org(&o.org, |org| org.put_zone(&o.code, Some(o))),
+            Stored::Concept(o) => self.in_org(&o.org, |org| org.put_concept(&o.code, Some(o))),
+            Stored::Store(o) => self.in_org(&o.org, |org| org.put_store(o)),
+            Stored::Till(o) => self.in_org(&o.org, |org| {
                 org.recount([&o.store], |org| {
                     org.tills.insert((o.store.clone(), o.code.clone()), o.clone());
                 });
             }),
-            Object::Resource(o) => self.in_org(&o.org, |org| {
+            Stored::Resource(o) => self.in_org(&o.org, |org| {
                 org.resources.insert(o.id.clone(), o.clone());
             }),
-            Object::Endpoint(o) => self.in_org(&o.org, |org| org.put_endpoint(o)),
-            Object::Group(o) => self.in_org(&o.org, |org| {
+            Stored::Endpoint(o) => self.in_org(&o.org, |org| org.put_endpoint(o)),
+            Stored::Group(o) => self.in_org(&o.org, |org| {
                 org.groups.insert(o.id.clone(), o.clone());
             }),
-            Object::User(o) => self.in_org(&o.org, |org| org.put_user(o)),
-            Object::Retired(o) => match Record::from_object(object) {
-                Some(record) => self.put_record(record),
-                None => self.in_org(&o.org, |org| match Attachment::from_object(object) {
-                    Some(attachment) => org.attachments.put(attachment),
-                    None => _ = org.retired.insert(o.what.clone(), o.clone()),
-                }),
-            },
-            Object::Credential(o) => {
+            Stored::User(o) => self.in_org(&o.org, |org| org.put_user(o)),
+            Stored::Tombstone(o) => self.in_org(&o.org, |org| {
+                org.retired.insert(o.what.clone(), o.clone());
+            }),
+            Stored::Attachment(o) => self.in_org(&o.org, |org| org.attachments.put(o.clone())),
+            Stored::Record(o) => self.put_record(o.clone()),
+            Stored::Erasure(o) => self.in_org(&o.org, |org| {
+                org.erasures.insert(o.pseudonym.clone(), o.clone());
+            }),
+            Stored::Credential(o) => {
                 self.credentials.insert(o.id.clone(), o.clone());
             }
-            Object::Scope(o) => self.in_org(&o.org, |org| {
+            Stored::Scope(o) => self.in_org(&o.org, |org| {
                 org.scopes.insert(o.id.clone(), o.clone());
             }),
-            Object::Entity(o) => self.in_org(&o.org, |org| {
+            Stored::Entity(o) => self.in_org(&o.org, |org| {
                 org.entities.insert(o.id.clone(), o.clone());
             }),
-            Object::Control(o) => self.in_org(&o.org, |org| {
+            Stored::Control(o) => self.in_org(&o.org, |org| {
                 org.controls.insert(o.id.clone(), o.clone());
             }),
-            Object::UserGroup(o) => self.in_org(&o.org, |org| org.put_user_group(o)),
-            Object::Set(o) => self.in_org(&o.org, |org| {
+            Stored::UserGroup(o) => self.in_org(&o.org, |org| org.put_user_group(o)),
+            Stored::Set(o) => self.in_org(&o.org, |org| {
                 org.sets.insert(o.id.clone(), o.clone());
             }),
-            Object::Role(o) => self.in_org(&o.org, |org| {
+            Stored::Role(o) => self.in_org(&o.org, |org| {
                 org.roles.insert(o.id.clone(), o.clone());
             }),
-            Object::Application(o) => self.in_org(&o.org, |org| org.put_application(o)),
-            Object::Override(o) => self.in_org(&o.org, |org| {
+            Stored::Application(o) => self.in_org(&o.org, |org| org.put_application(o)),
+            Stored::Override(o) => self.in_org(&o.org, |org| {
                 org.overrides.insert(o.store.clone(), o.clone());
             }),
-            Object::Settings(o) => self.in_org(&o.org, |org| org.settings = Some(o.clone())),
-            Object::Platform(o) => self.platform = o.clone(),
-            Object::Clock(o) => {
+            Stored::Settings(o) => self.in_org(&o.org, |org| org.settings = Some(o.clone())),
+            Stored::Platform(o) => self.platform = o.clone(),
+            Stored::Clock(o) => {
                 self.clock = o.tick;
                 self.clock_record = Some(o.clone());
             }
-            Object::Proposal(o) => self.in_org(&o.org, |org| {
+            Stored::Proposal(o) => self.in_org(&o.org, |org| {
                 org.proposals.insert(o.id, o.clone());
             }),
         }
@@ -195,12 +192,14 @@ impl State {
                 org.unlink_user(id);
                 org.users.remove(id);
             }),
-            ObjectId::Retired(org, what) => match id.as_record() {
-                Some(record) => self.remove_record(org, &record),
-                None => self.in_org(org, |org| match id.as_attachment() {
-                    Some((kind, target)) => org.attachments.remove(&target, kind),
-                    None => _ = org.retired.remove(what),
-                }),
+            ObjectId::Retired(org, _) => match id.classify() {
+                IdKind::Tombstone(what) => self.in_org(org, |org| _ = org.retired.remove(&what)),
+                IdKind::Attachment(kind, target) => {
+                    self.in_org(org, |org| org.attachments.remove(&target, kind))
+                }
+                IdKind::Record(id) => self.remove_record(org, &id),
+                IdKind::Erasure(id) => self.in_org(org, |org| _ = org.erasures.remove(&id)),
+                IdKind::Object => {}
             },
             ObjectId::Credential(id) => {
                 self.credentials.remove(id);
@@ -250,7 +249,7 @@ impl State {
     }
 
     /// Adds an object's name and the moments of its time limits to the indexes, or removes them.
-    fn note(&mut self, object: &Object, there: bool) {
+    fn note(&mut self, object: &Stored, there: bool) {
         for moment in bounds_of(object).iter().flat_map(Bounds::moments) {
             let key = (moment, object.id());
             if there {
@@ -259,7 +258,7 @@ impl State {
                 self.moments.remove(&key);
             }
         }
-        if let Object::Credential(credential) = object {
+        if let Stored::Credential(credential) = object {
             self.note_credential(credential, there);
         }
         if let Some(org) = object.org() {

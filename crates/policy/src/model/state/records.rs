@@ -6,15 +6,14 @@ use imbl::OrdMap;
 
 use super::State;
 use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
-use crate::model::object::Object;
-use crate::model::record::{Record, RecordId, RecordValue};
 use crate::model::review::{Review, ReviewedUser};
 use crate::model::schedule::{Schedule, ScheduleId, ScheduleStatus};
+use crate::model::stored::{Record, RecordId, RecordValue, Stored};
 
 /// No code sorts before this one, because codes start with a letter or a digit.
 const FIRST_CODE: &str = "0";
 
-/// The records of an organisation, decoded.
+/// The records of an organisation.
 #[derive(Clone, Debug, Default)]
 pub struct Records(OrdMap<RecordId, Arc<Record>>);
 
@@ -65,9 +64,8 @@ impl Records {
         records.map_while(|it| as_reviewed_user(it)).take_while(move |it| it.review == review)
     }
 
-    /// All records in their stored form.
-    pub(super) fn objects(&self) -> impl Iterator<Item = Object> {
-        self.0.values().map(|record| record.to_object())
+    pub(super) fn objects(&self) -> impl Iterator<Item = Stored> {
+        self.0.values().cloned().map(Stored::Record)
     }
 }
 
@@ -78,11 +76,11 @@ impl State {
         Some((org, self.orgs.get(org)?.records.schedule(*id)?.1))
     }
 
-    pub(super) fn put_record(&mut self, record: Record) {
+    pub(super) fn put_record(&mut self, record: Arc<Record>) {
         let id = record.value.id();
         self.remove_record(&record.org, &id);
         let Some(org) = self.orgs.get_mut(&record.org) else { return };
-        let record = Arc::new(record);
+
         Arc::make_mut(org).records.0.insert(id, record.clone());
         let Some(schedule) = record.as_schedule() else { return };
         match schedule.status {

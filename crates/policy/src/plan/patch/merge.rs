@@ -11,6 +11,7 @@ use crate::model::issuer::OptionsByIssuer;
 use crate::model::object::*;
 use crate::model::permission::{Actions, ModuleGrant};
 use crate::model::place::{Bounds, Place};
+use crate::model::stored::Stored;
 use crate::plan::routes::is_instance;
 
 /// The proposal and a later change modify the same value in ways that cannot be combined.
@@ -28,13 +29,13 @@ pub(super) struct Versions<T> {
 }
 
 /// Merges an object that a command can edit.
-pub(super) fn object(versions: Versions<&Object>) -> Result<Object, Conflict> {
+pub(super) fn object(versions: Versions<&Stored>) -> Result<Stored, Conflict> {
     macro_rules! by_kind {
         ($($kind:ident => $merge:expr,)*) => {
             match (versions.base, versions.wanted, versions.current) {
-                $((Object::$kind(base), Object::$kind(wanted), Object::$kind(current)) => {
+                $((Stored::$kind(base), Stored::$kind(wanted), Stored::$kind(current)) => {
                     let versions = Versions { base, wanted, current }.map(|object| &**object);
-                    Ok(Object::$kind(Arc::new($merge(versions)?)))
+                    Ok(Stored::$kind(Arc::new($merge(versions)?)))
                 })*
                 _ => Err(Conflict),
             }
@@ -275,7 +276,7 @@ fn user(users: Versions<&User>) -> Result<User, Conflict> {
         places: more.items(|it| &it.places),
         designation: more.value(|it| &it.designation),
         groups: more.entries(|it| &it.groups, |membership| &membership.group)?,
-        sets: set_grants(more.map(|it| &it.sets))?,
+        sets: set_grants(more.map(|it| it.sets.as_slice()))?,
         roles: more.entries(|it| &it.roles, |grant| &grant.role)?,
         profile: Profile {
             title: profile.value(|it| &it.title),
@@ -304,9 +305,9 @@ fn check_replaced_places(places: Versions<BTreeSet<&Place>>) -> Result<(), Confl
 }
 
 /// Merges the permission sets of a user or a user group, each at each place separately.
-pub(super) fn set_grants(versions: Versions<&Vec<SetGrant>>) -> Result<Vec<SetGrant>, Conflict> {
+pub(super) fn set_grants(versions: Versions<&[SetGrant]>) -> Result<Vec<SetGrant>, Conflict> {
     if versions.base == versions.wanted {
-        return Ok(versions.current.clone());
+        return Ok(versions.current.to_vec());
     }
     for set in versions.wanted.iter().map(|grant| &grant.set).collect::<BTreeSet<_>>() {
         check_replaced_places(versions.map(|grants| {

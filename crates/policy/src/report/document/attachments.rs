@@ -8,10 +8,10 @@ use super::convert::{Difference, assigned_sets};
 use super::parts::{Document, Part};
 use super::{BadDocument, bad};
 use crate::model::action_table::{ActionRow, ActionTable};
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
 use crate::model::group_sets::normalise;
 use crate::model::ids::ObjectId;
 use crate::model::object::Meta;
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue};
 
 /// The action table of an entity. A file always replaces it as a whole, because its rows are
 /// ordered.
@@ -59,7 +59,7 @@ impl Document {
                 None => to.remove(kind.id(&org, &target)),
                 Some(value) => {
                     let attachment = Attachment { org, target, value, meta: Meta::default() };
-                    to.put_object(attachment.to_object())?;
+                    to.put_object(attachment.into())?;
                 }
             }
         }

@@ -10,11 +10,11 @@ use crate::model::action_table::ActionTable;
 use crate::model::ids::*;
 use crate::model::issuer::Issuer;
 use crate::model::object::*;
-use crate::model::outcome::Change;
 use crate::model::permission::{ModuleGrant, Permission};
 use crate::model::place::Place;
 use crate::model::scopes::canonical;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
 use crate::plan::{endpoint_id, is_instance};
 
 /// Collects the differences between an org and a document, object by object.
@@ -25,7 +25,7 @@ pub(super) struct Difference<'a> {
     pub(super) code: OrgCode,
     /// The ids of the document's objects, numbered in their order.
     pub(super) named: BTreeMap<ObjectId, usize>,
-    pub(super) changes: Vec<Change>,
+    pub(super) changes: Vec<Delta>,
 }
 
 impl<'a> Difference<'a> {
@@ -42,13 +42,13 @@ impl<'a> Difference<'a> {
     /// Adds an object. Creates a change only if the object differs from the present one.
     pub(super) fn put<T>(
         &mut self,
-        kind: fn(Arc<T>) -> Object,
+        kind: fn(Arc<T>) -> Stored,
         object: T,
     ) -> Result<(), BadDocument> {
         self.put_object(kind(Arc::new(object)))
     }
 
-    pub(super) fn put_object(&mut self, mut object: Object) -> Result<(), BadDocument> {
+    pub(super) fn put_object(&mut self, mut object: Stored) -> Result<(), BadDocument> {
         let id = object.id();
         if self.named.insert(id.clone(), self.named.len()).is_some() {
             return Err(bad(id.to_string(), "defined twice in the file"));
@@ -65,9 +65,9 @@ impl<'a> Difference<'a> {
         }
         // Settings that all have their defaults aren't stored.
         let after = Some(object)
-            .filter(|object| !matches!(object, Object::Settings(settings) if settings.is_blank()));
+            .filter(|object| !matches!(object, Stored::Settings(settings) if settings.is_blank()));
         if before != after {
-            let change = Change { before, after };
+            let change = Delta { before, after };
             self.after.apply(&change);
             self.changes.push(change);
         }
@@ -78,7 +78,7 @@ impl<'a> Difference<'a> {
     pub(super) fn remove(&mut self, id: ObjectId) {
         let Some(before) = self.before.get(&id) else { return };
         self.named.insert(id, self.named.len());
-        let change = Change { before: Some(before), after: None };
+        let change = Delta { before: Some(before), after: None };
         self.after.apply(&change);
         self.changes.push(change);
     }
@@ -107,28 +107,28 @@ impl<'a> Difference<'a> {
 }
 
 /// Brings an object's lists into the order and spelling that commands would give them.
-fn in_order(org: &OrgState, object: &mut Object) {
+fn in_order(org: &OrgState, object: &mut Stored) {
     let in_order =
         |scopes: &[ScopeId]| sorted(scopes.iter().map(|id| canonical(org, id)).collect());
     match object {
-        Object::Control(control) => {
+        Stored::Control(control) => {
             let control = Arc::make_mut(control);
             control.scopes = Arc::new(in_order(&control.scopes));
         }
-        Object::Application(application) => {
+        Stored::Application(application) => {
             let application = Arc::make_mut(application);
             application.scopes = Arc::new(in_order(&application.scopes));
             application.roles = Arc::new(sorted((*application.roles).clone()));
             application.inert_roles = Arc::new(sorted((*application.inert_roles).clone()));
         }
-        Object::Endpoint(endpoint) => {
+        Stored::Endpoint(endpoint) => {
             let endpoint = Arc::make_mut(endpoint);
             if let Some(routes) = endpoint.routes.as_mut().map(Arc::make_mut) {
                 routes.scopes = in_order(&routes.scopes);
                 routes.permissions = sorted(std::mem::take(&mut routes.permissions));
             }
         }
-        Object::UserGroup(group) => {
+        Stored::UserGroup(group) => {
             let controls = Arc::make_mut(&mut Arc::make_mut(group).controls);
             for grant in controls.iter_mut() {
                 grant.places = if grant.places.contains(&Place::Org) {
@@ -139,14 +139,14 @@ fn in_order(org: &OrgState, object: &mut Object) {
             }
             *controls = sorted(std::mem::take(controls));
         }
-        Object::Role(role) => {
+        Stored::Role(role) => {
             let role = Arc::make_mut(role);
             role.rights = Arc::new(sorted((*role.rights).clone()));
         }
-        Object::Set(set) => {
+        Stored::Set(set) => {
             Arc::make_mut(&mut Arc::make_mut(set).grants).retain(|grant| !grant.actions.is_empty())
         }
-        Object::Group(group) => {
+        Stored::Group(group) => {
             for cell in Arc::make_mut(&mut Arc::make_mut(group).grants) {
                 cell.narrow = cell.narrow.take().map(|narrow| {
                     match narrow {
@@ -159,7 +159,7 @@ fn in_order(org: &OrgState, object: &mut Object) {
                 });
             }
         }
-        Object::User(user) => {
+        Stored::User(user) => {
             let mut more = user.more().clone();
             more.places = sorted(more.places);
             more.sets
@@ -169,7 +169,7 @@ fn in_order(org: &OrgState, object: &mut Object) {
                 (sorted(more.groups), sorted(more.sets), sorted(more.roles));
             *user = Arc::new(user.with_more(more));
         }
-        Object::Settings(settings) => {
+        Stored::Settings(settings) => {
             let issuers = &mut Arc::make_mut(settings).issuers;
             *issuers = std::mem::take(issuers).into_iter().map(Issuer::in_order).collect();
             issuers.sort_by(|one, other| one.id.cmp(&other.id));
@@ -448,7 +448,7 @@ pub(super) fn store_part(org: &OrgState, store: &Store) -> StorePart {
 /// gets back afterwards, the store keeps the group from break-glass until the end. If it gives another group, the store gets
 /// that one, and break-glass ends. If it gives the very group from break-glass, the store doesn't change, so the end of
 /// break-glass is returned as a change of its own.
-pub(super) fn under_break_glass(org: &OrgState, said: Store) -> (Store, Option<Change>) {
+pub(super) fn under_break_glass(org: &OrgState, said: Store) -> (Store, Option<Delta>) {
     let (Some(present), Some(running)) =
         (org.stores.get(&said.code), org.overrides.get(&said.code))
     else {
@@ -460,7 +460,7 @@ pub(super) fn under_break_glass(org: &OrgState, said: Store) -> (Store, Option<C
         return (Store { group: as_is.0, observe: as_is.1, ..said }, None);
     }
     let end = (as_said == as_is)
-        .then(|| Change { before: Some(Object::Override(running.clone())), after: None });
+        .then(|| Delta { before: Some(Stored::Override(running.clone())), after: None });
     (said, end)
 }
 

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::convert::Difference;
 use super::parts::{Document, IssuerOptionsPart, OrgPart, PolicyFile};
 use super::{BadDocument, bad};
-use crate::model::attachment::{Attachment, AttachmentKind};
 use crate::model::ids::{IssuerId, ObjectId};
 use crate::model::issuer::{Issuer, IssuerOptions};
 use crate::model::object::Meta;
 use crate::model::state::OrgState;
+use crate::model::stored::{Attachment, AttachmentKind};
 
 impl PolicyFile {
     /// Whether the file lists issuers, so that its changes depend on the cluster version.
@@ -70,7 +70,7 @@ pub(super) fn put_options(
     };
     let (code, all) = (&org.org.org, part.issuers.iter().map(options).collect());
     match Attachment::of_issuer_options(code, all, Meta::default()) {
-        Some(attachment) => to.put_object(attachment.to_object())?,
+        Some(attachment) => to.put_object(attachment.into())?,
         None => {
             to.remove(AttachmentKind::IssuerOptions.id(code, &ObjectId::Settings(code.clone())))
         }

@@ -3,9 +3,10 @@
 
 use super::BadDocument;
 use super::convert::Difference;
-use crate::model::object::{Meta, Object, User};
+use crate::model::object::{Meta, User};
 use crate::model::state::OrgState;
-use crate::model::temporary_places::{attachment_id, to_object};
+use crate::model::stored::Stored;
+use crate::model::temporary_places::{attachment_id, to_stored};
 
 /// Adds a user whose places are those that the document lists.
 pub(super) fn put_user(
@@ -15,7 +16,7 @@ pub(super) fn put_user(
 ) -> Result<(), BadDocument> {
     let had = org.temporary_places(&user.id);
     let Some(old) = org.users.get(&user.id).filter(|_| !had.is_empty()) else {
-        return to.put(Object::User, user);
+        return to.put(Stored::User, user);
     };
     let mut more = user.more().clone();
     let mut temporary = had.to_vec();
@@ -24,10 +25,10 @@ pub(super) fn put_user(
     more.places.extend(in_force.map(|it| it.place.clone()));
     // This comes first: a change of the user in an earlier batch could alter the attachment.
     if temporary.len() < had.len() {
-        match to_object(&user, temporary, Meta::default()) {
+        match to_stored(&user, temporary, Meta::default()) {
             Some(object) => to.put_object(object)?,
             None => to.remove(attachment_id(&user.org, &user.id)),
         }
     }
-    to.put(Object::User, user.with_more(more))
+    to.put(Stored::User, user.with_more(more))
 }

@@ -14,11 +14,12 @@ use crate::model::access::{Class, Grant, Levels, Narrow};
 use crate::model::command::{Actor, Command, Envelope, GroupRef};
 use crate::model::ids::{EndpointId, ObjectId, RequestId, ResourceId};
 use crate::model::object::{
-    Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Object, Secret, Store,
+    Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Secret, Store,
 };
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::Platform;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::Stored;
 use crate::plan::plan;
 
 /// Commands of a remedy at most: org, store, till, group and cell may each need one.
@@ -149,7 +150,7 @@ fn with_an_operator(state: &State) -> Option<State> {
     let mut tried = state.clone();
     if tried.cluster.is_none() {
         let id = TRIED_BY.into();
-        tried.put(&Object::Cluster(Arc::new(Cluster {
+        tried.put(&Stored::Cluster(Arc::new(Cluster {
             id,
             incarnation: 1,
             catalogue: 1,
@@ -157,7 +158,7 @@ fn with_an_operator(state: &State) -> Option<State> {
             retired_nodes: Vec::new(),
         })));
     }
-    tried.put(&Object::Credential(Arc::new(Credential {
+    tried.put(&Stored::Credential(Arc::new(Credential {
         id: TRIED_BY.parse().ok()?,
         label: TRIED_BY.parse().ok()?,
         kind: CredentialKind::Operator,

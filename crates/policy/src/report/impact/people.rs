@@ -9,12 +9,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::request::Subject;
-use crate::model::group_sets::group_of_sets;
 use crate::model::ids::*;
 use crate::model::object::*;
-use crate::model::outcome::Change;
 use crate::model::place::{Bounds, Place};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Grants, Stored};
 use crate::report::entitlements::{Entitlement, Held};
 
 use super::calls::Call;
@@ -76,7 +75,7 @@ pub fn rows(
     before: &Side<'_>,
     after: &Side<'_>,
     calls: &[Call<'_>],
-    changes: &[&Change],
+    changes: &[&Delta],
     omitted: &mut Omitted,
 ) -> Vec<PeopleRow> {
     let touched = Touched::by(before, after, calls, changes);
@@ -165,7 +164,7 @@ fn holders<'a, K: Ord, V: Ord + Clone>(
 }
 
 impl Touched {
-    fn by(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], changes: &[&Change]) -> Self {
+    fn by(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], changes: &[&Delta]) -> Self {
         let (old, new) = (before.org, after.org);
         let mut touched = Self::default();
         let (mut all, mut catalogue) = (false, false);
@@ -173,11 +172,11 @@ impl Touched {
             changes.iter().filter_map(|change| change.after.as_ref().or(change.before.as_ref()))
         {
             match object {
-                Object::User(user) => touched.users.extend([user.id.clone()]),
-                Object::UserGroup(group) => {
+                Stored::User(user) => touched.users.extend([user.id.clone()]),
+                Stored::UserGroup(group) => {
                     touched.users.extend(holders([&old.group_users, &new.group_users], &group.id))
                 }
-                Object::Control(control) => {
+                Stored::Control(control) => {
                     let groups = holders([&old.control_groups, &new.control_groups], &control.id);
                     touched.users.extend(
                         groups.flat_map(|group| {
@@ -185,33 +184,36 @@ impl Touched {
                         }),
                     );
                 }
-                Object::Set(set) => touched
+                Stored::Set(set) => touched
                     .users
                     .extend([old, new].into_iter().flat_map(|org| org.set_holders(&set.id))),
-                Object::Retired(_) => {
-                    if let Some(group) = group_of_sets(object) {
-                        touched.users.extend(holders([&old.group_users, &new.group_users], &group));
+                Stored::Attachment(attachment) => match attachment.grants() {
+                    Grants::GroupSets(group, _) => {
+                        touched.users.extend(holders([&old.group_users, &new.group_users], group))
                     }
-                }
-                Object::Role(role) => {
+                    // The places that are in force are stored in the user too.
+                    Grants::TemporaryPlaces(..) | Grants::Nothing => {}
+                },
+                Stored::Tombstone(_) | Stored::Record(_) | Stored::Erasure(_) => {}
+                Stored::Role(role) => {
                     touched.users.extend(holders([&old.role_users, &new.role_users], &role.id));
                     touched.applications.extend(holders(
                         [&old.role_applications, &new.role_applications],
                         &role.id,
                     ));
                 }
-                Object::Application(application) => {
+                Stored::Application(application) => {
                     touched.applications.extend([application.id.clone()])
                 }
-                Object::Credential(credential) => {
+                Stored::Credential(credential) => {
                     if let CredentialKind::Application { application, .. } = &credential.kind {
                         touched.applications.extend([application.clone()]);
                     }
                 }
-                Object::Group(group) => touched
+                Stored::Group(group) => touched
                     .applications
                     .extend(holders([&old.group_applications, &new.group_applications], &group.id)),
-                Object::Store(store) => {
+                Stored::Store(store) => {
                     let place = |org: &OrgState| {
                         org.stores
                             .get(&store.code)
@@ -221,7 +223,7 @@ impl Touched {
                         (place(old) != place(new)).then(|| Place::Store(store.code.clone())),
                     );
                 }
-                Object::Zone(zone) => {
+                Stored::Zone(zone) => {
                     let parent =
                         |org: &OrgState| org.zones.get(&zone.code).map(|zone| zone.parent.clone());
                     for org in [old, new].into_iter().filter(|_| parent(old) != parent(new)) {
@@ -235,7 +237,7 @@ impl Touched {
                         );
                     }
                 }
-                Object::Concept(concept) => {
+                Stored::Concept(concept) => {
                     let parent = |org: &OrgState| {
                         org.concepts.get(&concept.code).map(|concept| concept.parent.clone())
                     };
@@ -251,23 +253,23 @@ impl Touched {
                     }
                 }
                 // With these, an application is let in without a key, or no longer.
-                Object::Settings(_)
+                Stored::Settings(_)
                     if old.tokens_name_applications() != new.tokens_name_applications() =>
                 {
                     touched.applications.extend(
                         [old, new].into_iter().flat_map(|org| org.applications.keys().cloned()),
                     );
                 }
-                Object::Org(_) => all |= old.org.active != new.org.active,
-                Object::Endpoint(_) | Object::Resource(_) => catalogue = true,
-                Object::Scope(_) | Object::Entity(_) | Object::Platform(_) | Object::Clock(_) => {
+                Stored::Org(_) => all |= old.org.active != new.org.active,
+                Stored::Endpoint(_) | Stored::Resource(_) => catalogue = true,
+                Stored::Scope(_) | Stored::Entity(_) | Stored::Platform(_) | Stored::Clock(_) => {
                     all = true
                 }
-                Object::Cluster(_)
-                | Object::Till(_)
-                | Object::Override(_)
-                | Object::Settings(_)
-                | Object::Proposal(_) => {}
+                Stored::Cluster(_)
+                | Stored::Till(_)
+                | Stored::Override(_)
+                | Stored::Settings(_)
+                | Stored::Proposal(_) => {}
             }
         }
         // A place that is created, removed, opened or closed is reported as a place instead.

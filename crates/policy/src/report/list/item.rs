@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::authority::visibility::Sight;
 use crate::model::access::Class;
+use crate::model::codec::platform_role;
 use crate::model::ids::*;
 use crate::model::object::*;
 use crate::model::place::Place;
@@ -251,7 +252,7 @@ impl Item {
                 CredentialKind::User { .. } => "user",
                 CredentialKind::EnforcementPoint { .. } => "enforcement-point",
                 CredentialKind::Application { .. } => {
-                    credential.kind.role().map_or("application", |role| role.name())
+                    platform_role(&credential.kind).map_or("application", |role| role.name())
                 }
                 CredentialKind::Invitation { .. } => "invitation",
             }

@@ -1,11 +1,10 @@
 //! Describes the audit log entries that are about directories, or that directories made.
 
 use super::names::Names;
-use crate::model::attachment::{Attachment, AttachmentKind, AttachmentValue};
 use crate::model::directory::Link;
 use crate::model::ids::ObjectId;
-use crate::model::object::Object;
-use crate::model::outcome::{AuditRow, Change};
+use crate::model::outcome::AuditRow;
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 use crate::report::directories::describe_targets;
 
 /// What an entry did, unless the general description already says it well.
@@ -16,8 +15,8 @@ pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {
         .or_else(|| describe_provisioned_group(row))
 }
 
-fn link_of(side: &Option<Object>) -> Option<Link> {
-    match Attachment::from_object(side.as_ref()?)?.value {
+fn link_of(side: &Option<Stored>) -> Option<&Link> {
+    match &side.as_ref()?.attachment()?.value {
         AttachmentValue::Link(link) => Some(link),
         _other => None,
     }
@@ -26,13 +25,13 @@ fn link_of(side: &Option<Object>) -> Option<Link> {
 /// The creation or removal of a directory.
 fn describe_lifecycle(row: &AuditRow) -> Option<String> {
     let is_directory =
-        |change: &Change| matches!(change.as_attachment(), Some((AttachmentKind::Directory, _)));
+        |change: &Delta| matches!(change.attachment_key(), Some((AttachmentKind::Directory, _)));
     if !row.changes.iter().any(is_directory) {
         return None;
     }
     row.changes.iter().find_map(|change| match (&change.before, &change.after) {
-        (None, Some(Object::Application(new))) => Some(format!("created directory {}", new.name)),
-        (Some(Object::Application(old)), None) => Some(format!("removed directory {}", old.name)),
+        (None, Some(Stored::Application(new))) => Some(format!("created directory {}", new.name)),
+        (Some(Stored::Application(old)), None) => Some(format!("removed directory {}", old.name)),
         _other => None,
     })
 }
@@ -42,14 +41,14 @@ fn describe_activation(row: &AuditRow, names: &Names<'_>) -> Option<String> {
     row.changes.iter().find_map(|change| {
         let (old, new) = (link_of(&change.before)?, link_of(&change.after)?);
         let verb = if new.deactivated { "deactivated" } else { "reactivated" };
-        let (_, user) = change.as_attachment().filter(|_| old.deactivated != new.deactivated)?;
+        let (_, user) = change.attachment_key().filter(|_| old.deactivated != new.deactivated)?;
         Some(format!("{verb} {}", names.target(&user)))
     })
 }
 
 /// An entry that changes nothing but links.
 fn describe_links(row: &AuditRow, names: &Names<'_>) -> Option<String> {
-    let target = |change: &Change| match change.as_attachment()? {
+    let target = |change: &Delta| match change.attachment_key()? {
         (AttachmentKind::Link, target) => Some(target),
         _other => None,
     };
@@ -75,9 +74,9 @@ fn describe_provisioned_group(row: &AuditRow) -> Option<String> {
         return None;
     }
     row.changes.iter().find_map(|change| match (&change.before, &change.after) {
-        (None, Some(Object::UserGroup(new))) => Some(format!("created user group {}", new.name)),
-        (Some(Object::UserGroup(old)), None) => Some(format!("removed user group {}", old.name)),
-        (Some(Object::UserGroup(old)), Some(Object::UserGroup(new))) if old.name != new.name => {
+        (None, Some(Stored::UserGroup(new))) => Some(format!("created user group {}", new.name)),
+        (Some(Stored::UserGroup(old)), None) => Some(format!("removed user group {}", old.name)),
+        (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) if old.name != new.name => {
             Some(format!("renamed user group {} to {}", old.name, new.name))
         }
         _other => None,

@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use super::names::Names;
 use super::{DAY_MS, EXPIRY_DAYS, Listed};
 use crate::authority::visibility::{Sight, Viewer, visible};
-use crate::model::group_sets::{group_of_sets, stored_sets};
 use crate::model::ids::{ObjectId, Tick};
-use crate::model::object::{Credential, CredentialKind, Object, User};
+use crate::model::object::{Credential, CredentialKind, User};
 use crate::model::place::Bounds;
 use crate::model::state::State;
-use crate::model::temporary_places;
+use crate::model::stored::{Grants, Stored};
+use crate::model::temporary_places::TemporaryPlace;
 
 /// Something that ends by itself.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -71,36 +71,39 @@ pub(super) fn within_period(
     found.into()
 }
 
-fn held(object: &Object, names: &Names<'_>) -> Option<Held> {
+fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
     match object {
-        Object::User(user) => Some((object.id(), user.name.to_string(), grants_of(user, names))),
-        Object::UserGroup(group) => {
+        Stored::User(user) => Some((object.id(), user.name.to_string(), grants_of(user, names))),
+        Stored::UserGroup(group) => {
             let controls = group.controls.iter().map(|grant| {
                 (grant.bounds, names.at(names.control(grant.control.as_str()), &grant.places))
             });
             Some((object.id(), group.name.to_string(), controls.collect()))
         }
-        Object::Retired(record) => {
-            if let Some(user) = temporary_places::user_of(object) {
-                let user = names.org.users.get(&user)?;
-                let holder = ObjectId::User(record.org.clone(), user.id.clone());
-                return Some((holder, user.name.to_string(), places_of(user, object, names)));
-            }
-            let group = group_of_sets(object)?;
-            let sets = stored_sets(Some(object)).into_iter().map(|grant| {
-                (grant.bounds, names.at(names.set(grant.set.as_str()), &grant.places))
-            });
-            let name = names.user_group(group.as_str());
-            Some((ObjectId::UserGroup(record.org.clone(), group), name, sets.collect()))
+        Stored::Attachment(attachment) => {
+            let (name, held) = match attachment.grants() {
+                Grants::TemporaryPlaces(user, places) => {
+                    let user = names.org.users.get(user)?;
+                    (user.name.to_string(), places_of(user, places, names))
+                }
+                Grants::GroupSets(group, sets) => {
+                    let sets = sets.iter().map(|grant| {
+                        (grant.bounds, names.at(names.set(grant.set.as_str()), &grant.places))
+                    });
+                    (names.user_group(group.as_str()), sets.collect())
+                }
+                Grants::Nothing => return None,
+            };
+            Some((attachment.target.clone(), name, held))
         }
-        Object::Application(application) => {
+        Stored::Application(application) => {
             let roles = application
                 .roles
                 .iter()
                 .map(|grant| (grant.bounds, format!("role {}", names.role(grant.role.as_str()))));
             Some((object.id(), application.name.to_string(), roles.collect()))
         }
-        Object::Credential(credential) if !credential.revoked => key_of(credential, names),
+        Stored::Credential(credential) if !credential.revoked => key_of(credential, names),
         // Proposals and break-glass allocations have their own lists.
         _ => None,
     }
@@ -122,9 +125,13 @@ fn grants_of(user: &User, names: &Names<'_>) -> Vec<(Bounds, String)> {
 }
 
 /// The temporary places that end before their assignment. The others are listed as that assignment.
-fn places_of(user: &User, stored: &Object, names: &Names<'_>) -> Vec<(Bounds, String)> {
+fn places_of(
+    user: &User,
+    temporary: &[TemporaryPlace],
+    names: &Names<'_>,
+) -> Vec<(Bounds, String)> {
     let mut places = Vec::new();
-    for it in temporary_places::from_object(Some(stored)) {
+    for it in temporary {
         let periods = it.source.periods(user.more(), &it.place);
         if periods.iter().all(|period| period.not_after != it.bounds.not_after) {
             let what = names.at("temporary access".to_owned(), std::slice::from_ref(&it.place));

@@ -1,10 +1,12 @@
 //! Display names of objects. An object that the viewer does not see is called by its ID.
 
 use crate::authority::visibility::Sight;
+use crate::model::command::Command;
 use crate::model::ids::*;
 use crate::model::name::Name;
 use crate::model::place::Place;
-use crate::model::state::OrgState;
+use crate::model::state::{OrgState, shown_name};
+use crate::report::sentence::{self, Vocabulary};
 
 pub(super) struct Names<'a> {
     sight: &'a Sight<'a>,
@@ -19,6 +21,11 @@ fn name_or(name: Option<&Name>, id: &str) -> String {
 impl<'a> Names<'a> {
     pub fn new(sight: &'a Sight<'a>, org: &OrgCode) -> Option<Self> {
         Some(Self { sight, org: sight.state.orgs.get(org)? })
+    }
+
+    /// Describes a command as an instruction, such as `allocate Kiosk to 3 stores`.
+    pub fn describe(&self, command: &Command) -> String {
+        sentence::describe(command, self)
     }
 
     pub fn user(&self, id: &UserId) -> String {
@@ -99,5 +106,33 @@ impl<'a> Names<'a> {
             }
             _ => format!("{bundle} at {} places", places.len()),
         }
+    }
+}
+
+impl Vocabulary for Names<'_> {
+    fn name(&self, id: &ObjectId) -> Option<String> {
+        Some(match id {
+            ObjectId::User(_, id) => self.user(id),
+            ObjectId::Store(_, code) => self.store(code),
+            ObjectId::Set(_, id) => self.set(id.as_str()),
+            ObjectId::Control(_, id) => self.control(id.as_str()),
+            ObjectId::Role(_, id) => self.role(id.as_str()),
+            ObjectId::Org(_)
+            | ObjectId::Zone(..)
+            | ObjectId::Concept(..)
+            | ObjectId::Group(..)
+            | ObjectId::Entity(..)
+            | ObjectId::UserGroup(..)
+            | ObjectId::Application(..) => shown_name(&self.sight.state.get(id)?)?.to_string(),
+            _other => return None,
+        })
+    }
+
+    fn now(&self) -> Tick {
+        self.sight.state.tick
+    }
+
+    fn is_directory(&self, id: &ObjectId) -> bool {
+        matches!(id, ObjectId::Application(_, id) if self.is_directory(id))
     }
 }

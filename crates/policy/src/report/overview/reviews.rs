@@ -2,8 +2,8 @@
 
 use super::names::Names;
 use crate::model::outcome::AuditRow;
-use crate::model::record::{Record, RecordValue};
 use crate::model::review::{ReviewStatus, ReviewedUser};
+use crate::model::stored::{RecordValue, Stored};
 use crate::report::impact::counted;
 
 /// Returns `None` unless a review's command made the entry.
@@ -11,9 +11,9 @@ pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {
     let verb = row.command.strip_prefix("review ")?;
     let objects = row.changes.iter().filter_map(|it| it.after.as_ref().or(it.before.as_ref()));
     // A review follows the records of its users.
-    let (id, review) = match objects.rev().find_map(Record::from_object)?.value {
-        RecordValue::Review(review) => (review.id.clone(), Some(review)),
-        RecordValue::ReviewedUser(user) => (user.review, None),
+    let (id, review) = match &objects.rev().find_map(Stored::record)?.value {
+        RecordValue::Review(review) => (&review.id, Some(review)),
+        RecordValue::ReviewedUser(user) => (&user.review, None),
         RecordValue::Schedule(_) => return None,
     };
     Some(match (verb, review) {

@@ -6,16 +6,15 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::names::Names;
-use super::sentences::describe_command;
 use super::{LISTED, Listed};
 use crate::authority::visibility::{Sight, Viewer, visible};
 use crate::model::ids::{CredentialId, OrgCode, Tick, UserId};
 use crate::model::moment::moment;
 use crate::model::object::Meta;
 use crate::model::outcome::AuditRow;
-use crate::model::record::{Record, RecordId};
 use crate::model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
 use crate::model::state::State;
+use crate::model::stored::{Record, RecordId};
 
 /// A scheduled change without its command, which may be large.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -67,10 +66,10 @@ pub(super) fn open(state: &State, viewer: &Viewer, names: &Names<'_>) -> Listed<
 
 /// Describes an audit log entry that creates, cancels or runs a schedule, or records its failure.
 pub(super) fn describe_entry(row: &AuditRow, names: &Names<'_>) -> Option<String> {
-    let mut records = row.changes.iter().filter_map(|it| Record::from_object(it.after.as_ref()?));
+    let mut records = row.changes.iter().filter_map(|it| it.after.as_ref()?.record());
     let record = records.find(|record| record.as_schedule().is_some())?;
     let schedule = record.as_schedule()?;
-    let (id, change) = (schedule.id, describe_command(&schedule.command, names));
+    let (id, change) = (schedule.id, names.describe(&schedule.command));
     Some(match schedule.status {
         ScheduleStatus::Pending => {
             format!("scheduled a change for {}: {change}", moment(schedule.due))
@@ -107,7 +106,7 @@ fn summarize(record: &Record, schedule: &Schedule, names: &Names<'_>) -> Schedul
         time_zone: schedule.time_zone.clone(),
         status: schedule.status,
         command: schedule.command.name().to_owned(),
-        change: describe_command(&schedule.command, names),
+        change: names.describe(&schedule.command),
         author: match &schedule.user {
             Some(user) => names.user(user),
             None => record.meta.created_by.to_string(),

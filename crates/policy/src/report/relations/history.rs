@@ -7,12 +7,11 @@ use serde::{Deserialize, Serialize};
 use super::wording::{Action, Difference, Holder, describe};
 use super::{Relation, changes_group_sets, relations_of, sides};
 use crate::authority::visibility::{Viewer, visible};
-use crate::model::attachment::AttachmentKind;
 use crate::model::ids::{ObjectId, Revision, Tick};
-use crate::model::object::Object;
-use crate::model::outcome::{AuditRow, Change};
+use crate::model::outcome::AuditRow;
 use crate::model::place::Bounds;
 use crate::model::state::{OrgState, State};
+use crate::model::stored::{AttachmentKind, Delta, Stored};
 use crate::report::history::{advances_clock, audit_part};
 
 /// A change in the relation of another object to the one whose history is read.
@@ -39,7 +38,7 @@ pub struct ObjectHistory<'a> {
     /// The visible user groups that have ever had the object, if it is a permission set.
     carriers: BTreeMap<ObjectId, Carrier>,
     /// The holders that still store an expired relation, by its end.
-    expired: BTreeMap<Tick, Vec<Object>>,
+    expired: BTreeMap<Tick, Vec<Stored>>,
 }
 
 /// The time limits of a user group's assignments of the set. They are empty while it has none.
@@ -100,7 +99,7 @@ impl<'a> ObjectHistory<'a> {
     }
 
     /// The events of one change. The caller must have restricted the entry to what the viewer sees.
-    pub fn events(&self, row: &AuditRow, change: &Change) -> Vec<HistoryEvent> {
+    pub fn events(&self, row: &AuditRow, change: &Delta) -> Vec<HistoryEvent> {
         let [before, after] = sides(change);
         let is_wanted = |it: &&Relation| self.is_target(&it.target);
         let removed: Vec<&Relation> = before.difference(&after).filter(is_wanted).collect();
@@ -134,14 +133,14 @@ impl<'a> ObjectHistory<'a> {
     pub fn expiries(&self, row: &AuditRow) -> Vec<HistoryEvent> {
         let Some(to) = advances_clock(row) else { return Vec::new() };
         let from = row.changes.iter().find_map(|change| match &change.before {
-            Some(Object::Clock(clock)) => Some(clock.tick),
+            Some(Stored::Clock(clock)) => Some(clock.tick),
             _other => None,
         });
         let mut events = Vec::new();
         let due = self.expired.range(..=to).rev().take_while(|(end, _)| Some(**end) > from);
         for (end, holders) in due {
             let unchanged =
-                |it: &Object| Change { before: Some(it.clone()), after: Some(it.clone()) };
+                |it: &Stored| Delta { before: Some(it.clone()), after: Some(it.clone()) };
             let changes = holders.iter().map(unchanged).collect();
             let probe = AuditRow { org: self.object.org().cloned(), changes, ..row.clone() };
             let seen = audit_part(self.viewer, self.state, probe);
@@ -205,7 +204,7 @@ impl<'a> ObjectHistory<'a> {
 
     fn add_past_carriers(&mut self, row: &AuditRow) {
         for change in row.changes.iter().filter(|change| changes_group_sets(change)) {
-            let Some((_, group)) = change.as_attachment() else { continue };
+            let Some((_, group)) = change.attachment_key() else { continue };
             let [before, after] = sides(change).map(|side| {
                 let of_set = side.into_iter().filter(|it| it.target == self.object);
                 of_set.map(|it| it.terms.bounds).collect::<BTreeSet<Bounds>>()
@@ -218,19 +217,19 @@ impl<'a> ObjectHistory<'a> {
     }
 
     fn find_expired(&mut self, org: &OrgState) {
-        let users = org.users.values().cloned().map(Object::User);
-        let holders: Vec<Object> = match self.object {
+        let users = org.users.values().cloned().map(Stored::User);
+        let holders: Vec<Stored> = match self.object {
             ObjectId::UserGroup(..) => users.collect(),
             ObjectId::Control(..) => {
-                org.user_groups.values().cloned().map(Object::UserGroup).collect()
+                org.user_groups.values().cloned().map(Stored::UserGroup).collect()
             }
             ObjectId::Role(..) => {
-                users.chain(org.applications.values().cloned().map(Object::Application)).collect()
+                users.chain(org.applications.values().cloned().map(Stored::Application)).collect()
             }
             ObjectId::Set(..) => {
                 let of_group = |id| org.attachments.get(id, AttachmentKind::PermissionSets);
                 let groups = self.carriers.keys().filter_map(of_group);
-                users.chain(groups.map(|attachment| attachment.to_object())).collect()
+                users.chain(groups.cloned().map(Stored::from)).collect()
             }
             _ => Vec::new(),
         };

@@ -3,10 +3,9 @@
 use super::Terms;
 use crate::model::ids::{ObjectId, Tick};
 use crate::model::moment::moment;
-use crate::model::object::Object;
-use crate::model::outcome::Change;
 use crate::model::place::{Bounds, Place};
 use crate::model::state::State;
+use crate::model::stored::{Delta, Stored};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Action {
@@ -38,8 +37,8 @@ pub(super) struct Holder {
 }
 
 impl Holder {
-    pub fn of(state: &State, change: &Change) -> Option<Self> {
-        if let Some((_, id)) = change.as_attachment() {
+    pub fn of(state: &State, change: &Delta) -> Option<Self> {
+        if let Some((_, id)) = change.attachment_key() {
             let label = label(&id, state.get(&id).as_ref());
             return Some(Self { id, label, is_created: false, is_deleted: false });
         }
@@ -76,16 +75,16 @@ pub(super) fn describe(holder: &Holder, difference: &Difference<'_>, at: Tick) -
     format!("{} {predicate}", holder.label)
 }
 
-fn label(id: &ObjectId, object: Option<&Object>) -> String {
+fn label(id: &ObjectId, object: Option<&Stored>) -> String {
     let name = match object {
-        Some(Object::User(it)) => Some(&it.name),
-        Some(Object::UserGroup(it)) => Some(&it.name),
-        Some(Object::Application(it)) => Some(&it.name),
-        Some(Object::Org(it)) => Some(&it.name),
-        Some(Object::Store(it)) => Some(&it.name),
-        Some(Object::Zone(it)) => Some(&it.name),
-        Some(Object::Concept(it)) => Some(&it.name),
-        Some(Object::Till(it)) => it.name.as_ref(),
+        Some(Stored::User(it)) => Some(&it.name),
+        Some(Stored::UserGroup(it)) => Some(&it.name),
+        Some(Stored::Application(it)) => Some(&it.name),
+        Some(Stored::Org(it)) => Some(&it.name),
+        Some(Stored::Store(it)) => Some(&it.name),
+        Some(Stored::Zone(it)) => Some(&it.name),
+        Some(Stored::Concept(it)) => Some(&it.name),
+        Some(Stored::Till(it)) => it.name.as_ref(),
         _other => None,
     };
     name.map_or_else(|| id.to_string(), |name| format!("{name} ({id})"))

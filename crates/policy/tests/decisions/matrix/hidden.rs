@@ -7,6 +7,7 @@ use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Module;
 use bailiwick_policy::powers::AdminModule;
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::view::visible;
 use proptest::sample::{Index, subsequence};
 
@@ -21,7 +22,7 @@ fn add_viewer(state: &mut State, is_admin: bool, place: Place, views: &[AdminMod
         }
     }
     let grant = |view: &AdminModule| ModuleGrant { module: id(view.module()), actions: Actions::V };
-    state.put(&Object::Set(Arc::new(PermissionSet {
+    state.put(&Stored::Set(Arc::new(PermissionSet {
         org: id(ORG),
         id: id("views"),
         name: id("Views"),
@@ -31,7 +32,7 @@ fn add_viewer(state: &mut State, is_admin: bool, place: Place, views: &[AdminMod
     })));
     let places = vec![place];
     let sets = vec![SetGrant { set: id("views"), places: places.clone(), bounds: Bounds::ALWAYS }];
-    state.put(&Object::User(Arc::new(User {
+    state.put(&Stored::User(Arc::new(User {
         org: id(ORG),
         id: id("viewer"),
         name: id("Viewer"),
@@ -48,14 +49,14 @@ fn add_viewer(state: &mut State, is_admin: bool, place: Place, views: &[AdminMod
 fn alter_hidden(state: &State, viewer: &Viewer) -> State {
     let mut altered = state.clone();
     for mut object in state.orgs[ORG].objects() {
-        if matches!(object, Object::Org(_)) || visible(viewer, state, &object.id()) {
+        if matches!(object, Stored::Org(_)) || visible(viewer, state, &object.id()) {
             continue;
         }
         match &mut object {
-            Object::Zone(zone) => Arc::make_mut(zone).name = id("Secret"),
-            Object::Concept(concept) => Arc::make_mut(concept).name = id("Secret"),
-            Object::Set(set) => Arc::make_mut(set).name = id("Secret"),
-            Object::Store(store) => {
+            Stored::Zone(zone) => Arc::make_mut(zone).name = id("Secret"),
+            Stored::Concept(concept) => Arc::make_mut(concept).name = id("Secret"),
+            Stored::Set(set) => Arc::make_mut(set).name = id("Secret"),
+            Stored::Store(store) => {
                 let store = Arc::make_mut(store);
                 (store.name, store.group) = (id("Secret"), Some(id("custom")));
             }
@@ -97,7 +98,7 @@ proptest! {
             }
         }
         let users = matrix(&id(ORG), &whole(MatrixKind::UsersSets), original, None).unwrap();
-        let is_visible = |user: &&Arc<User>| visible(viewer, state, &Object::User((*user).clone()).id());
+        let is_visible = |user: &&Arc<User>| visible(viewer, state, &Stored::User((*user).clone()).id());
         prop_assert_eq!(users.column_total, state.orgs[ORG].users.values().filter(is_visible).count());
     }
 

@@ -10,6 +10,7 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Module;
+use bailiwick_policy::stored::Stored;
 use proptest::sample::select;
 
 use super::*;
@@ -184,7 +185,7 @@ fn example(assignments: &[(&[&str], Option<u64>)]) -> State {
         group(ORG, "POS", true, true, &[]),
         group(ORG, "POS-lite", true, false, &[("Points", Class::Data, Levels::R)]),
         group(ORG, "Kiosk", true, false, &[("Points", Class::Data, Levels::all())]),
-        Object::Set(Arc::new(PermissionSet {
+        Stored::Set(Arc::new(PermissionSet {
             org: id(ORG),
             id: id("desk"),
             name: id("Desk"),
@@ -192,7 +193,7 @@ fn example(assignments: &[(&[&str], Option<u64>)]) -> State {
             grants: Arc::new(vec![ModuleGrant { module: id("Care/Cards"), actions: Actions::V }]),
             meta: Meta::default(),
         })),
-        Object::User(Arc::new(User {
+        Stored::User(Arc::new(User {
             org: id(ORG),
             id: id("kit"),
             name: id("Kit"),

@@ -13,9 +13,9 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::StoreCode;
-use bailiwick_policy::object::Object;
-use bailiwick_policy::outcome::{AuditRow, Change, Outcome, Rejection, RejectionCode};
+use bailiwick_policy::outcome::{AuditRow, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::inverse;
+use bailiwick_policy::stored::{Delta, Stored};
 
 use changes::Draw;
 use dice::Dice;
@@ -176,8 +176,8 @@ impl Year {
     pub fn excuse(&self, at: usize) -> Option<Excuse> {
         let done = self.done.get(at)?;
         let undid = done.undid.and_then(|at| self.done.get(at));
-        let secret = |change: &Change| {
-            matches!(change.after.as_ref().or(change.before.as_ref()), Some(Object::Credential(_)))
+        let secret = |change: &Delta| {
+            matches!(change.after.as_ref().or(change.before.as_ref()), Some(Stored::Credential(_)))
         };
         if done.row.changes.iter().any(secret) {
             return Some(Excuse::Secret);
@@ -228,5 +228,5 @@ impl Excuse {
 fn makes_a_user(row: &AuditRow) -> bool {
     row.changes
         .iter()
-        .any(|change| matches!((&change.before, &change.after), (None, Some(Object::User(_)))))
+        .any(|change| matches!((&change.before, &change.after), (None, Some(Stored::User(_)))))
 }

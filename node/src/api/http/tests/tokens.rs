@@ -4,11 +4,12 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::authn::sign_in::IdToken;
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentValue};
-use bailiwick_policy::command::{Command, Compound, Field, PutMode, UserRow};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::issuer::*;
 use bailiwick_policy::object::ApplicationType;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use ring::signature::{Ed25519KeyPair, KeyPair};

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use bailiwick_admin::results::directories::DirectorySettings;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::{Assign, Command, Field, GroupRef, NewKey, Verb};
 use bailiwick_policy::ids::{
     ApplicationId, CredentialId, ExternalId, GroupId, ObjectId, OrgCode, RoleId, ScopeId,
@@ -12,6 +11,7 @@ use bailiwick_policy::limits::{KEY_MS_MAX, KEY_MS_MIN};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object;
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -2,13 +2,14 @@
 
 use bailiwick_admin::results::object::CredentialRecord;
 use bailiwick_pdp::Error;
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind, AttachmentValue};
-use bailiwick_policy::command::{Command, Compound};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::credential::CertificateName;
 use bailiwick_policy::ids::{ApplicationId, CredentialId, ObjectId, OrgCode, Tick, UserId};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,6 @@
 
 use bailiwick_admin::directories::DirectoryRef;
 use bailiwick_admin::results::directories::DirectoryReport;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::{Command, NewKey};
 use bailiwick_policy::directory;
 use bailiwick_policy::ids::{ApplicationId, CredentialId, ObjectId, OrgCode};
@@ -10,6 +9,7 @@ use bailiwick_policy::limits::{KEY_MS_MAX, KEY_MS_MIN};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::DirectoriesRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

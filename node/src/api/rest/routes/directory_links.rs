@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use bailiwick_admin::directories::{DirectoryRef, NewLink};
 use bailiwick_admin::results::directories::DirectoryLink;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::ids::{ExternalId, ObjectId, UserGroupId, UserId};
 use bailiwick_policy::limits::{ATTACHMENT_EDITS_MAX, USER_NAME_CHARS_MAX};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::Deserialize;
 

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::action_table as model;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{EntityId, ObjectId, OrgCode, ScopeId};
 use bailiwick_policy::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::{self, Object};
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Stored};
+use bailiwick_policy::{action_table as model, object};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -151,7 +150,7 @@ impl Editable for Entities {
     fn replace(edits: &mut Edits<'_>, current: &Entry, body: EntityBody) -> Result<(), Problem> {
         let Item::Entity { entity, .. } = &current.item else { return Err(unexpected(current)) };
         let after = object::Entity { name: body.name.0.clone(), ..(**entity).clone() };
-        let (before, after) = (Object::Entity(entity.clone()), Object::Entity(after.into()));
+        let (before, after) = (Stored::Entity(entity.clone()), Stored::Entity(after.into()));
         edits.push_if(before != after, replace_object(edits.org.clone(), before, after));
         set_table(edits, Some(current), body);
         Ok(())

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ExternalId, OrgCode};
-use bailiwick_policy::object::{self, Object};
-use bailiwick_policy::outcome::Change;
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object;
 use bailiwick_policy::query::List;
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -91,8 +91,9 @@ pub fn immutable(field: &str, differs: bool) -> Result<(), Problem> {
 }
 
 /// Replaces an object whose kind has no edit command. Like a policy file, this needs an owner.
-pub fn replace_object(org: OrgCode, before: Object, after: Object) -> Command {
-    Command::Apply { org, changes: vec![Change { before: Some(before), after: Some(after) }] }
+pub fn replace_object(org: OrgCode, before: Stored, after: Stored) -> Command {
+    let changes = vec![Delta { before: Some(before), after: Some(after) }];
+    Mutation::Apply { org, changes }.into_command()
 }
 
 pub fn external_id(entry: &Entry) -> Option<Valid<ExternalId>> {

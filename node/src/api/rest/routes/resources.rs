@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, ResourceId};
-use bailiwick_policy::object::{self, Object};
+use bailiwick_policy::object;
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::Stored;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -101,7 +102,7 @@ impl Editable for Resources {
             return Err(unexpected(current));
         };
         let after = object::Resource { description: body.description.0, ..(**resource).clone() };
-        let (before, after) = (Object::Resource(resource.clone()), Object::Resource(after.into()));
+        let (before, after) = (Stored::Resource(resource.clone()), Stored::Resource(after.into()));
         edits.push(replace_object(edits.org.clone(), before, after));
         Ok(())
     }

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, ScopeId};
-use bailiwick_policy::object::{self, Meta, Object};
+use bailiwick_policy::object::{self, Meta};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::query::{Item, List};
 use bailiwick_policy::scopes::Tier;
+use bailiwick_policy::stored::Stored;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -132,7 +133,7 @@ impl Editable for Scopes {
         let org = edits.org.clone();
         let described = |description| {
             let (org, id, meta) = (org.clone(), scope.clone(), Meta::default());
-            Object::Scope(Arc::new(object::Scope { org, id, description, own: *own, meta }))
+            Stored::Scope(Arc::new(object::Scope { org, id, description, own: *own, meta }))
         };
         let (before, after) = (described(description.clone()), described(body.description.0));
         edits.push(replace_object(org, before, after));

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use bailiwick_admin::import::degrees;
 use bailiwick_admin::locale::normalize_store;
 use bailiwick_admin::results::object::format_degrees;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::{Command, GroupRef, PutMode, StoreRow};
 use bailiwick_policy::ids::{ConceptCode, GroupId, ObjectId, OrgCode, StoreCode, ZoneCode};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::StoreDetails;
 use bailiwick_policy::query::{GroupFilter, Item, List};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -7,8 +7,7 @@ use bailiwick_policy::query::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::api::rest::types::Where;
-use crate::api::rest::types::replacing;
+use crate::api::rest::types::{Where, replacing};
 use crate::api::rest::{
     Api, Call, Editable, Edits, Json, Kind, Metadata, Org, Path, Problem, Update, Valid, Written,
 };

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use bailiwick_admin::results::directories::DirectoryLink;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
-use bailiwick_policy::command::{Assign, Command, Extended, Reference, Verb};
+use bailiwick_policy::command::{Assign, Command, Reference, Verb};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::{ControlId, ObjectId, OrgCode, UserGroupId};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::ControlGrant;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -273,5 +274,6 @@ impl Assignments for GroupSets {
 }
 
 fn assign_sets(org: &OrgCode, group: Reference, verb: Verb, sets: Vec<Assign>) -> Command {
-    Extended::AssignGroupSets(AssignGroupSets { group, verb, sets }).into_command(org)
+    Mutation::AssignGroupSets { org: org.clone(), request: AssignGroupSets { group, verb, sets } }
+        .into_command()
 }

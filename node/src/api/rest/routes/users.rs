@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use bailiwick_admin::results::directories::DirectoryLink;
 use bailiwick_admin::results::people::TemporaryPlaceRecord;
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
-use bailiwick_policy::command::{Command, Extended, Field, PutMode, UserRow};
+use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::{ExternalId, ObjectId, OrgCode, UserId};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{self, Profile, UserMore};
 use bailiwick_policy::place::{self, Place};
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::temporary_places::{TemporaryPlace, permanent};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -57,7 +58,10 @@ async fn erase(
     Path(path): Path<UserPath>,
     write: Write,
 ) -> Result<Written<ChangeResult>, Problem> {
-    Ok(write.submit(Extended::EraseUser { id: path.id.0 }.into_command(&org)).await?.result())
+    Ok(write
+        .submit(Mutation::EraseUser { org: org.clone(), id: path.id.0 }.into_command())
+        .await?
+        .result())
 }
 
 pub struct Users;

@@ -1,10 +1,11 @@
 //! Changes of groups, including those that take several batches.
 
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentValue};
-use bailiwick_policy::command::{Command, Compound, PutMode};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::directory::Link;
 use bailiwick_policy::limits::MEMBERS_MAX;
 use bailiwick_policy::object::UserType;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use serde_json::{Value, json};
 
 use super::{Node, id, sorted, user_id, user_row};

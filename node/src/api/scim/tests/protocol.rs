@@ -3,9 +3,10 @@
 use axum::body::Body;
 use axum::http::Request;
 use bailiwick_pdp::admission::Quotas;
-use bailiwick_policy::attachment::{AttachmentEdit, AttachmentKind};
-use bailiwick_policy::command::{Command, Compound};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind};
 use serde_json::json;
 use tower::ServiceExt;
 

@@ -5,13 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bailiwick_admin::directories::{DirectoryRef, LINK_COLUMNS, NewLink, read_links};
-use bailiwick_policy::attachment::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::object::{Audience, User, UserType};
 use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 
 use super::{existing, read_attachments};
 use crate::api::Api;

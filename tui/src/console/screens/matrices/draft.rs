@@ -10,9 +10,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_policy::object::{Object, UserType};
+use bailiwick_policy::object::UserType;
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::report::matrix::MatrixKind;
+use bailiwick_policy::stored::Stored;
 
 use super::describe;
 use super::grants::{self, CellEdit, Entry};
@@ -44,9 +45,9 @@ impl CellId {
 pub struct Draft {
     cells: BTreeMap<CellId, CellEdit>,
     /// The edited objects and the signed-in user, as they were last read.
-    objects: BTreeMap<ObjectId, Object>,
+    objects: BTreeMap<ObjectId, Stored>,
     /// The same objects, as they were first read.
-    originals: BTreeMap<ObjectId, Object>,
+    originals: BTreeMap<ObjectId, Stored>,
     /// Whether the signed-in user's own record could not be read.
     is_user_hidden: bool,
     /// The pending changes, each with the cells that it contains.
@@ -81,7 +82,7 @@ impl Draft {
     }
 
     /// Stores an object, unless a later version is known.
-    fn learn(&mut self, object: &Object) {
+    fn learn(&mut self, object: &Stored) {
         let known = self.objects.get(&object.id()).map(|known| known.meta().revision);
         if known < Some(object.meta().revision) {
             self.originals.entry(object.id()).or_insert_with(|| object.clone());
@@ -133,7 +134,8 @@ impl Draft {
         for (id, cells) in by_object {
             let object = self.objects.get(id)?;
             let after = grants::edited(object, &cells);
-            changes.push(Change { before: Some(object.clone()), after: Some(after?) });
+            changes
+                .push(Change { before: Some(object.clone().into()), after: Some(after?.into()) });
             if grants::fit_one_command(object, &cells) {
                 parts.push((object, cells));
             } else {
@@ -232,7 +234,7 @@ fn own_user(model: &Model) -> Option<ObjectId> {
 
 fn may_apply(model: &Model) -> bool {
     match own_user(model).and_then(|id| model.matrices.draft.objects.get(&id)) {
-        Some(Object::User(user)) => user.user_type == UserType::Owner,
+        Some(Stored::User(user)) => user.user_type == UserType::Owner,
         _ => model.who.as_ref().is_some_and(|who| who.kind == "operator"),
     }
 }
@@ -332,7 +334,14 @@ fn learn_from_previews(model: &mut Model) {
     let mut read = Vec::new();
     for staged in pending(model) {
         if let Phase::Previewed(previewed) = &staged.phase {
-            read.extend(previewed.reply.changes.iter().filter_map(|change| change.before.clone()));
+            read.extend(
+                previewed
+                    .reply
+                    .changes
+                    .iter()
+                    .filter_map(|change| change.before.clone())
+                    .map(Stored::from),
+            );
         }
     }
     for object in &read {

@@ -4,10 +4,11 @@
 use bailiwick_policy::access::{Grant, Levels};
 use bailiwick_policy::command::{Assign, Reference, Verb};
 use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::object::{ControlGrant, Object, RoleGrant, SetGrant, User};
+use bailiwick_policy::object::{ControlGrant, RoleGrant, SetGrant, User};
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::matrix::{Heading, HeadingKind, MatrixKind, NamedPlace};
+use bailiwick_policy::stored::Stored;
 
 use super::describe;
 use super::draft::CellId;
@@ -49,32 +50,32 @@ pub fn column_object(org: &OrgCode, column: &Heading) -> Option<ObjectId> {
 }
 
 /// The value that an object stores for a cell.
-pub fn stored_value(object: &Object, (id, edit): Entry<'_>) -> Option<u8> {
+pub fn stored_value(object: &Stored, (id, edit): Entry<'_>) -> Option<u8> {
     let row = id.row.as_str();
     Some(match object {
-        Object::Group(group) => group.levels(&row.parse().ok()?, id.kind.class()?).bits(),
-        Object::Set(set) => {
+        Stored::Group(group) => group.levels(&row.parse().ok()?, id.kind.class()?).bits(),
+        Stored::Set(set) => {
             let grant = set.grants.iter().find(|grant| grant.module.as_str() == row);
             grant.map_or(0, |grant| grant.actions.bits())
         }
-        Object::Control(control) => control.scopes.iter().any(|held| held.as_str() == row).into(),
-        Object::Role(role) => role.rights.iter().any(|held| held.as_str() == row).into(),
-        Object::User(user) => {
+        Stored::Control(control) => control.scopes.iter().any(|held| held.as_str() == row).into(),
+        Stored::Role(role) => role.rights.iter().any(|held| held.as_str() == row).into(),
+        Stored::User(user) => {
             let is_there = |grant: &SetGrant| {
                 edit.place.as_ref().is_none_or(|named| grant.places.contains(&named.place))
             };
             user.more().sets.iter().any(|held| held.set.as_str() == row && is_there(held)).into()
         }
-        Object::UserGroup(group) => {
+        Stored::UserGroup(group) => {
             group.controls.iter().any(|held| held.control.as_str() == row).into()
         }
-        Object::Application(app) => app.roles.iter().any(|held| held.role.as_str() == row).into(),
+        Stored::Application(app) => app.roles.iter().any(|held| held.role.as_str() == row).into(),
         _ => return None,
     })
 }
 
 /// Returns an object with its staged cells changed, and everything else as it was.
-pub fn edited(object: &Object, cells: &[Entry<'_>]) -> Option<Object> {
+pub fn edited(object: &Stored, cells: &[Entry<'_>]) -> Option<Stored> {
     let mut object = object.clone();
     for cell in cells {
         apply(&mut object, *cell)?;
@@ -82,40 +83,40 @@ pub fn edited(object: &Object, cells: &[Entry<'_>]) -> Option<Object> {
     Some(object)
 }
 
-fn apply(object: &mut Object, (id, edit): Entry<'_>) -> Option<()> {
+fn apply(object: &mut Stored, (id, edit): Entry<'_>) -> Option<()> {
     let (row, is_granted) = (id.row.as_str(), edit.to != 0);
     match object {
-        Object::Group(group) => {
+        Stored::Group(group) => {
             let mut grant = level_grant((id, edit))?;
             let present = group.cell(&grant.resource, grant.class);
             grant.narrow = present.and_then(|present| present.narrow.clone());
             let key = |grant: &Grant| (grant.resource.clone(), grant.class);
             replace(&mut Arc::make_mut(group).grants, grant, is_granted, key);
         }
-        Object::Set(set) => {
+        Stored::Set(set) => {
             let key = |grant: &ModuleGrant| grant.module.clone();
             replace(&mut Arc::make_mut(set).grants, module_grant((id, edit))?, is_granted, key);
         }
-        Object::Control(control) => {
+        Stored::Control(control) => {
             replace(&mut Arc::make_mut(control).scopes, row.parse().ok()?, is_granted, Clone::clone)
         }
-        Object::Role(role) => {
+        Stored::Role(role) => {
             replace(&mut Arc::make_mut(role).rights, row.parse().ok()?, is_granted, Clone::clone)
         }
-        Object::UserGroup(group) => {
+        Stored::UserGroup(group) => {
             let control = row.parse().ok()?;
             let grant = ControlGrant { control, places: Vec::new(), bounds: Bounds::ALWAYS };
             let key = |grant: &ControlGrant| grant.control.clone();
             replace(&mut Arc::make_mut(group).controls, grant, is_granted, key);
         }
-        Object::Application(application) => {
+        Stored::Application(application) => {
             let application = Arc::make_mut(application);
             let grant = RoleGrant { role: row.parse().ok()?, bounds: Bounds::ALWAYS };
             replace(&mut application.roles, grant, is_granted, |grant| grant.role.clone());
             // Any assignment removes the inert roles (APP-15).
             application.inert_roles = Arc::default();
         }
-        Object::User(user) => *user = Arc::new(with_set(user, (id, edit))?),
+        Stored::User(user) => *user = Arc::new(with_set(user, (id, edit))?),
         _ => return None,
     }
     Some(())
@@ -168,9 +169,9 @@ fn module_grant((id, edit): Entry<'_>) -> Option<ModuleGrant> {
 
 /// Whether one command can change these cells of an object. Assignments are either added or
 /// removed: replacing them all would also replace those that the user may not see.
-pub fn fit_one_command(object: &Object, cells: &[Entry<'_>]) -> bool {
+pub fn fit_one_command(object: &Stored, cells: &[Entry<'_>]) -> bool {
     let has_assignments =
-        matches!(object, Object::User(_) | Object::UserGroup(_) | Object::Application(_));
+        matches!(object, Stored::User(_) | Stored::UserGroup(_) | Stored::Application(_));
     !has_assignments || verb(cells) != Verb::Set
 }
 
@@ -183,20 +184,20 @@ fn verb(cells: &[Entry<'_>]) -> Verb {
 }
 
 /// The command that changes cells of one object. The cells must [`fit_one_command`].
-pub fn command(object: &Object, cells: &[Entry<'_>]) -> Option<Command> {
+pub fn command(object: &Stored, cells: &[Entry<'_>]) -> Option<Command> {
     let (org, verb, name, description) = (object.org()?.clone(), verb(cells), None, None);
     let rows = || cells.iter().map(|(id, _)| id.row.as_str());
     Some(match edited(object, cells)? {
-        Object::Group(group) => {
+        Stored::Group(group) => {
             let cells = cells.iter().copied().map(level_grant).collect::<Option<_>>()?;
             let group = group.id.clone().into();
             Command::EditGroup { org, group, name, description, cells, widen: Vec::new() }
         }
-        Object::Set(set) => {
+        Stored::Set(set) => {
             let grants = cells.iter().copied().map(module_grant).collect::<Option<_>>()?;
             Command::EditSet { org, set: set.id.as_str().into(), name, description, grants }
         }
-        Object::Control(control) => {
+        Stored::Control(control) => {
             let scopes = match verb {
                 Verb::Set => control.scopes.to_vec(),
                 Verb::Add | Verb::Remove => {
@@ -206,7 +207,7 @@ pub fn command(object: &Object, cells: &[Entry<'_>]) -> Option<Command> {
             let control = Reference::from(control.id.as_str());
             Command::EditControl { org, control, name, description, verb, scopes, audience: None }
         }
-        Object::Role(role) => {
+        Stored::Role(role) => {
             let rights = match verb {
                 Verb::Set => role.rights.to_vec(),
                 Verb::Add | Verb::Remove => {
@@ -222,7 +223,7 @@ pub fn command(object: &Object, cells: &[Entry<'_>]) -> Option<Command> {
                 rights,
             }
         }
-        Object::User(user) => {
+        Stored::User(user) => {
             let assign = |(id, edit): &Entry<'_>| {
                 let places = if edit.to == 0 { Vec::new() } else { set_places(&user, edit) };
                 Assign::new(id.row.as_str()).at(places)
@@ -230,11 +231,11 @@ pub fn command(object: &Object, cells: &[Entry<'_>]) -> Option<Command> {
             let sets = cells.iter().map(assign).collect();
             Command::AssignSets { org, user: user.id.clone(), verb, sets, permissions: Vec::new() }
         }
-        Object::UserGroup(group) => {
+        Stored::UserGroup(group) => {
             let (group, controls) = (group.id.as_str().into(), rows().map(Assign::new).collect());
             Command::AssignControls { org, group, verb, controls, users: Vec::new() }
         }
-        Object::Application(application) => {
+        Stored::Application(application) => {
             let roles = rows().map(Assign::new).collect();
             Command::AssignRoles { org, application: application.id.clone(), verb, roles }
         }
@@ -243,7 +244,7 @@ pub fn command(object: &Object, cells: &[Entry<'_>]) -> Option<Command> {
 }
 
 /// Describes the edit of one cell.
-pub fn sentence(object: &Object, (id, edit): Entry<'_>) -> String {
+pub fn sentence(object: &Stored, (id, edit): Entry<'_>) -> String {
     use MatrixKind::*;
     let (column, row) = (&edit.column_name, describe::row_name(id.kind, &edit.row_name));
     match (id.kind, edit.to) {
@@ -258,7 +259,7 @@ pub fn sentence(object: &Object, (id, edit): Entry<'_>) -> String {
         (UsersSets, _) => {
             let places = match (&edit.place, object) {
                 (Some(named), _) => vec![named.name.clone()],
-                (None, Object::User(user)) => {
+                (None, Stored::User(user)) => {
                     user.more().places.iter().map(ToString::to_string).collect()
                 }
                 (None, _) => Vec::new(),

@@ -5,19 +5,19 @@ use std::collections::BTreeMap;
 use bailiwick_admin::action_table::format_condition;
 use bailiwick_admin::results::attachments::ActionTableRecord;
 use bailiwick_policy::access::{Class, Grant, Levels};
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{ResourceId, ScopeId, Tick};
 use bailiwick_policy::object::{
-    Application, Credential, CredentialKind, Group, Meta, PermissionSet, RoleGrant, Store, User,
-    UserGroup, UserType,
+    Application, Credential, Group, Meta, PermissionSet, RoleGrant, Store, User, UserGroup,
+    UserType,
 };
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::Via;
 
 use super::card::Card;
-use super::group_sets;
 use super::styled::{self, Spans};
-use super::{attached, directory};
+use super::{attached, directory, group_sets};
 use crate::console::screens::access_groups::default_word;
 use crate::console::screens::bundles::is_predefined;
 use crate::console::screens::prelude::*;
@@ -389,15 +389,15 @@ fn add_set(card: &mut Card<'_>, model: &Model, set: &PermissionSet, users: u64) 
 
 fn add_credential(card: &mut Card<'_>, credential: &Credential) {
     card.section("Credential");
-    let holder = match &credential.kind {
-        CredentialKind::Operator => "a platform operator".to_owned(),
-        CredentialKind::User { user, .. } => format!("user {user}"),
-        CredentialKind::EnforcementPoint { .. } => "an enforcement point".to_owned(),
-        CredentialKind::Application { application, .. } => match credential.kind.role() {
-            Some(role) => format!("a program that can only {}", role.task()),
-            None => format!("application {application}"),
-        },
-        CredentialKind::Invitation { user, .. } => format!("user {user} (invitation)"),
+    let holder = match Principal::from(&credential.kind) {
+        Principal::Operator => "a platform operator".to_owned(),
+        Principal::User { user, .. } => format!("user {user}"),
+        Principal::EnforcementPoint { .. } => "an enforcement point".to_owned(),
+        Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
+            format!("application {id}")
+        }
+        Principal::Platform(role) => format!("a program that can only {}", role.task()),
+        Principal::Invitation { user, .. } => format!("user {user} (invitation)"),
     };
     card.fact("Held by", holder);
     card.optional("Organisation", credential.kind.org());

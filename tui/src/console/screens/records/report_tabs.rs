@@ -1,8 +1,8 @@
 //! The tabs that show a report about a record as a table: Usage, History and Managers.
 
-use bailiwick_policy::attachment::AttachmentKind;
+use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::outcome::Change;
-use bailiwick_policy::report::attachments::changed_object;
+use bailiwick_policy::stored::AttachmentKind;
 use bailiwick_rpc::api::{
     AbleRow, AuditEntry, AuditQuery, CheckContext, HistoryEvent, UsageReply, UsageRequest,
     UsageRow, WhoCanRequest,
@@ -224,14 +224,18 @@ fn describe_change(model: &Model, entry: &AuditEntry) -> String {
             lines.iter().skip(1).map(|line| line.trim()).collect::<Vec<_>>().join("; ")
         }
     };
-    let own = entry.changes.iter().filter(|change| changed_object(change) == object);
+    let own = entry.changes.iter().filter(|change| change.id().map(ObjectId::subject) == object);
     // A link that comes and goes with its target says nothing new.
     let is_created_or_deleted = entry
         .changes
         .iter()
         .any(|change| change.id() == object && (change.before.is_none() || change.after.is_none()));
-    let is_link =
-        |change: &Change| matches!(change.as_attachment(), Some((AttachmentKind::Link, _)));
+    let is_link = |change: &Change| {
+        matches!(
+            change.id().map(|id| id.classify()),
+            Some(IdKind::Attachment(AttachmentKind::Link, _))
+        )
+    };
     let own = own.filter(|change| !(is_created_or_deleted && is_link(change)));
     let parts: Vec<String> = own.map(describe).collect();
     if parts.is_empty() {

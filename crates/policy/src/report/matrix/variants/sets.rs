@@ -2,8 +2,7 @@
 
 use crate::model::ids::SetId;
 use crate::model::permission::{Actions, ModuleGrant};
-use crate::model::platform::Module;
-use crate::model::platform::Platform;
+use crate::model::platform::{Module, Platform};
 use crate::model::state::OrgState;
 use crate::report::matrix::grants::Grants;
 use crate::report::matrix::scene::Scene;

@@ -5,7 +5,8 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bailiwick_pdp::StateSource;
-use bailiwick_policy::command::{Command, Compound, Extended};
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, Extended};
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_rpc::api::{ApiError, SubmitReply, encode_command};
 use serde::Deserialize;

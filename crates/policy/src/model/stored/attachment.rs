@@ -1,28 +1,23 @@
 //! Attachments: data that belongs to an object, but is stored beside it, because the object's type
-//! is released and cannot gain a field.
-//!
-//! An attachment is encoded as a [`Retired`] record, which released clients ignore. Its `what` is
-//! `attachment:KIND:TARGET`, a line break, and the value as JSON. The first line is its ID. Storage,
-//! the audit log, undo and proposals therefore handle it like any other object.
+//! is released and cannot gain a field. Storage, the audit log, undo and proposals handle an
+//! attachment like any other object.
 
 use std::fmt;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::model::action_table::ActionTable;
 use crate::model::directory::{Directory, Link};
-pub use crate::model::ids::ExternalId;
-use crate::model::ids::{ATTACHMENT_PREFIX, IssuerId, ObjectId, OrgCode};
+use crate::model::ids::{ExternalId, IssuerId, ObjectId, OrgCode, UserGroupId, UserId};
 use crate::model::issuer::{IssuerOptions, IssuerOptionsEdit, OptionsByIssuer};
 use crate::model::labels::{LabelEdits, Labels};
-use crate::model::object::{Meta, Object, Retired, SetGrant};
-use crate::model::outcome::Change;
+use crate::model::object::{Meta, SetGrant};
 use crate::model::sign_in::SignInRecord;
 use crate::model::temporary_places::TemporaryPlace;
+use crate::model::version::Feature;
 
 /// One kind of additional data about one object.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Attachment {
     pub org: OrgCode,
     /// The object that the attachment belongs to.
@@ -90,7 +85,29 @@ pub enum AttachmentEdit {
     Labels { target: ObjectId, edits: LabelEdits },
 }
 
+/// What an attachment adds to anyone's access. The index, the impact, delegation and time limits
+/// all match on this.
+#[derive(Clone, Copy, Debug)]
+pub enum Grants<'a> {
+    Nothing,
+    GroupSets(&'a UserGroupId, &'a [SetGrant]),
+    TemporaryPlaces(&'a UserId, &'a [TemporaryPlace]),
+}
+
 impl Attachment {
+    pub fn grants(&self) -> Grants<'_> {
+        match (&self.value, &self.target) {
+            (AttachmentValue::PermissionSets(sets), ObjectId::UserGroup(_, group)) => Grants::GroupSets(group, sets),
+            (AttachmentValue::TemporaryPlaces(places), ObjectId::User(_, user)) => Grants::TemporaryPlaces(user, places),
+            (
+                AttachmentValue::ExternalId(_) | AttachmentValue::ServiceAccount | AttachmentValue::ActionTable(_) | AttachmentValue::SearchRight | AttachmentValue::Directory(_) | AttachmentValue::Link(_) | AttachmentValue::IssuerOptions(_) | AttachmentValue::SignIn(_) | AttachmentValue::Labels(_)
+                // These two apply to no other target.
+                | AttachmentValue::PermissionSets(_) | AttachmentValue::TemporaryPlaces(_),
+                _,
+            ) => Grants::Nothing,
+        }
+    }
+
     /// The attachment that stores the options of issuers. Returns `None` if all are the defaults.
     pub fn of_issuer_options(org: &OrgCode, mut all: OptionsByIssuer, meta: Meta) -> Option<Self> {
         all.retain(|_, options| options != IssuerOptions::NONE);
@@ -111,23 +128,6 @@ impl Attachment {
     /// The ID under which the attachment is stored.
     pub fn id(&self) -> ObjectId {
         self.value.kind().id(&self.org, &self.target)
-    }
-
-    /// Encodes the attachment as a stored object.
-    pub fn to_object(&self) -> Object {
-        let value = serde_json::to_string(&self.value).expect("all map keys are strings");
-        let what = format!("{}\n{value}", self.value.kind().key(&self.target)).into();
-        Object::Retired(Arc::new(Retired { org: self.org.clone(), what, meta: self.meta.clone() }))
-    }
-
-    /// Decodes a stored object. Returns `None` unless it is a well-formed attachment.
-    pub fn from_object(object: &Object) -> Option<Self> {
-        let Object::Retired(record) = object else { return None };
-        let (key, value) = record.what.split_once('\n')?;
-        let (kind, target) = parse_key(&record.org, key)?;
-        let value: AttachmentValue = serde_json::from_str(value).ok()?;
-        let (org, meta) = (record.org.clone(), record.meta.clone());
-        (value.kind() == kind).then_some(Self { org, target, value, meta })
     }
 }
 
@@ -151,7 +151,7 @@ impl AttachmentValue {
 
 impl AttachmentKind {
     /// All kinds, in ascending order.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: &'static [Self] = &[
         Self::ExternalId,
         Self::ServiceAccount,
         Self::ActionTable,
@@ -197,13 +197,24 @@ impl AttachmentKind {
         }
     }
 
-    /// The ID of a target's attachment of this kind.
-    pub fn id(self, org: &OrgCode, target: &ObjectId) -> ObjectId {
-        ObjectId::Retired(org.clone(), self.key(target).into())
-    }
-
-    fn key(self, target: &ObjectId) -> String {
-        format!("{ATTACHMENT_PREFIX}{}:{target}", self.as_str())
+    /// The feature that a cluster must support to store this kind.
+    pub fn feature(self) -> Feature {
+        match self {
+            Self::ExternalId => Feature::v2("an external ID", "omit it"),
+            Self::ServiceAccount => Feature::v2("a service account", "omit it"),
+            Self::ActionTable => Feature::v2("an action table", "omit it"),
+            Self::SearchRight => Feature::v2("a search right", "omit it"),
+            Self::Directory | Self::Link => {
+                Feature::v2("a directory", "import the users from a file")
+            }
+            Self::IssuerOptions => Feature::v2("an issuer option", "omit it"),
+            Self::SignIn => Feature::v2("single sign-on", "use an invitation"),
+            Self::PermissionSets => Feature::v2("a user group with permission sets", "omit them"),
+            Self::Labels => Feature::v2("a label", "omit it"),
+            Self::TemporaryPlaces => {
+                Feature::v2("widening a user's places", "edit the user's places")
+            }
+        }
     }
 }
 
@@ -241,123 +252,6 @@ impl AttachmentEdit {
             Self::Clear { kind, .. } => *kind,
             Self::Issuer { .. } => AttachmentKind::IssuerOptions,
             Self::Labels { .. } => AttachmentKind::Labels,
-        }
-    }
-}
-
-impl ObjectId {
-    /// The kind and the target, if this is the ID of an attachment.
-    pub fn as_attachment(&self) -> Option<(AttachmentKind, Self)> {
-        let Self::Retired(org, key) = self else { return None };
-        parse_key(org, key)
-    }
-}
-
-impl Change {
-    /// The kind and the target, if this changes an attachment.
-    pub fn as_attachment(&self) -> Option<(AttachmentKind, ObjectId)> {
-        match self.after.as_ref().or(self.before.as_ref())? {
-            object @ Object::Retired(_) => object.id().as_attachment(),
-            _other => None,
-        }
-    }
-}
-
-fn parse_key(org: &OrgCode, key: &str) -> Option<(AttachmentKind, ObjectId)> {
-    let (kind, target) = key.strip_prefix(ATTACHMENT_PREFIX)?.split_once(':')?;
-    let kind = AttachmentKind::ALL.into_iter().find(|known| known.as_str() == kind)?;
-    let target = match target.split_once(':')? {
-        ("user", id) => ObjectId::User(org.clone(), id.parse().ok()?),
-        ("user-group", id) => ObjectId::UserGroup(org.clone(), id.parse().ok()?),
-        ("application", id) => ObjectId::Application(org.clone(), id.parse().ok()?),
-        ("store", id) => ObjectId::Store(org.clone(), id.parse().ok()?),
-        ("entity", id) => ObjectId::Entity(org.clone(), id.parse().ok()?),
-        ("credential", id) => ObjectId::Credential(id.parse().ok()?),
-        ("settings", id) if id == org.as_str() => ObjectId::Settings(org.clone()),
-        _other => return None,
-    };
-    kind.applies_to(&target).then_some((kind, target))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn record(what: &str) -> Object {
-        let org = "acme".parse().unwrap();
-        Object::Retired(Arc::new(Retired { org, what: what.into(), meta: Meta::default() }))
-    }
-
-    #[test]
-    fn stored_forms_never_change() {
-        for (id, value) in [
-            ("attachment:external-id:user:ann", r#"{"external_id":"a:b \"c\""}"#),
-            ("attachment:external-id:application:erp", r#"{"external_id":"7"}"#),
-            ("attachment:service-account:user:ci", r#""service_account""#),
-            ("attachment:labels:store:s1", r#"{"labels":{"state":"MA","zip":"02134"}}"#),
-            ("attachment:search-right:credential:gate", r#""search_right""#),
-            ("attachment:directory:application:okta", r#"{"directory":{"places":["zone:north"]}}"#),
-            ("attachment:link:user-group:north", r#"{"link":{"directory":"okta"}}"#),
-            (
-                "attachment:permission-sets:user-group:north",
-                concat!(
-                    r#"{"permission_sets":[{"set":"desk","places":["zone:north"],"#,
-                    r#""bounds":{"not_before":null,"not_after":7}}]}"#
-                ),
-            ),
-            (
-                "attachment:temporary-places:user:ann",
-                concat!(
-                    r#"{"temporary_places":[{"place":"zone:north","source":{"set":"desk"},"#,
-                    r#""bounds":{"not_before":null,"not_after":7}}]}"#
-                ),
-            ),
-            (
-                "attachment:link:user:ann",
-                concat!(
-                    r#"{"link":{"directory":"okta","user_name":"Ann","external_id":"00u1","#,
-                    r#""name_derived":true,"deactivated":true,"suspended":true}}"#
-                ),
-            ),
-            (
-                "attachment:issuer-options:settings:acme",
-                concat!(
-                    r#"{"issuer_options":{"a":{"email_verification":"required","sign_in":"#,
-                    r#"{"client-id":"cli","scopes":["openid"]}},"#,
-                    r#""b":{"email_verification":"assumed","audience_claim":"client_id"}}}"#
-                ),
-            ),
-            (
-                "attachment:sign-in:credential:sso-1",
-                r#"{"sign_in":{"issuer":"a","iss":"i","client_id":"c","issued_at":5,"since":7}}"#,
-            ),
-            (
-                "attachment:action-table:entity:todo",
-                concat!(
-                    r#"{"action_table":{"creator_property":"ownerID","rows":["#,
-                    r#"{"action":"a","when":{"of":"action","property":"p","equals":true},"#,
-                    r#""scopes":["x.y"]},{"action":"a","scopes":["x.z"]}]}}"#
-                ),
-            ),
-        ] {
-            let stored = record(&format!("{id}\n{value}"));
-            let attachment = Attachment::from_object(&stored).expect(id);
-            assert_eq!(attachment.to_object(), stored);
-            assert_eq!((stored.id(), stored.id().to_string()), (attachment.id(), id.to_owned()));
-        }
-    }
-
-    #[test]
-    fn other_records_are_not_attachments() {
-        for what in [
-            "user:ann",
-            "attachment:external-id:user:ann",
-            "attachment:external-id:user:ann\n\"service_account\"",
-            "attachment:service-account:entity:todo\n\"service_account\"",
-            "attachment:external-id:user:ann\n{\"external_id\":\"\"}",
-            "attachment:other:user:ann\n\"other\"",
-        ] {
-            assert_eq!(Attachment::from_object(&record(what)), None, "{what}");
         }
     }
 }

@@ -1,19 +1,21 @@
-//! Redacts the commands that proposals store, and records.
+//! Redacts the commands that proposals and schedules store. Every node must produce the same bytes,
+//! so this edits the encoding, and rewrites only the wrappers in which something changes.
 
 use std::sync::Arc;
 
-use super::redactor::{Redactor, erased_name};
-use crate::model::attachment::AttachmentEdit;
-use crate::model::command::{Command, Compound, Extended, Field, UserRow};
-use crate::model::record::RecordValue;
-use crate::model::review::{ReviewCommand, ReviewedUser};
+use super::commands::{Compound, EXTENDED, Wrapped, unwrap_compound, unwrap_leniently, wrap};
+use super::objects;
+use crate::model::command::{Command, Field, UserRow};
+use crate::model::erasure::{Redactor, erased_name};
+use crate::model::review::ReviewCommand;
 use crate::model::schedule::ScheduleCommand;
+use crate::model::stored::AttachmentEdit;
 use crate::model::temporary_places::Widening;
 
 impl Redactor {
     /// Redacts a command about the user's organisation.
-    pub(super) fn command(&self, command: &mut Command) {
-        if let Some(mut compound) = command.as_compound() {
+    pub(in crate::model) fn command(&self, command: &mut Command) {
+        if let Some(mut compound) = unwrap_compound(command) {
             let original = compound.clone();
             self.compound(&mut compound);
             if compound != original {
@@ -21,25 +23,25 @@ impl Redactor {
             }
             return;
         }
-        if let Some(mut extended) = command.as_extended() {
+        if let Some(mut extended) = unwrap_leniently::<Wrapped>(command, EXTENDED) {
             let original = extended.clone();
             match &mut extended {
-                Extended::EraseUser { id } => self.user_id(id),
-                Extended::Widen(Widening::Sets { user, .. } | Widening::Roles { user, .. }) => {
+                Wrapped::EraseUser { id } => self.user_id(id),
+                Wrapped::Widen(Widening::Sets { user, .. } | Widening::Roles { user, .. }) => {
                     self.user_id(user)
                 }
-                Extended::SetUsersActive { users, .. }
-                | Extended::Widen(Widening::Members { users, .. }) => {
+                Wrapped::SetUsersActive { users, .. }
+                | Wrapped::Widen(Widening::Members { users, .. }) => {
                     users.iter_mut().for_each(|user| self.user_id(user))
                 }
-                Extended::Schedule(ScheduleCommand::Create(new)) => self.command(&mut new.command),
-                Extended::Schedule(_) => {}
-                Extended::Review(command) => self.review_command(command),
+                Wrapped::Schedule(ScheduleCommand::Create(new)) => self.command(&mut new.command),
+                Wrapped::Schedule(_) => {}
+                Wrapped::Review(command) => self.review_command(command),
                 // These name no user, or cannot be proposed.
-                Extended::AssignGroupSets(_) | Extended::Provision(_) | Extended::SignIn(_) => {}
+                Wrapped::AssignGroupSets(_) | Wrapped::Provision(_) | Wrapped::SignIn(_) => {}
             }
             if extended != original {
-                *command = extended.into_command(self.org());
+                *command = wrap(self.org(), EXTENDED, &extended);
             }
             return;
         }
@@ -48,7 +50,9 @@ impl Redactor {
             | Command::Resume { target }
             | Command::Remove { target, .. } => self.id(target),
             Command::Apply { changes, .. } | Command::Revert { changes, .. } => {
-                self.changes(changes);
+                let mut deltas = objects::deltas(changes);
+                self.changes(&mut deltas);
+                *changes = objects::changes(deltas);
             }
             Command::PutUsers { rows, .. } => rows.iter_mut().for_each(|row| self.user_row(row)),
             Command::AssignMembers { users, .. } | Command::AssignControls { users, .. } => {
@@ -85,20 +89,6 @@ impl Redactor {
         }
     }
 
-    pub(super) fn record(&self, value: &mut RecordValue) {
-        match value {
-            RecordValue::Review(review) => self.description(&mut review.name),
-            RecordValue::ReviewedUser(user) => self.reviewed_user(user),
-            RecordValue::Schedule(schedule) => {
-                self.credential_id(&mut schedule.credential);
-                schedule.user.iter_mut().for_each(|user| self.user_id(user));
-                schedule.reason.iter_mut().for_each(|reason| self.text(reason));
-                schedule.failure.iter_mut().for_each(|failure| self.text(&mut failure.message));
-                self.command(Arc::make_mut(&mut schedule.command));
-            }
-        }
-    }
-
     fn review_command(&self, command: &mut ReviewCommand) {
         match command {
             ReviewCommand::Decide { rights, comment, .. } => {
@@ -114,17 +104,6 @@ impl Redactor {
                 *name = text.parse().unwrap_or_else(|_| erased_name());
             }
             ReviewCommand::Create { name: None, .. } | ReviewCommand::Delete { .. } => {}
-        }
-    }
-
-    fn reviewed_user(&self, record: &mut ReviewedUser) {
-        if self.is_user(self.org(), &record.user) {
-            self.user_id(&mut record.user);
-            record.name = erased_name().as_str().into();
-        }
-        for decision in record.rights.iter_mut().filter_map(|right| right.decision.as_mut()) {
-            self.author(&mut decision.by);
-            decision.comment.iter_mut().for_each(|comment| self.text(comment));
         }
     }
 

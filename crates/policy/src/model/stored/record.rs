@@ -1,19 +1,17 @@
 //! Records: workflow data, such as scheduled changes, that belongs to no other object.
 //!
-//! Like an attachment, a record is encoded as a [`Retired`] object. Its `what` is `record:KIND:ID`,
-//! a line break, and the value as JSON. Unlike an attachment, it is not policy: only its own
-//! commands change it, and undo and policy files leave it alone.
+//! Unlike an attachment, a record is not policy: only its own commands change it, and undo and
+//! policy files leave it alone.
 
 use std::fmt;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::ids::{ObjectId, OrgCode, RECORD_PREFIX, ReviewId, UserId};
-use crate::model::object::{Meta, Object, Retired};
-use crate::model::outcome::Change;
+use crate::model::ids::{OrgCode, ReviewId, UserId};
+use crate::model::object::Meta;
 use crate::model::review::{Review, ReviewedUser};
 use crate::model::schedule::{Schedule, ScheduleId};
+use crate::model::version::Feature;
 
 /// One item of workflow data.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -42,22 +40,6 @@ pub enum RecordId {
 }
 
 impl Record {
-    /// Encodes the record as a stored object.
-    pub fn to_object(&self) -> Object {
-        let value = serde_json::to_string(&self.value).expect("all map keys are strings");
-        let what = format!("{RECORD_PREFIX}{}\n{value}", self.value.id()).into();
-        Object::Retired(Arc::new(Retired { org: self.org.clone(), what, meta: self.meta.clone() }))
-    }
-
-    /// Decodes a stored object. Returns `None` unless it is a well-formed record.
-    pub fn from_object(object: &Object) -> Option<Self> {
-        let Object::Retired(stored) = object else { return None };
-        let (key, value) = stored.what.strip_prefix(RECORD_PREFIX)?.split_once('\n')?;
-        let value: RecordValue = serde_json::from_str(value).ok()?;
-        let (org, meta) = (stored.org.clone(), stored.meta.clone());
-        (RecordId::parse(key)? == value.id()).then_some(Self { org, value, meta })
-    }
-
     pub fn as_schedule(&self) -> Option<&Schedule> {
         match &self.value {
             RecordValue::Schedule(schedule) => Some(schedule),
@@ -72,6 +54,14 @@ impl RecordValue {
             Self::Schedule(schedule) => RecordId::Schedule(schedule.id),
             Self::Review(review) => RecordId::Review(review.id.clone()),
             Self::ReviewedUser(it) => RecordId::ReviewedUser(it.review.clone(), it.user.clone()),
+        }
+    }
+
+    /// The feature that a cluster must support to store this record.
+    pub fn feature(&self) -> Feature {
+        match self {
+            Self::Schedule(_) => Feature::SCHEDULES,
+            Self::Review(_) | Self::ReviewedUser(_) => Feature::REVIEWS,
         }
     }
 }
@@ -97,11 +87,6 @@ impl RecordId {
             Self::ReviewedUser(..) => "review-user",
         }
     }
-
-    /// The ID under which the record is stored.
-    pub fn object_id(&self, org: &OrgCode) -> ObjectId {
-        ObjectId::Retired(org.clone(), format!("{RECORD_PREFIX}{self}").into())
-    }
 }
 
 impl fmt::Display for RecordId {
@@ -111,27 +96,5 @@ impl fmt::Display for RecordId {
             Self::Review(id) => write!(f, "{}:{id}", self.kind()),
             Self::ReviewedUser(review, user) => write!(f, "{}:{review}/{user}", self.kind()),
         }
-    }
-}
-
-impl ObjectId {
-    /// The record's ID, if this identifies a record.
-    pub fn as_record(&self) -> Option<RecordId> {
-        let Self::Retired(_, key) = self else { return None };
-        RecordId::parse(key.strip_prefix(RECORD_PREFIX)?)
-    }
-}
-
-impl Object {
-    /// Whether this claims to be a record, even if it is malformed.
-    pub fn is_record(&self) -> bool {
-        matches!(self, Self::Retired(stored) if stored.what.starts_with(RECORD_PREFIX))
-    }
-}
-
-impl Change {
-    /// Whether this changes a record.
-    pub fn is_record(&self) -> bool {
-        self.before.iter().chain(&self.after).any(Object::is_record)
     }
 }

@@ -1,0 +1,132 @@
+//! The IDs of tombstones, attachments, records and erasure markers, which are all an
+//! [`ObjectId::Retired`]. Its text is `KIND:ID`, `attachment:KIND:TARGET`, `record:KIND:ID` or
+//! `erasure:PSEUDONYM`.
+
+use std::fmt;
+use std::sync::Arc;
+
+use crate::model::ids::{ObjectId, OrgCode, UserId};
+use crate::model::object::Retired;
+use crate::model::stored::{AttachmentKind, ErasureMarker, RecordId};
+
+pub(super) const ATTACHMENT: &str = "attachment:";
+pub(super) const RECORD: &str = "record:";
+pub(super) const ERASURE: &str = "erasure:";
+
+/// What an [`ObjectId`] identifies.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum IdKind {
+    /// The object that the ID's variant names.
+    Object,
+    /// The tombstone of the object that was displayed as this text.
+    Tombstone(Arc<str>),
+    /// The attachment of this kind and target.
+    Attachment(AttachmentKind, ObjectId),
+    Record(RecordId),
+    /// The marker of the erasure with this pseudonym.
+    Erasure(UserId),
+}
+
+impl ObjectId {
+    #[doc(hidden)]
+    pub fn classify(&self) -> IdKind {
+        let Self::Retired(org, text) = self else { return IdKind::Object };
+        let attachment = || parse_attachment(org, text.strip_prefix(ATTACHMENT)?);
+        let record = || RecordId::parse(text.strip_prefix(RECORD)?).map(IdKind::Record);
+        let erasure = || text.strip_prefix(ERASURE)?.parse().ok().map(IdKind::Erasure);
+        attachment()
+            .or_else(record)
+            .or_else(erasure)
+            .unwrap_or_else(|| IdKind::Tombstone(text.clone()))
+    }
+
+    /// The target, if this is the ID of an attachment, or else the ID itself.
+    #[doc(hidden)]
+    pub fn subject(self) -> Self {
+        if let IdKind::Attachment(_, target) = self.classify() { target } else { self }
+    }
+
+    /// Implements [`Self::kind`]. An attachment from a newer node is still called one.
+    pub(in crate::model) fn encoded_kind(&self) -> &'static str {
+        match (self, self.classify()) {
+            (Self::Retired(_, text), _) if text.starts_with(ATTACHMENT) => "attachment",
+            (_, IdKind::Record(id)) => id.kind(),
+            _ => "retired",
+        }
+    }
+
+    /// Implements `Display`.
+    pub(in crate::model) fn fmt_encoded(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self::Retired(_, text) = self else { return Ok(()) };
+        match self.classify() {
+            IdKind::Record(id) => write!(f, "{id}"),
+            _ if text.starts_with(ATTACHMENT) => f.write_str(text),
+            _ => write!(f, "retired:{text}"),
+        }
+    }
+}
+
+impl AttachmentKind {
+    /// The ID of a target's attachment of this kind.
+    pub fn id(self, org: &OrgCode, target: &ObjectId) -> ObjectId {
+        ObjectId::Retired(org.clone(), self.key(target).into())
+    }
+
+    pub(super) fn key(self, target: &ObjectId) -> String {
+        format!("{ATTACHMENT}{}:{target}", self.as_str())
+    }
+}
+
+impl RecordId {
+    /// The ID under which the record is stored.
+    pub fn object_id(&self, org: &OrgCode) -> ObjectId {
+        ObjectId::Retired(org.clone(), self.key().into())
+    }
+
+    pub(super) fn key(&self) -> String {
+        format!("{RECORD}{self}")
+    }
+}
+
+impl ErasureMarker {
+    pub fn id(&self) -> ObjectId {
+        ObjectId::Retired(self.org.clone(), self.key().into())
+    }
+
+    /// The text of the ID.
+    pub fn key(&self) -> String {
+        format!("{ERASURE}{}", self.pseudonym)
+    }
+}
+
+impl Retired {
+    /// The ID is all of `what`, except for the value of an attachment or a record.
+    pub(crate) fn id(&self) -> ObjectId {
+        let text = match self.what.split_once('\n') {
+            Some((key, _)) if key.starts_with(ATTACHMENT) || key.starts_with(RECORD) => key.into(),
+            _ => self.what.clone(),
+        };
+        tombstone_id(&self.org, text)
+    }
+}
+
+/// The ID of the tombstone of the object that was displayed as `what`.
+pub(crate) fn tombstone_id(org: &OrgCode, what: Arc<str>) -> ObjectId {
+    ObjectId::Retired(org.clone(), what)
+}
+
+fn parse_attachment(org: &OrgCode, text: &str) -> Option<IdKind> {
+    let (kind, target) = text.split_once(':')?;
+    let kind = *AttachmentKind::ALL.iter().find(|known| known.as_str() == kind)?;
+    let target = match target.split_once(':')? {
+        ("user", id) => ObjectId::User(org.clone(), id.parse().ok()?),
+        ("user-group", id) => ObjectId::UserGroup(org.clone(), id.parse().ok()?),
+        ("application", id) => ObjectId::Application(org.clone(), id.parse().ok()?),
+        ("store", id) => ObjectId::Store(org.clone(), id.parse().ok()?),
+        ("entity", id) => ObjectId::Entity(org.clone(), id.parse().ok()?),
+        ("credential", id) => ObjectId::Credential(id.parse().ok()?),
+        ("settings", id) if id == org.as_str() => ObjectId::Settings(org.clone()),
+        _other => return None,
+    };
+    kind.applies_to(&target).then_some(IdKind::Attachment(kind, target))
+}

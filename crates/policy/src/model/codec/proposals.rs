@@ -1,0 +1,79 @@
+//! A proposal's patch. Neither `Proposal` nor `Command` can gain a field, so the command becomes an
+//! `Apply` that lists the plain proposal and then the patch. No client can propose that, because
+//! planning rejects an `Apply` that contains a proposal.
+
+use std::sync::Arc;
+
+use super::commands::unwrap_compound;
+use super::credentials::unwrap_expiry;
+use super::objects::{changes, deltas};
+use crate::model::command::Command;
+use crate::model::object::{Object, Proposal};
+use crate::model::outcome::Change;
+use crate::model::stored::Delta;
+
+impl Proposal {
+    /// Returns the proposal for clients: without its patch, and with the hashes of secrets blanked.
+    pub fn shown(&self) -> Self {
+        let mut shown = Self { command: self.requested().clone(), ..self.clone() };
+        blank(Arc::make_mut(&mut shown.command));
+        shown
+    }
+
+    /// The command as the proposer sent it.
+    pub fn requested(&self) -> &Arc<Command> {
+        self.unwrapped().map_or(&self.command, |(plain, _)| &plain.command)
+    }
+
+    pub(crate) fn has_patch(&self) -> bool {
+        self.unwrapped().is_some()
+    }
+
+    /// The changes that the command would have made when it was proposed, if they are stored.
+    pub(crate) fn patch(&self) -> Option<Vec<Delta>> {
+        self.unwrapped().map(|(_, patch)| deltas(patch))
+    }
+
+    /// Stores a patch with the command.
+    pub(crate) fn with_patch(self, patch: Vec<Delta>) -> Self {
+        let mut changes = changes(patch);
+        let plain = Object::Proposal(Arc::new(self.clone()));
+        changes.insert(0, Change { before: None, after: Some(plain) });
+        Self { command: Arc::new(Command::Apply { org: self.org.clone(), changes }), ..self }
+    }
+
+    fn unwrapped(&self) -> Option<(&Self, &[Change])> {
+        let Command::Apply { changes, .. } = &*self.command else { return None };
+        match changes.split_first()? {
+            (Change { after: Some(Object::Proposal(plain)), .. }, patch) => Some((plain, patch)),
+            _ => None,
+        }
+    }
+}
+
+/// Blanks the hash of a command's secret. Policy files and undo entries never contain credentials, so they need no blanking.
+fn blank(command: &mut Command) {
+    if let Some((mut plain, until)) = unwrap_expiry(command) {
+        blank(&mut plain);
+        *command = plain.with_expiry(until);
+        return;
+    }
+    if let Some(mut compound) = unwrap_compound(command) {
+        // Planning has refused nested compound changes, so this recursion is bounded.
+        compound.commands.iter_mut().for_each(blank);
+        *command = compound.into_command();
+        return;
+    }
+    let secret = match command {
+        Command::CreateCredential { secret, .. }
+        | Command::Invite { secret, .. }
+        | Command::RedeemInvitation { secret, .. } => secret,
+        Command::RotateKey { key, .. } | Command::RegisterApplication { key: Some(key), .. } => {
+            &mut key.secret
+        }
+        Command::InitCluster { operator, .. }
+        | Command::RestoreCluster { operator: Some(operator), .. } => operator,
+        _without => return,
+    };
+    *secret = secret.blanked();
+}

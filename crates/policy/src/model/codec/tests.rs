@@ -1,0 +1,318 @@
+//! The stored forms, which must never change, and the round trips through the engine's types.
+
+use std::collections::BTreeSet;
+
+use proptest::prelude::*;
+use proptest::sample::{Index, select};
+
+use super::commands::{COMPOUND, EXTENDED, IDEMPOTENT};
+use super::objects::retired;
+use super::*;
+use crate::model::command::{Command, Idempotency};
+use crate::model::ids::{OrgCode, Tick};
+use crate::model::mutation::Mutation;
+use crate::model::object::{Meta, Object};
+use crate::model::outcome::{Change, RejectionCode};
+use crate::model::schedule::{NewSchedule, ScheduleCommand};
+use crate::model::stored::{AttachmentKind, Stored};
+use crate::model::version::ClusterVersion;
+
+/// The ID and the value of each kind of attachment and record.
+const OBJECTS: &[(&str, &str)] = &[
+    ("attachment:external-id:user:ann", r#"{"external_id":"a:b \"c\""}"#),
+    ("attachment:external-id:application:erp", r#"{"external_id":"7"}"#),
+    ("attachment:service-account:user:ci", r#""service_account""#),
+    ("attachment:labels:store:s1", r#"{"labels":{"state":"MA","zip":"02134"}}"#),
+    ("attachment:search-right:credential:gate", r#""search_right""#),
+    ("attachment:directory:application:okta", r#"{"directory":{"places":["zone:north"]}}"#),
+    ("attachment:link:user-group:north", r#"{"link":{"directory":"okta"}}"#),
+    (
+        "attachment:permission-sets:user-group:north",
+        concat!(
+            r#"{"permission_sets":[{"set":"desk","places":["zone:north"],"#,
+            r#""bounds":{"not_before":null,"not_after":7}}]}"#
+        ),
+    ),
+    (
+        "attachment:temporary-places:user:ann",
+        concat!(
+            r#"{"temporary_places":[{"place":"zone:north","source":{"set":"desk"},"#,
+            r#""bounds":{"not_before":null,"not_after":7}}]}"#
+        ),
+    ),
+    (
+        "attachment:link:user:ann",
+        concat!(
+            r#"{"link":{"directory":"okta","user_name":"Ann","external_id":"00u1","#,
+            r#""name_derived":true,"deactivated":true,"suspended":true}}"#
+        ),
+    ),
+    (
+        "attachment:issuer-options:settings:acme",
+        concat!(
+            r#"{"issuer_options":{"a":{"email_verification":"required","sign_in":"#,
+            r#"{"client-id":"cli","scopes":["openid"]}},"#,
+            r#""b":{"email_verification":"assumed","audience_claim":"client_id"}}}"#
+        ),
+    ),
+    (
+        "attachment:sign-in:credential:sso-1",
+        r#"{"sign_in":{"issuer":"a","iss":"i","client_id":"c","issued_at":5,"since":7}}"#,
+    ),
+    (
+        "attachment:action-table:entity:todo",
+        concat!(
+            r#"{"action_table":{"creator_property":"ownerID","rows":["#,
+            r#"{"action":"a","when":{"of":"action","property":"p","equals":true},"#,
+            r#""scopes":["x.y"]},{"action":"a","scopes":["x.z"]}]}}"#
+        ),
+    ),
+    (
+        "record:schedule:7",
+        concat!(
+            r#"{"schedule":{"id":7,"due":9,"time_zone":null,"command":{"retire_node":{"node":1}},"#,
+            r#""credential":"c","user":"ann","reason":null,"approved":true,"status":"failed","#,
+            r#""failure":{"code":"forbidden","message":"m"}}}"#
+        ),
+    ),
+    (
+        "record:review:q4",
+        r#"{"review":{"id":"q4","name":"Q4","place":"org","due":null,"status":"open"}}"#,
+    ),
+    (
+        "record:review-user:q4/ann",
+        concat!(
+            r#"{"reviewed_user":{"review":"q4","user":"ann","name":"Ann","rights":[{"key":"role:r","#,
+            r#""name":"R","places":["org"],"more_places":0,"until":null,"details":"","#,
+            r#""fingerprint":"f","last_use":{"at":3},"decision":{"verdict":"confirmed","#,
+            r#""by":"user:bob","at":4,"revision":5,"comment":null},"note":{"ended":6}}]}}"#
+        ),
+    ),
+];
+
+/// The tag and the JSON of each wrapped command.
+const COMMANDS: &[(&str, &str)] = &[
+    (
+        COMPOUND,
+        concat!(
+            r#"{"org":"acme","commands":[{"resume":{"target":{"user":["acme","ci"]}}}],"#,
+            r#""attachments":[{"clear":{"target":{"user":["acme","ci"]},"kind":"external_id"}}]}"#
+        ),
+    ),
+    (EXTENDED, r#"{"provision":{"remove_user":{"id":"ann"}}}"#),
+    (EXTENDED, r#"{"set_users_active":{"users":["ann"],"active":false}}"#),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"sign_in":{"end":{"secret":{"token_hash":[1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,"#,
+            r#"1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1]}}}}"#
+        ),
+    ),
+    (EXTENDED, r#"{"erase_user":{"id":"ann"}}"#),
+    (EXTENDED, r#"{"assign_group_sets":{"group":"g","verb":"add","sets":[]}}"#),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"widen":{"sets":{"user":"u","sets":[{"bundle":"a","places":["org"],"#,
+            r#""bounds":{"not_before":null,"not_after":7}}]}}}"#
+        ),
+    ),
+    (EXTENDED, r#"{"widen":{"roles":{"user":"u","roles":[],"places":["org"]}}}"#),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"widen":{"members":{"group":"g","users":["u"],"#,
+            r#""bounds":{"not_before":null,"not_after":7},"places":["org"]}}}"#
+        ),
+    ),
+    (
+        EXTENDED,
+        r#"{"schedule":{"create":{"due":9,"time_zone":"UTC","command":{"retire_node":{"node":1}}}}}"#,
+    ),
+    (EXTENDED, r#"{"schedule":{"cancel":{"id":7}}}"#),
+    (EXTENDED, r#"{"schedule":{"run":{"id":7}}}"#),
+    (EXTENDED, r#"{"schedule":{"fail":{"id":7,"failure":{"code":"c","message":"m"}}}}"#),
+    (EXTENDED, r#"{"review":{"delete":{"id":"q4","part":1}}}"#),
+];
+
+const MISSPELT: &str =
+    r#"{"allocate":{"org":"acme","stores":["s1"],"group":"kiosk","observed":true}}"#;
+
+fn acme() -> OrgCode {
+    "acme".parse().unwrap()
+}
+
+fn object(key: &str, json: &str) -> Object {
+    retired(&acme(), format!("{key}\n{json}"), &Meta::default())
+}
+
+fn apply(object: Object) -> Command {
+    Command::Apply { org: acme(), changes: vec![Change { before: None, after: Some(object) }] }
+}
+
+fn bytes(value: &impl serde::Serialize) -> Vec<u8> {
+    rmp_serde::to_vec(value).unwrap()
+}
+
+#[test]
+fn the_stored_form_of_each_attachment_and_record_never_changes() {
+    let mut kinds = BTreeSet::new();
+    for (key, json) in OBJECTS {
+        let stored = Stored::from(object(key, json));
+        assert!(stored.attachment().is_some() || stored.record().is_some(), "{key}");
+        assert_eq!(bytes(&stored), bytes(&object(key, json)));
+        assert_eq!(stored.id(), object(key, json).id());
+        kinds.extend(stored.attachment().map(|attachment| attachment.value.kind()));
+    }
+    assert_eq!(Vec::from_iter(kinds), AttachmentKind::ALL);
+    let marker = retired(&acme(), "erasure:erased-7".to_owned(), &Meta::default());
+    assert!(
+        matches!(Stored::from(marker), Stored::Erasure(it) if it.pseudonym.as_str() == "erased-7")
+    );
+}
+
+#[test]
+fn an_object_that_would_not_encode_identically_is_not_decoded() {
+    for (key, json) in [
+        ("attachment:external-id:user:ann", r#""service_account""#),
+        ("attachment:service-account:entity:todo", r#""service_account""#),
+        ("attachment:external-id:user:ann", r#"{"external_id":""}"#),
+        ("attachment:external-id:user:ann", r#"{ "external_id":"7"}"#),
+        ("attachment:link:user:ann", r#"{"link":{"directory":"okta","later":true}}"#),
+        ("attachment:later:user:ann", r#""later""#),
+        ("record:later:7", r#""later""#),
+    ] {
+        assert!(Stored::from(object(key, json)).is_undecodable(), "{key} {json}");
+        let rejection = decode(&apply(object(key, json)), ClusterVersion::V2).unwrap_err();
+        assert_eq!(rejection.code, RejectionCode::WrongKind);
+    }
+    let tombstone = retired(&acme(), "user:ann".to_owned(), &Meta::default());
+    assert!(!Stored::from(tombstone).is_undecodable());
+}
+
+#[test]
+fn the_stored_form_of_each_wrapped_command_never_changes() {
+    for (tag, json) in COMMANDS {
+        let command = apply(object(tag, json));
+        let mutation = decode(&command, ClusterVersion::V2).expect(json).mutation;
+        assert!(mutation.operation().feature.is_some(), "{json}");
+        assert_eq!(bytes(&mutation.into_command()), bytes(&command));
+    }
+}
+
+#[test]
+fn cluster_version_1_unwraps_nothing() {
+    for (key, json) in COMMANDS.iter().chain(OBJECTS) {
+        let mutation = decode(&apply(object(key, json)), ClusterVersion::V1).unwrap().mutation;
+        let Mutation::Apply { changes, .. } = mutation else { panic!("{key} was unwrapped") };
+        assert!(matches!(changes[0].after, Some(Stored::Tombstone(_))), "{key}");
+    }
+}
+
+#[test]
+fn an_unknown_field_is_rejected_in_every_wrapper() {
+    let compound = format!(r#"{{"org":"acme","commands":[{MISSPELT}],"attachments":[]}}"#);
+    let scheduled = |json: &str| {
+        format!(r#"{{"schedule":{{"create":{{"due":9,"time_zone":null,"command":{json}}}}}}}"#)
+    };
+    let nested = serde_json::to_string(&apply(object(COMPOUND, &compound))).unwrap();
+    for (tag, json) in [
+        (COMPOUND, compound),
+        (IDEMPOTENT, format!(r#"[{{"key":1,"request":2}},{MISSPELT}]"#)),
+        (EXTENDED, scheduled(MISSPELT)),
+        (EXTENDED, scheduled(&nested)),
+    ] {
+        let sent = apply(object(tag, &json));
+        let rejection = decode(&sent, ClusterVersion::V2).unwrap_err();
+        assert!(rejection.message.contains("observed`"), "{rejection}");
+        let corrected = apply(object(tag, &json.replace("observed", "observe")));
+        assert!(decode(&corrected, ClusterVersion::V2).is_ok());
+    }
+}
+
+#[test]
+fn only_the_outermost_command_can_have_a_key() {
+    let plain = Command::RevokeCredential { id: "old".parse().unwrap() };
+    let key = Idempotency::new(b"key", b"request");
+    let keyed = plain.clone().with_idempotency(key);
+    let decoded = Decoded { idempotency: Some(key), mutation: Mutation::Basic(plain.clone()) };
+    assert_eq!(decode(&keyed, ClusterVersion::V2), Ok(decoded));
+    let properties = |it: &Command| (it.name(), it.is_urgent(), it.adds_objects());
+    assert_eq!(properties(&keyed), properties(&plain));
+    let rejection = decode(&keyed.with_idempotency(key), ClusterVersion::V2).unwrap_err();
+    assert_eq!(rejection.code, RejectionCode::WrongKind);
+}
+
+#[test]
+fn the_released_types_read_the_same_json() {
+    for (key, json) in OBJECTS.iter().filter(|(key, _)| key.starts_with("attachment")) {
+        let stored = object(key, json);
+        let attachment = released::attachment::Attachment::from_object(&stored).expect(key);
+        let kind = attachment.value.kind();
+        assert_eq!(stored.id().as_attachment(), Some((kind, attachment.target.clone())));
+        assert_eq!((attachment.id(), attachment.to_object()), (stored.id(), stored));
+    }
+    for (tag, json) in COMMANDS {
+        let command = apply(object(tag, json));
+        let extended = command.as_extended().map(|it| it.into_command(&acme()));
+        assert_eq!(extended.or(command.as_compound().map(|it| it.into_command())), Some(command));
+    }
+}
+
+/// A golden text in which a few characters are replaced by JSON-like ones.
+fn damaged(golden: &'static [(&str, &str)]) -> impl Strategy<Value = Object> {
+    let edit = (any::<Index>(), 0..3usize, r#"[a-c0-9 ,:"{}\[\]\\\n.é-]{0,3}"#);
+    (select(golden), prop::collection::vec(edit, 0..3)).prop_map(|((key, json), edits)| {
+        let mut text: Vec<char> = format!("{key}\n{json}").chars().collect();
+        for (at, removed, inserted) in edits {
+            let at = at.index(text.len());
+            text.splice(at..text.len().min(at + removed), inserted.chars());
+        }
+        retired(&acme(), text.into_iter().collect(), &Meta::default())
+    })
+}
+
+/// A wrapped command inside any legal or illegal nesting of proposals, schedules and compounds.
+fn nested_command() -> impl Strategy<Value = Command> {
+    let leaf = select(COMMANDS).prop_map(|(tag, json)| apply(object(tag, json)));
+    leaf.prop_recursive(6, 12, 3, |inner| {
+        let compound = |commands| Compound { org: acme(), commands, attachments: Vec::new() };
+        let schedule = |command| {
+            let new = NewSchedule { due: Tick(9), time_zone: None, command: Box::new(command) };
+            ScheduleCommand::Create(new).into_command(&acme())
+        };
+        let propose =
+            |command| Command::Propose { org: acme(), command: Box::new(command), lasts_ms: None };
+        prop_oneof![
+            prop::collection::vec(inner.clone(), 0..3)
+                .prop_map(move |it| compound(it).into_command()),
+            inner.clone().prop_map(schedule),
+            inner.prop_map(propose),
+        ]
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2_000))]
+
+    #[test]
+    fn decoding_and_encoding_an_object_changes_no_byte(object in damaged(OBJECTS)) {
+        let sent = bytes(&object);
+        let stored: Stored = rmp_serde::from_slice(&sent).unwrap();
+        prop_assert_eq!(bytes(&stored), sent);
+        prop_assert_eq!(stored.id(), object.id());
+    }
+
+    #[test]
+    fn decoding_and_encoding_a_command_changes_no_byte(command in nested_command()) {
+        let mutation = decode(&command, ClusterVersion::V2).unwrap().mutation;
+        prop_assert_eq!(bytes(&mutation.into_command()), bytes(&command));
+    }
+
+    #[test]
+    fn a_deferred_command_is_kept_as_it_was_sent(object in damaged(COMMANDS)) {
+        let command = Box::new(apply(object));
+        let proposal = Command::Propose { org: acme(), command, lasts_ms: None };
+        prop_assert_eq!(bytes(&Mutation::from(&proposal).into_command()), bytes(&proposal));
+    }
+}

@@ -1,0 +1,128 @@
+//! The changes that the engine can plan. `operation` gives the properties of each, and `codec`
+//! converts them from and to the commands that clients send.
+
+pub(super) mod basic;
+mod operation;
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+pub use operation::{Approval, Edit, Nesting, Operation, Sender, Urgency};
+
+use crate::model::command::{Actor, Command, Envelope};
+use crate::model::directory::Provision;
+use crate::model::group_sets::AssignGroupSets;
+use crate::model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick, UserId};
+use crate::model::object::Proposal;
+use crate::model::review::ReviewCommand;
+use crate::model::schedule::{Failure, ScheduleId};
+use crate::model::sign_in::SignInCommand;
+use crate::model::state::State;
+use crate::model::stored::{AttachmentEdit, Delta};
+use crate::model::temporary_places::Widening;
+
+/// A requested change. Rules match every variant by name, so that a new one does not compile until
+/// each rule has classified it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Mutation {
+    /// A released command other than `Apply`, `Revert` and `Propose`. Planning rejects those here.
+    Basic(Command),
+    /// Applies the differences between a policy file and the state.
+    Apply { org: OrgCode, changes: Vec<Delta> },
+    /// Undoes an entry of the audit log, given its inverted changes.
+    Revert { of: Revision, changes: Vec<Delta> },
+    /// Asks a second person for approval. The proposal lasts for a week by default.
+    Propose { org: OrgCode, proposed: Deferred, lasts_ms: Option<u64> },
+    /// Makes several changes atomically. Each part is authorized and planned on the result of the
+    /// previous one, and the edits follow the parts.
+    Compound { org: OrgCode, parts: Vec<Mutation>, edits: Vec<AttachmentEdit> },
+    /// A `CreateCredential` or a `RedeemInvitation` whose credential expires.
+    Expiring { command: Command, until: Tick },
+    /// A change by a directory.
+    Provision { org: OrgCode, request: Provision },
+    /// Suspends or resumes several users.
+    SetUsersActive { org: OrgCode, users: Vec<UserId>, active: bool },
+    /// Starts, refreshes or ends a sign-in.
+    SignIn { org: OrgCode, request: SignInCommand },
+    /// Erases a suspended or removed user.
+    EraseUser { org: OrgCode, id: UserId },
+    /// Changes the permission sets of a user group.
+    AssignGroupSets { org: OrgCode, request: AssignGroupSets },
+    /// Makes an assignment, and widens its users' own places while it lasts.
+    Widen { org: OrgCode, request: Widening },
+    /// Schedules a change. The time zone is only displayed.
+    Schedule { org: OrgCode, scheduled: Deferred, due: Tick, time_zone: Option<Arc<str>> },
+    /// Cancels a pending schedule, or dismisses a failed one.
+    CancelSchedule { org: OrgCode, id: ScheduleId },
+    /// Runs a due schedule.
+    RunSchedule { org: OrgCode, id: ScheduleId },
+    /// Records that the run of a schedule was rejected.
+    FailSchedule { org: OrgCode, id: ScheduleId, failure: Failure },
+    /// Opens, closes or deletes an access review, or decides on rights in it.
+    Review { org: OrgCode, request: ReviewCommand },
+}
+
+/// A change that takes effect later: after an approval, or at a scheduled time.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Deferred {
+    /// The command as it was sent, which is the form that is stored.
+    pub sent: Arc<Command>,
+    pub mutation: Box<Mutation>,
+}
+
+/// A mutation with the fields of its [`Envelope`] that planning reads.
+#[derive(Clone, Copy, Debug)]
+pub struct Submission<'a> {
+    pub request_id: RequestId,
+    pub actor: &'a Actor,
+    pub reads: &'a [(ObjectId, Revision)],
+    pub reason: Option<&'a Arc<str>>,
+    pub mutation: &'a Mutation,
+}
+
+impl<'a> Submission<'a> {
+    /// `mutation` is the envelope's command, decoded.
+    pub fn new(envelope: &'a Envelope, mutation: &'a Mutation) -> Self {
+        let Envelope { request_id, actor, reads, reason, .. } = envelope;
+        Self { request_id: *request_id, actor, reads, reason: reason.as_ref(), mutation }
+    }
+
+    /// The submission of a mutation within this one. The reads are checked only for the outer one.
+    pub fn nested(self, mutation: &'a Mutation) -> Self {
+        Self { reads: &[], mutation, ..self }
+    }
+}
+
+impl Mutation {
+    /// The released command, if the mutation is one, with or without an expiry.
+    pub fn command(&self) -> Option<&Command> {
+        match self {
+            Self::Basic(command) | Self::Expiring { command, .. } => Some(command),
+            _other => None,
+        }
+    }
+
+    /// The proposed mutation if this is a proposal, or else the mutation itself.
+    pub fn without_proposal(&self) -> &Self {
+        if let Self::Propose { proposed, .. } = self { &proposed.mutation } else { self }
+    }
+}
+
+impl From<&Proposal> for Mutation {
+    /// The proposed mutation.
+    fn from(proposal: &Proposal) -> Self {
+        Self::from(&**proposal.requested())
+    }
+}
+
+impl State {
+    /// Like [`Mutation::without_proposal`], and also looks up the proposal that an approval names.
+    pub fn effective_mutation<'a>(&self, mutation: &'a Mutation) -> Cow<'a, Mutation> {
+        if let Mutation::Basic(Command::Approve { org, proposal }) = mutation
+            && let Some(proposal) = self.orgs.get(org).and_then(|org| org.proposals.get(proposal))
+        {
+            return Cow::Owned(Mutation::from(&**proposal));
+        }
+        Cow::Borrowed(mutation.without_proposal())
+    }
+}

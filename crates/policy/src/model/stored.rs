@@ -1,0 +1,249 @@
+//! What the state stores, and how it changes. `codec` maps these types to the released encodings.
+
+mod attachment;
+mod fields;
+mod record;
+
+use std::sync::Arc;
+
+pub use attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Grants};
+pub use record::{Record, RecordId, RecordValue};
+use serde::{Deserialize, Serialize};
+
+use crate::model::ids::{ObjectId, OrgCode, UserId};
+use crate::model::object::*;
+use crate::model::version::Feature;
+
+/// The unit that is stored, replicated, audited and undone.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Stored {
+    Cluster(Arc<Cluster>),
+    Org(Arc<Org>),
+    Zone(Arc<Zone>),
+    Concept(Arc<Concept>),
+    Store(Arc<Store>),
+    Till(Arc<Till>),
+    Resource(Arc<Resource>),
+    Endpoint(Arc<Endpoint>),
+    Group(Arc<Group>),
+    User(Arc<User>),
+    Credential(Arc<Credential>),
+    Scope(Arc<Scope>),
+    Entity(Arc<Entity>),
+    Control(Arc<Control>),
+    UserGroup(Arc<UserGroup>),
+    Set(Arc<PermissionSet>),
+    Role(Arc<Role>),
+    Application(Arc<Application>),
+    Override(Arc<Override>),
+    Settings(Arc<Settings>),
+    Platform(Arc<Platform>),
+    Clock(Arc<Clock>),
+    Proposal(Arc<Proposal>),
+    Tombstone(Arc<Tombstone>),
+    Attachment(Arc<Attachment>),
+    Record(Arc<Record>),
+    Erasure(Arc<ErasureMarker>),
+}
+
+/// The ID of a removed object, which no other object of the organisation can get.
+pub type Tombstone = Retired;
+
+/// Marks an erasure in the state and in its audit entry.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ErasureMarker {
+    pub org: OrgCode,
+    /// The ID that replaces the user's.
+    pub pseudonym: UserId,
+    pub meta: Meta,
+}
+
+/// An object before and after a change. The audit log, undo, diffs and older revisions are all
+/// computed from deltas. Applying one cannot fail, and applying it twice is the same as once.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Delta {
+    /// `None` if the object was created.
+    pub before: Option<Stored>,
+    /// `None` if the object was removed.
+    pub after: Option<Stored>,
+}
+
+/// Implements the accessors of an enum of objects. Each row gives a variant's ID and organisation.
+/// The caller supplies the rows of the variants that only its enum has.
+macro_rules! object_accessors {
+    ($name:ident: $($own:tt)*) => {
+        $crate::model::stored::object_accessors! {
+            @rows $name:
+            Cluster(_o) => ObjectId::Cluster, None;
+            Org(o) => ObjectId::Org(o.org.clone()), Some(&o.org);
+            Zone(o) => ObjectId::Zone(o.org.clone(), o.code.clone()), Some(&o.org);
+            Concept(o) => ObjectId::Concept(o.org.clone(), o.code.clone()), Some(&o.org);
+            Store(o) => ObjectId::Store(o.org.clone(), o.code.clone()), Some(&o.org);
+            Till(o) => ObjectId::Till(o.org.clone(), o.store.clone(), o.code.clone()), Some(&o.org);
+            Resource(o) => ObjectId::Resource(o.org.clone(), o.id.clone()), Some(&o.org);
+            Endpoint(o) => ObjectId::Endpoint(o.org.clone(), o.id.clone()), Some(&o.org);
+            Group(o) => ObjectId::Group(o.org.clone(), o.id.clone()), Some(&o.org);
+            User(o) => ObjectId::User(o.org.clone(), o.id.clone()), Some(&o.org);
+            Credential(o) => ObjectId::Credential(o.id.clone()), o.kind.org();
+            Scope(o) => ObjectId::Scope(o.org.clone(), o.id.clone()), Some(&o.org);
+            Entity(o) => ObjectId::Entity(o.org.clone(), o.id.clone()), Some(&o.org);
+            Control(o) => ObjectId::Control(o.org.clone(), o.id.clone()), Some(&o.org);
+            UserGroup(o) => ObjectId::UserGroup(o.org.clone(), o.id.clone()), Some(&o.org);
+            Set(o) => ObjectId::Set(o.org.clone(), o.id.clone()), Some(&o.org);
+            Role(o) => ObjectId::Role(o.org.clone(), o.id.clone()), Some(&o.org);
+            Application(o) => ObjectId::Application(o.org.clone(), o.id.clone()), Some(&o.org);
+            Override(o) => ObjectId::Override(o.org.clone(), o.store.clone()), Some(&o.org);
+            Settings(o) => ObjectId::Settings(o.org.clone()), Some(&o.org);
+            Platform(_o) => ObjectId::Platform, None;
+            Clock(_o) => ObjectId::Clock, None;
+            Proposal(o) => ObjectId::Proposal(o.org.clone(), o.id), Some(&o.org);
+            $($own)*
+        }
+    };
+    (@rows $name:ident: $($kind:ident($object:ident) => $id:expr, $org:expr;)*) => {
+        impl $name {
+            /// The object's ID.
+            pub fn id(&self) -> ObjectId {
+                match self { $(Self::$kind($object) => $id,)* }
+            }
+
+            /// The object's organisation. For a credential, this is its holder's.
+            pub fn org(&self) -> Option<&OrgCode> {
+                match self { $(Self::$kind($object) => $org,)* }
+            }
+
+            /// Who changed the object, and when.
+            pub fn meta(&self) -> &Meta {
+                match self { $(Self::$kind(object) => &object.meta,)* }
+            }
+
+            /// Like [`Self::meta`], for updating it.
+            pub fn meta_mut(&mut self) -> &mut Meta {
+                match self { $(Self::$kind(object) => &mut Arc::make_mut(object).meta,)* }
+            }
+        }
+    };
+}
+pub(super) use object_accessors;
+
+object_accessors! {
+    Stored:
+    Tombstone(o) => o.id(), Some(&o.org);
+    Attachment(o) => o.id(), Some(&o.org);
+    Record(o) => o.value.id().object_id(&o.org), Some(&o.org);
+    Erasure(o) => o.id(), Some(&o.org);
+}
+
+impl Stored {
+    /// The feature that a cluster must support to store this. `None` if every version can.
+    pub fn feature(&self) -> Option<Feature> {
+        match self {
+            Self::Attachment(attachment) => Some(attachment.value.kind().feature()),
+            Self::Record(record) => Some(record.value.feature()),
+            Self::Erasure(_) => Some(Feature::ERASURE),
+            Self::Proposal(proposal) if proposal.has_patch() => {
+                Some(Feature::v2("a proposal with its planned changes", "make the change directly"))
+            }
+            Self::Cluster(_)
+            | Self::Org(_)
+            | Self::Zone(_)
+            | Self::Concept(_)
+            | Self::Store(_)
+            | Self::Till(_)
+            | Self::Resource(_)
+            | Self::Endpoint(_)
+            | Self::Group(_)
+            | Self::User(_)
+            | Self::Credential(_)
+            | Self::Scope(_)
+            | Self::Entity(_)
+            | Self::Control(_)
+            | Self::UserGroup(_)
+            | Self::Set(_)
+            | Self::Role(_)
+            | Self::Application(_)
+            | Self::Override(_)
+            | Self::Settings(_)
+            | Self::Platform(_)
+            | Self::Clock(_)
+            | Self::Proposal(_)
+            | Self::Tombstone(_) => None,
+        }
+    }
+
+    pub fn attachment(&self) -> Option<&Attachment> {
+        if let Self::Attachment(attachment) = self { Some(attachment) } else { None }
+    }
+
+    /// See [`Attachment::grants`]. Any other object yields [`Grants::Nothing`].
+    pub fn attached_grants(&self) -> Grants<'_> {
+        self.attachment().map_or(Grants::Nothing, Attachment::grants)
+    }
+
+    pub fn record(&self) -> Option<&Record> {
+        if let Self::Record(record) = self { Some(record) } else { None }
+    }
+}
+
+impl From<Attachment> for Stored {
+    fn from(attachment: Attachment) -> Self {
+        Self::Attachment(Arc::new(attachment))
+    }
+}
+
+impl From<Record> for Stored {
+    fn from(record: Record) -> Self {
+        Self::Record(Arc::new(record))
+    }
+}
+
+impl Delta {
+    /// The object after the change, or before it if it was removed. Every planned delta has one.
+    pub fn object(&self) -> Option<&Stored> {
+        self.after.as_ref().or(self.before.as_ref())
+    }
+
+    pub fn id(&self) -> Option<ObjectId> {
+        self.object().map(Stored::id)
+    }
+
+    /// See [`Stored::org`].
+    pub fn org(&self) -> Option<&OrgCode> {
+        self.object()?.org()
+    }
+
+    /// The delta that undoes this one.
+    pub fn inverse(&self) -> Self {
+        Self { before: self.after.clone(), after: self.before.clone() }
+    }
+
+    /// The kind and the target, if this changes an attachment.
+    pub fn attachment_key(&self) -> Option<(AttachmentKind, ObjectId)> {
+        let attachment = self.object()?.attachment()?;
+        Some((attachment.value.kind(), attachment.target.clone()))
+    }
+
+    /// Whether either side is a record.
+    pub fn changes_record(&self) -> bool {
+        self.before.iter().chain(&self.after).any(|object| object.record().is_some())
+    }
+
+    /// Whether either side is the marker of an erasure.
+    pub fn marks_erasure(&self) -> bool {
+        self.before.iter().chain(&self.after).any(|object| matches!(object, Stored::Erasure(_)))
+    }
+
+    /// Whether this delta only accompanies that of another object, such as the removal of a user.
+    pub fn is_side_effect(&self) -> bool {
+        matches!(
+            self.object(),
+            Some(
+                Stored::Tombstone(_)
+                    | Stored::Record(_)
+                    | Stored::Erasure(_)
+                    | Stored::Proposal(_)
+                    | Stored::Credential(_)
+            )
+        )
+    }
+}

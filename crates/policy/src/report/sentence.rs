@@ -1,0 +1,508 @@
+//! Words a mutation as an instruction, such as "give Kit Arden MemberCare Authorise at North 7 until
+//! 26 March". The console, the CLI and the audit log all use this writer.
+
+mod attachments;
+mod kind;
+
+use std::fmt::Display;
+
+use self::attachments::{describe_directory_change, describe_edit};
+use self::kind::Kind;
+use super::attachments::subjects;
+use super::impact::counted;
+use crate::model::access::Grant;
+use crate::model::command::{Assign, Command, Field, GroupRef, PutMode, Verb};
+use crate::model::credential::Principal;
+use crate::model::ids::{ObjectId, OrgCode, StoreCode, Tick};
+use crate::model::moment::{describe_day, describe_end, moment};
+use crate::model::mutation::Mutation;
+use crate::model::name::Name;
+use crate::model::object::CredentialKind;
+use crate::model::permission::ModuleGrant;
+use crate::model::place::{Bounds, Place};
+use crate::model::stored::{AttachmentEdit, AttachmentKind, Delta};
+use crate::model::temporary_places::Widening;
+
+/// The most items that a sentence lists. Longer lists are counted.
+const LISTED_MAX: usize = 3;
+
+/// What the writer needs to know about its reader.
+pub trait Vocabulary {
+    /// The display name of an object. Without one, the object is called by its ID.
+    fn name(&self, id: &ObjectId) -> Option<String>;
+
+    /// The time to which dates are relative.
+    fn now(&self) -> Tick;
+
+    /// Whether an application is known to be a directory.
+    fn is_directory(&self, _id: &ObjectId) -> bool {
+        false
+    }
+
+    /// The due time of a schedule, which its author gave in a time zone.
+    fn due_time(&self, due: Tick, _time_zone: Option<&str>) -> String {
+        moment(due)
+    }
+}
+
+/// Describes a command. The sentence starts in lower case.
+pub fn describe(command: &Command, vocabulary: &dyn Vocabulary) -> String {
+    let mutation = Mutation::from(command);
+    Writer { org: mutation.operation().org, vocabulary }.mutation(&mutation)
+}
+
+/// An object's kind and name: `user Kit Arden`.
+pub fn describe_object(id: &ObjectId, vocabulary: &dyn Vocabulary) -> String {
+    Writer { org: id.org(), vocabulary }.object(id)
+}
+
+/// What people call an object's kind.
+fn noun(id: &ObjectId) -> String {
+    match id {
+        ObjectId::Org(_) => "organisation".to_owned(),
+        ObjectId::Override(..) => "break-glass at".to_owned(),
+        _ => id.kind().replace('-', " "),
+    }
+}
+
+struct Writer<'a> {
+    org: Option<&'a OrgCode>,
+    vocabulary: &'a dyn Vocabulary,
+}
+
+impl Writer<'_> {
+    fn mutation(&self, mutation: &Mutation) -> String {
+        match mutation {
+            Mutation::Basic(command) => self.basic(command),
+            Mutation::Apply { changes, .. } => {
+                let objects = subjects(changes.iter().filter_map(Delta::id)).len() as u64;
+                format!("apply a policy that changes {}", counted(objects, "object"))
+            }
+            Mutation::Revert { of, .. } => format!("undo revision {of}"),
+            Mutation::Propose { proposed, .. } => {
+                format!("propose to {}", self.mutation(&proposed.mutation))
+            }
+            Mutation::Compound { parts, edits, .. } => self.compound(parts, edits),
+            Mutation::Expiring { command, until } => {
+                let until = describe_end(*until, self.vocabulary.now());
+                format!("{}, valid until {until}", self.basic(command))
+            }
+            Mutation::Provision { request, .. } => format!("run `{}`", request.name()),
+            Mutation::SignIn { request, .. } => format!("run `{}`", request.name()),
+            Mutation::SetUsersActive { users, active, .. } => {
+                let users = listed(users, "user", |user| self.name(Kind::User, user));
+                format!("{} {users}", if *active { "resume" } else { "suspend" })
+            }
+            Mutation::EraseUser { id, .. } => {
+                format!("permanently erase user {}", self.name(Kind::User, id))
+            }
+            Mutation::AssignGroupSets { request, .. } => {
+                let group = self.name(Kind::UserGroup, &request.group);
+                self.assign(&group, request.verb, Kind::Set, &request.sets)
+            }
+            Mutation::Widen { org, request } => {
+                let there = match request {
+                    Widening::Sets { .. } => " there".to_owned(),
+                    Widening::Roles { places, .. } | Widening::Members { places, .. } => {
+                        self.places(places)
+                    }
+                };
+                format!("{}, and let them act{there}", self.basic(&request.assignment(org)))
+            }
+            Mutation::Schedule { scheduled, due, time_zone, .. } => {
+                let due = self.vocabulary.due_time(*due, time_zone.as_deref());
+                format!("{} on {due}", self.mutation(&scheduled.mutation))
+            }
+            Mutation::CancelSchedule { id, .. } => format!("cancel schedule {id}"),
+            Mutation::RunSchedule { id, .. } => format!("run schedule {id}"),
+            Mutation::FailSchedule { id, .. } => format!("record the failure of schedule {id}"),
+            Mutation::Review { request, .. } => request.describe(),
+        }
+    }
+
+    fn compound(&self, parts: &[Mutation], edits: &[AttachmentEdit]) -> String {
+        if let [import @ Mutation::Basic(Command::PutStores { mode: PutMode::Import, .. })] = parts
+            && edits.iter().all(|edit| edit.kind() == AttachmentKind::Labels)
+        {
+            return format!("{}, with labels", self.mutation(import));
+        }
+        if let Some(sentence) = describe_directory_change(parts, edits, |id| self.object(id)) {
+            return sentence;
+        }
+        let parts = parts.iter().map(|part| self.mutation(part));
+        let edits = edits.iter().map(|edit| describe_edit(edit, &self.object(edit.target())));
+        let all: Vec<String> = parts.chain(edits).collect();
+        let verb = if all.len() > LISTED_MAX { "make " } else { "" };
+        format!("{verb}{}", listed(&all, "change", String::clone))
+    }
+
+    fn basic(&self, command: &Command) -> String {
+        match command {
+            Command::CreateOrg { name, owner_name, .. } => {
+                format!("create organisation {name}, owned by {owner_name}")
+            }
+            Command::EditOrg { org, name } => {
+                format!("rename organisation {} to {name}", self.name(Kind::Org, org))
+            }
+            Command::EditSettings { org, .. } => {
+                format!("change the settings of {}", self.name(Kind::Org, org))
+            }
+            Command::SetDefault { group: Some(group), observe, .. } => {
+                format!("set the default to {}", self.access_group(group, *observe))
+            }
+            Command::SetDefault { group: None, .. } => "clear the default access group".to_owned(),
+            Command::Suspend { target } => format!("suspend {}", self.object(target)),
+            Command::Resume { target } => format!("resume {}", self.object(target)),
+            Command::Remove { target, .. } => format!("delete {}", self.object(target)),
+            Command::PutZones { mode, rows, .. } => {
+                self.put(Kind::Zone, *mode, rows, |row| (row.code.to_string(), row.name.as_ref()))
+            }
+            Command::PutConcepts { mode, rows, .. } => {
+                self.put(Kind::Concept, *mode, rows, |row| {
+                    (row.code.to_string(), row.name.as_ref())
+                })
+            }
+            Command::PutStores { mode, rows, .. } => {
+                self.put(Kind::Store, *mode, rows, |row| (row.code.to_string(), row.name.as_ref()))
+            }
+            Command::PutTills { mode, rows, .. } => self
+                .put(Kind::Till, *mode, rows, |row| (format!("{}/{}", row.store, row.code), None)),
+            Command::PutEndpoints { mode, rows, .. } => {
+                self.put(Kind::Endpoint, *mode, rows, |row| {
+                    (format!("{} {}", row.method, row.path), None)
+                })
+            }
+            Command::PutUsers { mode, rows, .. } => {
+                let text = self
+                    .put(Kind::User, *mode, rows, |row| (row.id.to_string(), row.name.as_ref()));
+                match rows.as_slice() {
+                    [row] => match (&row.places, mode) {
+                        (Field::To(places), PutMode::Create) => text + &self.places(places),
+                        (Field::To(places), _) => format!("{text}: acts{}", self.places(places)),
+                        _ => text,
+                    },
+                    _ => text,
+                }
+            }
+            Command::SetStoresActive { stores, active, .. } => {
+                format!("{} {}", if *active { "resume" } else { "suspend" }, self.stores(stores))
+            }
+            Command::MoveTill { store, till, to, .. } => {
+                format!("move till {store}/{till} to {}", self.name(Kind::Store, to))
+            }
+            Command::CreateResource { id, .. } => format!("create resource {id}"),
+            Command::CreateScope { id, .. } => format!("create scope {id}"),
+            Command::CreateEntity { name, .. } => format!("create entity {name}"),
+            Command::CreateGroup { name, .. } => format!("create access group {name}"),
+            Command::CreateControl { name, .. } => format!("create access control {name}"),
+            Command::CreateUserGroup { name, .. } => format!("create user group {name}"),
+            Command::CreateSet { name, .. } => format!("create permission set {name}"),
+            Command::CreateRole { name, .. } => format!("create role {name}"),
+            Command::CreateEndpointPrivilege { id, .. } => format!("create privilege {id}"),
+            Command::EditGroup { group, name, description, cells, widen, .. } => {
+                let group = self.name(Kind::AccessGroup, group);
+                let content = cells_text(&group, cells, widen.len());
+                edit(&group, content, name.as_ref(), description.is_some())
+            }
+            Command::EditSet { set, name, description, grants, .. } => {
+                let set = self.name(Kind::Set, set);
+                edit(&set, grants_text(&set, grants), name.as_ref(), description.is_some())
+            }
+            Command::EditControl { control, name, description, verb, scopes, .. } => {
+                let control = self.name(Kind::Control, control);
+                let content = members_text(&control, *verb, scopes, "scope");
+                edit(&control, content, name.as_ref(), description.is_some())
+            }
+            Command::EditRole { role, name, description, verb, rights, .. } => {
+                let role = self.name(Kind::Role, role);
+                let content = members_text(&role, *verb, rights, "privilege");
+                edit(&role, content, name.as_ref(), description.is_some())
+            }
+            Command::EditUserGroup { group, name, description, .. } => {
+                edit(&self.name(Kind::UserGroup, group), None, name.as_ref(), description.is_some())
+            }
+            Command::DeactivateGroup { group, .. } => {
+                format!("deactivate access group {}", self.name(Kind::AccessGroup, group))
+            }
+            Command::ReactivateGroup { group, .. } => {
+                format!("reactivate access group {}", self.name(Kind::AccessGroup, group))
+            }
+            Command::Allocate { stores, group: Some(group), observe, .. } => {
+                let group = self.name(Kind::AccessGroup, group);
+                format!("allocate {group} to {}{}", self.stores(stores), observing(*observe))
+            }
+            Command::Allocate { stores, group: None, .. } => {
+                format!("clear the group of {}: inherit the default", self.stores(stores))
+            }
+            Command::PutAllocations { rows, .. } => {
+                format!("allocate access groups to {}", counted(rows.len() as u64, "store"))
+            }
+            Command::BreakGlass { stores, group, lasts_ms, .. } => format!(
+                "give {} break-glass access as {} for {}",
+                self.stores(stores),
+                self.name(Kind::AccessGroup, group),
+                duration(*lasts_ms)
+            ),
+            Command::AssignSets { user, verb, sets, .. } => {
+                self.assign(&self.name(Kind::User, user), *verb, Kind::Set, sets)
+            }
+            Command::AssignUserRoles { user, verb, roles, .. } => {
+                self.assign(&self.name(Kind::User, user), *verb, Kind::Role, roles)
+            }
+            Command::AssignRoles { application, verb, roles, .. } => {
+                self.assign(&self.name(Kind::Application, application), *verb, Kind::Role, roles)
+            }
+            Command::AssignControls { group, verb, controls, .. } => {
+                self.assign(&self.name(Kind::UserGroup, group), *verb, Kind::Control, controls)
+            }
+            Command::AssignMembers { group, verb, users, bounds, .. } => {
+                let users = listed(users, "user", |user| self.name(Kind::User, user));
+                let (group, period) = (self.name(Kind::UserGroup, group), self.period(*bounds));
+                match verb {
+                    Verb::Add => format!("add {users} to {group}{period}"),
+                    Verb::Remove => format!("remove {users} from {group}"),
+                    Verb::Set => format!("replace the members of {group} with {users}{period}"),
+                }
+            }
+            Command::RegisterApplication { name, roles, .. } => match roles.as_deref() {
+                None => format!("register application {name}"),
+                Some(roles) => {
+                    format!("register application {name} with {}", self.bundles(Kind::Role, roles))
+                }
+            },
+            Command::EditApplication { application, .. } => {
+                format!("edit application {}", self.name(Kind::Application, application))
+            }
+            Command::RotateKey { application, overlap_ms, .. } => {
+                let old = match overlap_ms {
+                    None | Some(0) => "revoke the old keys now".to_owned(),
+                    Some(ms) => format!("keep the old keys valid for {}", duration(*ms)),
+                };
+                format!(
+                    "issue a new key for {} and {old}",
+                    self.name(Kind::Application, application)
+                )
+            }
+            Command::CreateCredential { id, kind, .. } => {
+                format!("create credential {id} for {}", self.credential_holder(kind))
+            }
+            Command::RevokeCredential { id } => format!("revoke credential {id}"),
+            Command::Invite { user, lasts_ms, .. } => format!(
+                "invite {} with a sign-in code that is valid for {}",
+                self.name(Kind::User, user),
+                duration(*lasts_ms)
+            ),
+            Command::RedeemInvitation { id, .. } => format!("redeem an invitation as {id}"),
+            Command::PutIssuer { issuer, .. } => {
+                format!("trust the tokens of issuer {}", issuer.id)
+            }
+            Command::RemoveIssuer { issuer, .. } => format!("stop trusting issuer {issuer}"),
+            Command::Apply { .. } | Command::Revert { .. } | Command::Propose { .. } => {
+                "make a nested change".to_owned()
+            }
+            Command::Approve { proposal, .. } => format!("approve proposal {proposal}"),
+            Command::Decline { proposal, .. } => format!("decline proposal {proposal}"),
+            Command::Withdraw { proposal, .. } => format!("withdraw proposal {proposal}"),
+            Command::SetPlatform { platform } => {
+                format!("install version {} of the platform catalogue", platform.version)
+            }
+            Command::RetireNode { node } => format!("retire node {node}"),
+            Command::InitCluster { .. } => "initialise the cluster".to_owned(),
+            Command::RestoreCluster { .. } => "restore the cluster".to_owned(),
+            Command::Tick { .. } => "advance the cluster's clock".to_owned(),
+        }
+    }
+
+    /// The name of an object. A command may refer to a bundle by its name already.
+    fn name(&self, kind: Kind, reference: impl Display) -> String {
+        let reference = reference.to_string();
+        let id = self.org.and_then(|org| kind.id(org, &reference));
+        id.and_then(|id| self.name_of(&id)).unwrap_or(reference)
+    }
+
+    fn name_of(&self, id: &ObjectId) -> Option<String> {
+        // Many tills have the same name.
+        if matches!(id, ObjectId::Till(..) | ObjectId::Endpoint(..)) {
+            return None;
+        }
+        self.vocabulary.name(id)
+    }
+
+    /// An object with its kind.
+    fn object(&self, id: &ObjectId) -> String {
+        let text = id.to_string();
+        let key = text.split_once(':').map_or("", |(_, key)| key);
+        let noun = if self.vocabulary.is_directory(id) { "directory".to_owned() } else { noun(id) };
+        format!("{noun} {}", self.name_of(id).as_deref().unwrap_or(key))
+    }
+
+    fn access_group(&self, group: &GroupRef, observe: bool) -> String {
+        self.name(Kind::AccessGroup, group) + observing(observe)
+    }
+
+    fn stores(&self, stores: &[StoreCode]) -> String {
+        listed(stores, "store", |store| self.name(Kind::Store, store))
+    }
+
+    /// Describes the creation or the edit of rows. `key` returns a row's ID and its new name.
+    fn put<R>(
+        &self,
+        kind: Kind,
+        mode: PutMode,
+        rows: &[R],
+        key: impl Fn(&R) -> (String, Option<&Name>),
+    ) -> String {
+        let noun = kind.noun();
+        let verb = match mode {
+            PutMode::Create => "create",
+            PutMode::Edit => "edit",
+            PutMode::Import => "import",
+        };
+        let [row] = rows else { return format!("{verb} {}", counted(rows.len() as u64, noun)) };
+        match (key(row), mode) {
+            ((id, Some(name)), PutMode::Create) if name.as_str() != id => {
+                format!("{verb} {noun} {name} ({id})")
+            }
+            ((id, _), PutMode::Create) => format!("{verb} {noun} {id}"),
+            ((id, _), _) => format!("{verb} {noun} {}", self.name(kind, id)),
+        }
+    }
+
+    fn assign(&self, holder: &str, verb: Verb, kind: Kind, bundles: &[Assign]) -> String {
+        let (list, noun) = (self.bundles(kind, bundles), kind.noun());
+        match verb {
+            Verb::Add => format!("give {holder} {list}"),
+            Verb::Remove => format!("take {list} away from {holder}"),
+            Verb::Set => format!("replace the {noun}s of {holder} with {list}"),
+        }
+    }
+
+    /// Bundles with their places and periods, which are given once if all have the same.
+    fn bundles(&self, kind: Kind, bundles: &[Assign]) -> String {
+        let terms = |one: &Assign| self.places(&one.places) + &self.period(one.bounds);
+        let name = |one: &Assign| match kind {
+            Kind::Role => format!("the role {}", self.name(kind, &one.bundle)),
+            _ => self.name(kind, &one.bundle),
+        };
+        let noun = kind.noun();
+        match bundles.split_first() {
+            Some((first, rest))
+                if rest
+                    .iter()
+                    .all(|one| one.places == first.places && one.bounds == first.bounds) =>
+            {
+                listed(bundles, noun, name) + &terms(first)
+            }
+            _ => listed(bundles, noun, |one| name(one) + &terms(one)),
+        }
+    }
+
+    /// Places after a blank; nothing if there are none.
+    fn places(&self, places: &[Place]) -> String {
+        let name = |place: &Place| match place {
+            Place::Org => "the organisation".to_owned(),
+            Place::Zone(code) => format!("zone {}", self.name(Kind::Zone, code)),
+            Place::Concept(code) => format!("concept {}", self.name(Kind::Concept, code)),
+            Place::Store(code) => self.name(Kind::Store, code),
+        };
+        match places {
+            [] => String::new(),
+            [Place::Org] => " in the whole organisation".to_owned(),
+            [place @ (Place::Zone(_) | Place::Concept(_))] => format!(" in {}", name(place)),
+            _ => format!(" at {}", listed(places, "place", name)),
+        }
+    }
+
+    /// A period after a blank; nothing if it is unlimited.
+    fn period(&self, bounds: Bounds) -> String {
+        let from = bounds
+            .not_before
+            .map(|from| format!(" from {}", describe_day(from, self.vocabulary.now())));
+        let until = bounds
+            .not_after
+            .map(|end| format!(" until {}", describe_end(end, self.vocabulary.now())));
+        from.into_iter().chain(until).collect()
+    }
+
+    fn credential_holder(&self, kind: &CredentialKind) -> String {
+        match Principal::from(kind) {
+            Principal::Platform(role) => format!("a program that can only {}", role.task()),
+            Principal::Operator => "a platform operator".to_owned(),
+            Principal::EnforcementPoint { .. } => "a gateway".to_owned(),
+            Principal::User { .. }
+            | Principal::Application { .. }
+            | Principal::Directory { .. }
+            | Principal::Invitation { .. } => self.object(&kind.holder()),
+        }
+    }
+}
+
+/// `a`, `a and b`, `a, b and c`, or a count such as `12 stores`.
+fn listed<T>(items: &[T], noun: &str, text: impl Fn(&T) -> String) -> String {
+    match items {
+        [] => format!("no {noun}s"),
+        [only] => text(only),
+        [rest @ .., last] if items.len() <= LISTED_MAX => {
+            let rest: Vec<String> = rest.iter().map(&text).collect();
+            format!("{} and {}", rest.join(", "), text(last))
+        }
+        _ => counted(items.len() as u64, noun),
+    }
+}
+
+fn observing(observe: bool) -> &'static str {
+    if observe { " in observe mode" } else { "" }
+}
+
+/// A duration in the largest unit that divides it.
+fn duration(ms: u64) -> String {
+    let units = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute")];
+    let (size, unit) =
+        units.into_iter().find(|(size, _)| ms.is_multiple_of(*size)).unwrap_or((1_000, "second"));
+    counted(ms / size, unit)
+}
+
+/// Joins the change of a bundle's content with those of its name and description.
+fn edit(bundle: &str, content: Option<String>, name: Option<&Name>, describes: bool) -> String {
+    let mut parts = Vec::from_iter(content);
+    if let Some(name) = name {
+        parts.push(format!("rename {} to {name}", if parts.is_empty() { bundle } else { "it" }));
+    }
+    if describes && parts.is_empty() {
+        parts.push(format!("change the description of {bundle}"));
+    } else if describes {
+        parts.push("change its description".to_owned());
+    }
+    if parts.is_empty() { format!("edit {bundle}") } else { listed(&parts, "", String::clone) }
+}
+
+fn cells_text(group: &str, cells: &[Grant], widened: usize) -> Option<String> {
+    let cell = |cell: &Grant| {
+        let limit = if cell.narrow.is_some() { " on some endpoints" } else { "" };
+        format!("{} ({}) to {}{limit}", cell.resource, cell.class, cell.levels)
+    };
+    match (cells.len(), widened) {
+        (0, 0) => None,
+        (0, _) => Some(format!(
+            "remove the endpoint limit from {} of {group}",
+            counted(widened as u64, "cell")
+        )),
+        (1 | 2, 0) => Some(format!("set {} in {group}", listed(cells, "cell", cell))),
+        (count, _) => Some(format!("change {} of {group}", counted(count as u64, "cell"))),
+    }
+}
+
+fn grants_text(set: &str, grants: &[ModuleGrant]) -> Option<String> {
+    let modules = listed(grants, "sub-module", |grant| grant.module.to_string());
+    (!grants.is_empty()).then(|| format!("change the actions on {modules} in {set}"))
+}
+
+fn members_text(bundle: &str, verb: Verb, members: &[impl Display], noun: &str) -> Option<String> {
+    let list = listed(members, noun, ToString::to_string);
+    match verb {
+        Verb::Add | Verb::Remove if members.is_empty() => None,
+        Verb::Add => Some(format!("add {list} to {bundle}")),
+        Verb::Remove => Some(format!("remove {list} from {bundle}")),
+        Verb::Set => Some(format!("replace the {noun}s of {bundle} with {list}")),
+    }
+}

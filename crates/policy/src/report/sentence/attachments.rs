@@ -1,0 +1,85 @@
+//! Words the edits of attachments as instructions.
+
+use crate::model::command::Command;
+use crate::model::ids::ObjectId;
+use crate::model::mutation::Mutation;
+use crate::model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
+use crate::report::directories::describe_targets;
+
+/// Describes an edit as an instruction, given a name for its target.
+pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
+    match edit {
+        AttachmentEdit::Set { value, .. } => match value {
+            AttachmentValue::ExternalId(id) => format!("set the external ID of {target} to {id}"),
+            AttachmentValue::ServiceAccount => format!("make {target} a service account"),
+            AttachmentValue::ActionTable(_) => format!("set the action table of {target}"),
+            AttachmentValue::PermissionSets(_) => {
+                format!("replace the permission sets of {target}")
+            }
+            AttachmentValue::Labels(_) => format!("replace the labels of {target}"),
+            AttachmentValue::TemporaryPlaces(_) => {
+                format!("replace the temporary places of {target}")
+            }
+            AttachmentValue::SignIn(_) => format!("make {target} a sign-in"),
+            AttachmentValue::SearchRight => format!("allow {target} to search"),
+            AttachmentValue::Directory(_) => format!("set the places for new users of {target}"),
+            AttachmentValue::Link(link) => format!("link {target} to directory {}", link.directory),
+            AttachmentValue::IssuerOptions(_) => "set the options of all issuers".to_owned(),
+        },
+        AttachmentEdit::Issuer { issuer, .. } => format!("set the options of issuer {issuer}"),
+        AttachmentEdit::Labels { edits, .. } => match Vec::from_iter(edits).as_slice() {
+            [(key, Some(value))] => format!("label {target} with {key}={value}"),
+            [(key, None)] => format!("remove the label {key} from {target}"),
+            _several => format!("change {} labels of {target}", edits.len()),
+        },
+        AttachmentEdit::Clear { kind, .. } => match kind {
+            AttachmentKind::ExternalId => format!("clear the external ID of {target}"),
+            AttachmentKind::ServiceAccount => format!("make {target} a personal account"),
+            AttachmentKind::ActionTable => format!("clear the action table of {target}"),
+            AttachmentKind::PermissionSets => format!("remove all permission sets of {target}"),
+            AttachmentKind::Labels => format!("remove all labels of {target}"),
+            AttachmentKind::TemporaryPlaces => {
+                format!("make the temporary places of {target} permanent")
+            }
+            AttachmentKind::SignIn => format!("make {target} an ordinary credential"),
+            AttachmentKind::SearchRight => format!("forbid {target} to search"),
+            AttachmentKind::Directory => format!("clear the directory settings of {target}"),
+            AttachmentKind::Link => format!("unlink {target} from its directory"),
+            AttachmentKind::IssuerOptions => "clear the options of all issuers".to_owned(),
+        },
+    }
+}
+
+/// Describes the creation of a directory, or a change of nothing but links, as an instruction.
+/// `name` names an object. Returns `None` for any other change.
+pub(super) fn describe_directory_change(
+    parts: &[Mutation],
+    edits: &[AttachmentEdit],
+    name: impl Fn(&ObjectId) -> String,
+) -> Option<String> {
+    let first = edits.first()?;
+    match (parts, first.kind()) {
+        (
+            [Mutation::Basic(Command::RegisterApplication { name, .. })],
+            AttachmentKind::Directory,
+        ) => (edits.len() == 1).then(|| format!("create directory {name}")),
+        ([], AttachmentKind::Link) => {
+            let directory = |edit: &AttachmentEdit| match edit {
+                AttachmentEdit::Set { value: AttachmentValue::Link(link), .. } => {
+                    Some(link.directory.clone())
+                }
+                _other => None,
+            };
+            let to = directory(first);
+            if edits.iter().any(|edit| edit.kind() != first.kind() || directory(edit) != to) {
+                return None;
+            }
+            let subject = describe_targets(edits.iter().map(AttachmentEdit::target), name);
+            Some(match to {
+                Some(directory) => format!("link {subject} to directory {directory}"),
+                None => format!("unlink {subject}"),
+            })
+        }
+        _other => None,
+    }
+}
