@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::ids::{OrgCode, Tick};
-use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
-use bailiwick_policy::schedule::{Failure, NOT_DUE, Schedule, ScheduleCommand, ScheduleId};
+use bailiwick_policy::outcome::{Code, NewerCode, Outcome, Rejection, RejectionCode};
+use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId};
 use bailiwick_rpc::api::ApiError;
 use bailiwick_storage::Views;
 use tracing::{info, warn};
@@ -70,7 +70,8 @@ fn outcome_of(proposed: Proposed, org: &OrgCode, id: ScheduleId) -> Option<Outco
         Proposed::NotLeader | Proposed::PreviewOutdated => {}
         // Planning would fail again each time, and hold up the schedules of all organisations.
         Proposed::Failed(error) if error.code == ApiError::BAD_REQUEST => {
-            let rejection = Rejection::with_code(ApiError::BAD_REQUEST, error.message);
+            let rejection =
+                Rejection::new(Code::Other(ApiError::BAD_REQUEST.into()), error.message);
             return Some(Outcome::Rejected(rejection));
         }
         Proposed::Failed(error) => warn!(%org, %id, %error, "cannot run a scheduled change"),
@@ -82,8 +83,8 @@ fn outcome_of(proposed: Proposed, org: &OrgCode, id: ScheduleId) -> Option<Outco
 /// Whether a rejection is about the attempt rather than about the scheduled change.
 fn is_transient(rejection: &Rejection) -> bool {
     use RejectionCode::{RequestAhead, RequestExpired, RequestIdTaken};
-    rejection.code_name() == NOT_DUE
-        || matches!(rejection.code, RequestAhead | RequestExpired | RequestIdTaken)
+    rejection.code == NewerCode::ScheduleNotDue
+        || matches!(rejection.code, Code::Released(RequestAhead | RequestExpired | RequestIdTaken))
 }
 
 #[cfg(test)]

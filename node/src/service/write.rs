@@ -9,7 +9,7 @@ use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
-use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
+use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::RULES;
 use bailiwick_reads::outcome;
 use bailiwick_rpc::api::*;
@@ -198,9 +198,11 @@ impl DeniedWriteLog {
 
     fn log(&self, tenant: Tenant<'_>, command: &str, rejection: &Rejection) {
         use RejectionCode::{DelegationExceedsOwn, Forbidden, OwnerOnly, SelfApproval};
-        let code = rejection.code;
-        if matches!(code, Forbidden | OwnerOnly | DelegationExceedsOwn | SelfApproval)
-            && self.should_log(tenant.org)
+        let code = &rejection.code;
+        if matches!(
+            code,
+            Code::Released(Forbidden | OwnerOnly | DelegationExceedsOwn | SelfApproval)
+        ) && self.should_log(tenant.org)
         {
             warn!(
                 credential = %tenant.credential,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bailiwick_policy::decide::request::{Obligations, Reason, Verdict};
-use bailiwick_policy::model::outcome::RejectionCode;
+use bailiwick_policy::model::outcome::{NewerCode, RejectionCode};
 use bailiwick_policy::report::lint::{DirectoryLintCode, LintCode};
 use bailiwick_tests::harness::Story;
 
@@ -16,34 +16,9 @@ const PAGE: &str = "error-codes.md";
 fn policy_codes_are_listed() {
     let _story = Story::begin("reference::error_codes::policy_codes_are_listed");
     let page = Page::read(PAGE);
-    // Codes that are newer than the released enum are strings.
+
     let released = RejectionCode::ALL.iter().map(|code| code.as_str());
-    let newer = [
-        "action_table_invalid",
-        "directory_in_use",
-        "directory_invalid",
-        "directory_owned",
-        "directory_protected",
-        "directory_unknown",
-        "external_id_taken",
-        "id_token_used",
-        "idempotency_key_reused",
-        "review_closed",
-        "review_exists",
-        "review_open",
-        "review_unknown",
-        "right_not_held",
-        "schedule_finished",
-        "schedule_not_due",
-        "schedule_unknown",
-        "self_review",
-        "service_account_forbidden",
-        "sign_in_ended",
-        "user_active",
-        "user_erased",
-        "user_name_taken",
-        "version_required",
-    ];
+    let newer = NewerCode::ALL.iter().map(|code| code.as_str());
     page.assert_lists("Rejection codes", released.chain(newer));
     let released = LintCode::ALL.iter().map(|code| code.as_str());
     let newer = DirectoryLintCode::ALL.iter().map(|code| code.as_str());

@@ -230,7 +230,8 @@ impl<'a> Lived<'a> {
                 (WriteOutcome::Rejected(no), Err(expected))
                     if no.code == expected.code.as_str() =>
                 {
-                    let excuse = excuse.filter(|excuse| excuse.codes().contains(&expected.code));
+                    let excuse = excuse
+                        .filter(|excuse| excuse.codes().iter().any(|code| expected.code == *code));
                     let words = excuse.map(Excuse::words).ok_or_else(|| {
                         format!("{named} at {revision} must be undone, and is refused: {no}")
                     })?;

@@ -9,7 +9,7 @@ use crate::model::command::Actor;
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId};
 use crate::model::object::{CredentialKind, Membership, User, UserMore, UserType};
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::state::State;
 use crate::model::stored::{AttachmentKind, Delta, Stored};
 use crate::model::temporary_places::permanent;
@@ -173,7 +173,7 @@ fn check_local(state: &State, after: &State, change: &Delta) -> Result<(), Rejec
                  unlink it first",
                 link.directory
             );
-            return Err(Rejection::with_code("directory_owned", message));
+            return Err(Rejection::new(NewerCode::DirectoryOwned, message));
         }
         (Stored::User(old), Some(Stored::User(new))) => changed_field(old, new),
         (Stored::UserGroup(old), Some(Stored::UserGroup(new))) => {
@@ -221,5 +221,5 @@ fn owned(link: &Link, field: &str, target: &ObjectId) -> Rejection {
          unlink it first",
         link.directory
     );
-    Rejection::with_code("directory_owned", message)
+    Rejection::new(NewerCode::DirectoryOwned, message)
 }

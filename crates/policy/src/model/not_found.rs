@@ -3,7 +3,7 @@
 
 use crate::model::ids::*;
 use crate::model::name::shown;
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Place;
 
 pub(crate) fn org(org: &OrgCode) -> Rejection {
@@ -77,7 +77,7 @@ pub(crate) fn application(id: &ApplicationId) -> Rejection {
 }
 
 pub(crate) fn directory(id: &ApplicationId) -> Rejection {
-    Rejection::with_code("directory_unknown", format!("directory `{id}` not found"))
+    Rejection::new(NewerCode::DirectoryUnknown, format!("directory `{id}` not found"))
 }
 
 pub(crate) fn credential(id: &CredentialId) -> Rejection {
@@ -110,5 +110,5 @@ pub(crate) fn attachment_target(target: &ObjectId) -> Rejection {
 }
 
 pub(crate) fn review(id: &ReviewId) -> Rejection {
-    Rejection::with_code("review_unknown", format!("review `{id}` not found"))
+    Rejection::new(NewerCode::ReviewUnknown, format!("review `{id}` not found"))
 }

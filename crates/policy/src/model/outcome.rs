@@ -237,46 +237,116 @@ codes! {
     }
 }
 
+codes! {
+    /// The codes that were added after [`RejectionCode`] was released. The error code reference
+    /// explains each.
+    #[non_exhaustive]
+    NewerCode {
+        ActionTableInvalid = "action_table_invalid",
+        DirectoryInUse = "directory_in_use",
+        DirectoryInvalid = "directory_invalid",
+        DirectoryOwned = "directory_owned",
+        DirectoryProtected = "directory_protected",
+        DirectoryUnknown = "directory_unknown",
+        ExternalIdTaken = "external_id_taken",
+        IdTokenUsed = "id_token_used",
+        IdempotencyKeyReused = "idempotency_key_reused",
+        ReviewClosed = "review_closed",
+        ReviewExists = "review_exists",
+        ReviewOpen = "review_open",
+        ReviewUnknown = "review_unknown",
+        RightNotHeld = "right_not_held",
+        ScheduleFinished = "schedule_finished",
+        ScheduleNotDue = "schedule_not_due",
+        ScheduleUnknown = "schedule_unknown",
+        SelfReview = "self_review",
+        ServiceAccountForbidden = "service_account_forbidden",
+        SignInEnded = "sign_in_ended",
+        UserActive = "user_active",
+        UserErased = "user_erased",
+        UserNameTaken = "user_name_taken",
+        VersionRequired = "version_required",
+    }
+}
+
+/// The code of a rejection. It is stored and sent as a string.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(from = "Arc<str>", into = "Arc<str>")]
+#[doc(hidden)]
+pub enum Code {
+    Released(RejectionCode),
+    Newer(NewerCode),
+    /// A code from outside planning, or from a newer leader.
+    Other(Arc<str>),
+}
+
+impl Code {
+    /// The code as the API spells it.
+    pub fn as_str(&self) -> &str {
+        match self {
+            Self::Released(code) => code.as_str(),
+            Self::Newer(code) => code.as_str(),
+            Self::Other(code) => code,
+        }
+    }
+}
+
+impl fmt::Display for Code {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.as_str())
+    }
+}
+
+impl From<RejectionCode> for Code {
+    fn from(code: RejectionCode) -> Self {
+        Self::Released(code)
+    }
+}
+
+impl From<NewerCode> for Code {
+    fn from(code: NewerCode) -> Self {
+        Self::Newer(code)
+    }
+}
+
+impl From<Arc<str>> for Code {
+    fn from(text: Arc<str>) -> Self {
+        let released = RejectionCode::ALL.iter().copied().map(Self::Released);
+        let mut known = released.chain(NewerCode::ALL.iter().copied().map(Self::Newer));
+        known.find(|code| code.as_str() == &*text).unwrap_or(Self::Other(text))
+    }
+}
+
+impl From<Code> for Arc<str> {
+    fn from(code: Code) -> Self {
+        code.as_str().into()
+    }
+}
+
+impl PartialEq<RejectionCode> for Code {
+    fn eq(&self, other: &RejectionCode) -> bool {
+        *self == Self::Released(*other)
+    }
+}
+
+impl PartialEq<NewerCode> for Code {
+    fn eq(&self, other: &NewerCode) -> bool {
+        *self == Self::Newer(*other)
+    }
+}
+
 /// The refusal of a command.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(from = "StoredRejection", into = "StoredRejection")]
 pub struct Rejection {
-    /// The code, if [`RejectionCode`] has it. [`Self::code_name`] returns any code.
-    pub code: RejectionCode,
+    pub code: Code,
     /// A sentence that says what is wrong, where, and how to mend it.
     pub message: Arc<str>,
     /// At most 20 of the objects it is about.
+    #[serde(default)]
     pub examples: Vec<Arc<str>>,
     /// The number of these objects in all.
+    #[serde(default)]
     pub count: u64,
-    /// A code that [`RejectionCode`] lacks. `code` is then [`RejectionCode::WrongKind`].
-    pub(crate) other_code: Option<Arc<str>>,
-}
-
-/// A rejection with its code as a string, so that a node can store the codes of a newer leader.
-#[derive(Serialize, Deserialize)]
-struct StoredRejection {
-    code: Arc<str>,
-    message: Arc<str>,
-    #[serde(default)]
-    examples: Vec<Arc<str>>,
-    #[serde(default)]
-    count: u64,
-}
-
-impl From<StoredRejection> for Rejection {
-    fn from(stored: StoredRejection) -> Self {
-        let StoredRejection { code, message, examples, count } = stored;
-        Self { message, examples, count, ..Self::with_code(&code, "") }
-    }
-}
-
-impl From<Rejection> for StoredRejection {
-    fn from(rejection: Rejection) -> Self {
-        let code = rejection.code_name().into();
-        let Rejection { message, examples, count, .. } = rejection;
-        Self { code, message, examples, count }
-    }
 }
 
 /// A text, or its beginning if it has more than so many bytes.
@@ -309,31 +379,14 @@ pub fn few_warnings(warnings: Vec<Arc<str>>) -> Vec<Arc<str>> {
 
 impl Rejection {
     /// One without examples.
-    pub fn new(code: RejectionCode, message: impl Into<Arc<str>>) -> Self {
-        Self {
-            code,
-            message: shortened(message.into(), OUTCOME_BYTES_MAX),
-            examples: Vec::new(),
-            count: 0,
-            other_code: None,
-        }
-    }
-
-    /// Creates a rejection with any code. [`RejectionCode`] is a released enum, so newer codes are
-    /// strings.
-    pub fn with_code(code: &str, message: impl Into<Arc<str>>) -> Self {
-        match RejectionCode::ALL.iter().find(|known| known.as_str() == code) {
-            Some(known) => Self::new(*known, message),
-            None => Self {
-                other_code: Some(code.into()),
-                ..Self::new(RejectionCode::WrongKind, message)
-            },
-        }
+    pub fn new(code: impl Into<Code>, message: impl Into<Arc<str>>) -> Self {
+        let message = shortened(message.into(), OUTCOME_BYTES_MAX);
+        Self { code: code.into(), message, examples: Vec::new(), count: 0 }
     }
 
     /// The code as the API spells it.
     pub fn code_name(&self) -> &str {
-        self.other_code.as_deref().unwrap_or(self.code.as_str())
+        self.code.as_str()
     }
 
     /// Returns the rejection with the objects that it is about: the first 20, and their number.

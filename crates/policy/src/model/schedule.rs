@@ -14,9 +14,6 @@ use crate::model::name::shown;
 use crate::model::object::CredentialKind;
 use crate::model::stored::Delta;
 
-/// The code with which a run is refused if it comes too early. The leader then retries.
-pub const NOT_DUE: &str = "schedule_not_due";
-
 /// Identifies a scheduled change. It is the revision at which the change was scheduled.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]

@@ -13,11 +13,6 @@ use crate::model::place::Bounds;
 use crate::model::state::State;
 use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
-/// The rejection code for an ID token that is not newer than the user's last one.
-pub const ID_TOKEN_USED: &str = "id_token_used";
-/// The rejection code for a refresh of a sign-in that was revoked or replaced.
-pub const SIGN_IN_ENDED: &str = "sign_in_ended";
-
 /// Starts the credential ID under which a node submits a [`SignInCommand`].
 pub const NODE_ACTOR_PREFIX: &str = "sso-node-";
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::outcome::Rejection;
+use crate::model::outcome::{NewerCode, Rejection};
 
 /// A cluster version. Only `bailiwick cluster upgrade` raises it, and nothing lowers it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -68,7 +68,7 @@ impl Feature {
             "{name} requires cluster version {version}, but the cluster is at version {cluster}: \
              upgrade every node, then raise the cluster version, or {alternative}"
         );
-        Err(Rejection::with_code("version_required", message))
+        Err(Rejection::new(NewerCode::VersionRequired, message))
     }
 }
 

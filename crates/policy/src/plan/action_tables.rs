@@ -8,7 +8,7 @@ use crate::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX, NAME_CHARS_MAX};
 use crate::model::action_table::{ActionRow, ActionTable, Scalar};
 use crate::model::ids::{ObjectId, ScopeId};
 use crate::model::name::shown;
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::scopes::canonical;
 use crate::model::state::OrgState;
 use crate::model::stored::{AttachmentKind, AttachmentValue};
@@ -29,7 +29,7 @@ pub(super) fn validate(
 ) -> Result<(), Rejection> {
     let invalid = |fault: String| {
         let message = format!("invalid action table of `{entity}`: {fault}");
-        Rejection::with_code("action_table_invalid", message)
+        Rejection::new(NewerCode::ActionTableInvalid, message)
     };
     if table.rows.len() > ACTION_ROWS_MAX {
         let rows = table.rows.len();

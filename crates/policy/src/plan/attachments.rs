@@ -14,7 +14,7 @@ use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::name::shown;
 use crate::model::not_found;
 use crate::model::object::{CredentialKind, Meta};
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
@@ -208,7 +208,7 @@ fn taken(own: &ObjectId, text: &str) -> Rejection {
         shown(text),
         own.kind()
     );
-    Rejection::with_code("external_id_taken", message)
+    Rejection::new(NewerCode::ExternalIdTaken, message)
 }
 
 fn exists_in(state: &State, org: &OrgCode, target: &ObjectId) -> bool {

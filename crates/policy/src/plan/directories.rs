@@ -12,7 +12,7 @@ use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::name::{check_text, is_visible, shown};
 use crate::model::not_found;
 use crate::model::object::{Audience, User};
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
@@ -152,7 +152,7 @@ fn validate_user_link(org: &OrgState, user: &User, link: &Link) -> Result<(), Re
             link.directory,
             shown(user_name)
         );
-        return Err(Rejection::with_code("user_name_taken", message));
+        return Err(Rejection::new(NewerCode::UserNameTaken, message));
     }
     check_active(user, link)
 }
@@ -211,7 +211,7 @@ fn check_removal(org: &OrgState, change: &Delta) -> Result<(), Rejection> {
     let users = linked.users.iter().map(|user| format!("user:{user}"));
     let groups = linked.groups.iter().map(|group| format!("user-group:{group}"));
     let message = format!("directory `{id}` has linked users or user groups: unlink them first");
-    Rejection::with_code("directory_in_use", message).if_any(users.chain(groups))
+    Rejection::new(NewerCode::DirectoryInUse, message).if_any(users.chain(groups))
 }
 
 fn check_active(user: &User, link: &Link) -> Result<(), Rejection> {
@@ -229,9 +229,9 @@ fn check_active(user: &User, link: &Link) -> Result<(), Rejection> {
             user.id
         )
     };
-    Err(Rejection::with_code("directory_owned", message))
+    Err(Rejection::new(NewerCode::DirectoryOwned, message))
 }
 
 fn invalid(message: String) -> Rejection {
-    Rejection::with_code("directory_invalid", message)
+    Rejection::new(NewerCode::DirectoryInvalid, message)
 }

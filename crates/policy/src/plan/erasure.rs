@@ -5,14 +5,14 @@ use super::draft::Draft;
 use super::{Plan, org as org_of, removals};
 use crate::model::erasure::{Erasure, Redactor};
 use crate::model::ids::{ObjectId, OrgCode, UserId};
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 
 pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
     if org.erasures.contains_key(id) {
         let message = format!("`user:{id}` is the pseudonym of a user who has been erased already");
-        return Err(Rejection::with_code("user_erased", message));
+        return Err(Rejection::new(NewerCode::UserErased, message));
     }
     let erasure = pseudonym(draft.state, org).and_then(|name| Erasure::new(org, id, name));
     // The outcome is stored, so after an erasure it must not repeat the ID.
@@ -26,7 +26,7 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
     match org.users.get(id) {
         Some(user) if user.active => {
             let message = format!("`user:{id}` is active: suspend or remove the user first");
-            return Err(Rejection::with_code("user_active", message));
+            return Err(Rejection::new(NewerCode::UserActive, message));
         }
         Some(_) => removals::remove(draft, &ObjectId::User(code.clone(), id.clone()), true)?,
         None => {}

@@ -15,7 +15,7 @@ use crate::model::credential::Principal;
 use crate::model::ids::*;
 use crate::model::mutation::{Approval, Deferred, Mutation, Nesting, Operation, Submission};
 use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Stored;
 use crate::model::{codec, not_found};
@@ -326,7 +326,7 @@ fn check_is_person(state: &State, reviewer: &Viewer) -> Result<(), Rejection> {
     let message = format!(
         "`user:{user}` is a service account, which cannot approve or decline proposals: ask a person"
     );
-    Err(Rejection::with_code("service_account_forbidden", message))
+    Err(Rejection::new(NewerCode::ServiceAccountForbidden, message))
 }
 
 fn self_approval(proposal: &Proposal, remedy: &str) -> Rejection {

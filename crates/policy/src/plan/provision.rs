@@ -15,7 +15,7 @@ use crate::model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId, UserId};
 use crate::model::name::{Name, fold};
 use crate::model::not_found;
 use crate::model::object::{Audience, User, UserGroup, UserMore, UserType};
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
 use crate::model::state::OrgState;
 use crate::model::stored::{AttachmentKind, Stored};
@@ -234,7 +234,7 @@ fn check_identity_kept(
          `user:{}`, and link them again with the new value",
         user.id
     );
-    Err(Rejection::with_code("directory_protected", message))
+    Err(Rejection::new(NewerCode::DirectoryProtected, message))
 }
 
 fn name_of(attributes: &DirectoryUser) -> Result<Name, Rejection> {

@@ -17,7 +17,7 @@ use crate::model::mutation::{Mutation, Submission};
 use crate::model::name::{Name, check_text};
 use crate::model::not_found;
 use crate::model::object::{User, UserType};
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
 use crate::model::review::{
     Decision, Review, ReviewCommand, ReviewScope, ReviewStatus, ReviewedRight, ReviewedUser,
@@ -76,7 +76,7 @@ impl<'a> Request<'a> {
         }
         if self.org.records.review(id).is_some() {
             let message = format!("review `{id}` already exists: choose another ID");
-            return Err(Rejection::with_code("review_exists", message));
+            return Err(Rejection::new(NewerCode::ReviewExists, message));
         }
         if let Some(due) = due.filter(|due| *due <= draft.now()) {
             let message = format!("the due date {} has passed: choose a later one", moment(due));
@@ -107,12 +107,12 @@ impl<'a> Request<'a> {
             let message = format!(
                 "`user:{own}` is a service account, which cannot review rights: ask a person"
             );
-            return Err(Rejection::with_code("service_account_forbidden", message));
+            return Err(Rejection::new(NewerCode::ServiceAccountForbidden, message));
         }
         if rights.iter().any(|right| right.user == *own) {
             let message = "you cannot review your own rights: ask another owner or a platform \
                            operator";
-            return Err(Rejection::with_code("self_review", message));
+            return Err(Rejection::new(NewerCode::SelfReview, message));
         }
         Ok(())
     }
@@ -235,7 +235,7 @@ impl<'a> Request<'a> {
         let (_, review) = self.find(id)?;
         if review.status == ReviewStatus::Open {
             let message = format!("review `{id}` is still open: close it first");
-            return Err(Rejection::with_code("review_open", message));
+            return Err(Rejection::new(NewerCode::ReviewOpen, message));
         }
         let mut users = self.org.records.reviewed_users(id);
         for stored in users.by_ref().take(REVIEW_USERS_MAX) {
@@ -276,7 +276,7 @@ impl<'a> Request<'a> {
             return Ok((record, review));
         }
         let message = format!("review `{id}` is closed, and cannot change: open a new review");
-        Err(Rejection::with_code("review_closed", message))
+        Err(Rejection::new(NewerCode::ReviewClosed, message))
     }
 
     fn put(&self, draft: &mut Draft<'_>, value: RecordValue) {
@@ -317,7 +317,7 @@ fn current<'i>(
     let SeenRight { user, right, fingerprint, .. } = seen;
     let Some(item) = items.iter().find(|item| item.key == *right && item.is_held()) else {
         let message = format!("`user:{user}` does not have `{right}` within review `{id}`");
-        return Err(Rejection::with_code("right_not_held", message));
+        return Err(Rejection::new(NewerCode::RightNotHeld, message));
     };
     if item.fingerprint != *fingerprint {
         let message =

@@ -8,7 +8,7 @@ use crate::limits::ENDPOINT_ROUTES_MAX;
 use crate::model::command::{EndpointRow, Field, PutMode};
 use crate::model::ids::*;
 use crate::model::object::*;
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{Code, Rejection, RejectionCode};
 use crate::model::path;
 use crate::model::permission::Permission;
 use crate::model::scopes::{canonical, find};
@@ -63,7 +63,7 @@ pub(super) fn faults(
     mode: PutMode,
     row: &EndpointRow,
     present: Option<&Endpoint>,
-) -> Vec<(&'static str, RejectionCode, String)> {
+) -> Vec<(&'static str, Code, String)> {
     let routes = present.and_then(|endpoint| endpoint.routes.as_deref());
     let mut found = Vec::new();
     for id in unknown_scopes(state, org, row) {
@@ -75,7 +75,7 @@ pub(super) fn faults(
         match mode {
             PutMode::Create | PutMode::Edit => found.push((
                 "scopes",
-                RejectionCode::ScopeUnknown,
+                RejectionCode::ScopeUnknown.into(),
                 format!("scope `{id}` not found: create it first"),
             )),
             PutMode::Import => {
@@ -94,7 +94,7 @@ pub(super) fn faults(
         if state.platform.module(permission.module.as_str()).is_none() {
             let cause =
                 format!("module `{}` not found in the platform catalogue", permission.module);
-            found.push(("permissions", RejectionCode::PermissionUnavailable, cause));
+            found.push(("permissions", RejectionCode::PermissionUnavailable.into(), cause));
         }
     }
     let counts = [
@@ -104,7 +104,7 @@ pub(super) fn faults(
     for (column, count) in counts.into_iter().filter(|(_, count)| *count > ENDPOINT_ROUTES_MAX) {
         found.push((
             column,
-            RejectionCode::TooMany,
+            RejectionCode::TooMany.into(),
             format!(
                 "too many {column} ({count}): an endpoint can have at most {ENDPOINT_ROUTES_MAX}"
             ),

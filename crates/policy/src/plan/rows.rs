@@ -11,7 +11,7 @@ use crate::model::command::*;
 use crate::model::ids::*;
 use crate::model::mutation::Mutation;
 use crate::model::name::{Name, check_text, is_visible, shown};
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{Code, Rejection, RejectionCode};
 use crate::model::path;
 use crate::model::state::{OrgState, State};
 
@@ -22,7 +22,7 @@ pub struct RowFault {
     pub row: usize,
     pub column: &'static str,
     /// The code of the rejection for this fault.
-    pub code: RejectionCode,
+    pub code: Code,
     /// What is wrong, and how to mend it.
     pub cause: String,
 }
@@ -87,7 +87,7 @@ pub(super) fn reject(faults: &[RowFault]) -> Result<(), Rejection> {
     } else {
         faults.iter().map(|f| format!("row {}: {}", f.row + 1, f.cause)).collect()
     };
-    Err(Rejection::new(first.code, message).with_examples(examples))
+    Err(Rejection::new(first.code.clone(), message).with_examples(examples))
 }
 
 pub(super) fn bounded(rows: usize) -> Result<(), Rejection> {
@@ -111,10 +111,10 @@ impl Faults {
         &mut self,
         row: usize,
         column: &'static str,
-        code: RejectionCode,
+        code: impl Into<Code>,
         cause: impl Into<String>,
     ) {
-        self.0.push(RowFault { row, column, code, cause: cause.into() });
+        self.0.push(RowFault { row, column, code: code.into(), cause: cause.into() });
     }
 
     /// Refuses a new key that a removed object had.

@@ -15,19 +15,18 @@ use crate::limits::{
     SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, SCHEDULES_MAX,
     SCHEDULES_OF_ONE_MAX, TEXT_CHARS_MAX,
 };
-use crate::model::codec;
 use crate::model::command::Actor;
 use crate::model::ids::{CredentialId, OrgCode, Tick};
 use crate::model::moment::moment;
 use crate::model::mutation::{Deferred, Mutation, Nesting, Operation, Submission};
 use crate::model::name::{Name, shown};
-use crate::model::not_found;
 use crate::model::object::Credential;
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
-use crate::model::schedule::{Failure, NOT_DUE, Schedule, ScheduleId, ScheduleStatus};
+use crate::model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Record, RecordId, RecordValue, Stored};
+use crate::model::{codec, not_found};
 
 /// What a mutation would do at its due time if the policy stayed as it is.
 pub(super) fn outcome(
@@ -143,7 +142,10 @@ pub(super) fn run(
     let schedule = pending(org, id)?;
     // Time limits take effect first, because one of them may end the author's rights.
     if draft.now() < schedule.due || draft.state.flipping(draft.now()).next().is_some() {
-        return Err(Rejection::with_code(NOT_DUE, format!("schedule {id} is not due yet")));
+        return Err(Rejection::new(
+            NewerCode::ScheduleNotDue,
+            format!("schedule {id} is not due yet"),
+        ));
     }
     let mutation = codec::decode(&schedule.command, draft.state.cluster_version)?.mutation;
     let (actor, reason) =
@@ -296,7 +298,7 @@ fn put(draft: &mut Draft<'_>, org: &OrgState, schedule: Schedule) {
 }
 
 fn unknown(id: ScheduleId) -> Rejection {
-    Rejection::with_code("schedule_unknown", format!("schedule {id} not found"))
+    Rejection::new(NewerCode::ScheduleUnknown, format!("schedule {id} not found"))
 }
 
 fn finished(org: &OrgState, schedule: &Schedule) -> Rejection {
@@ -308,7 +310,7 @@ fn finished(org: &OrgState, schedule: &Schedule) -> Rejection {
         }
         None => format!("schedule {id} is not pending, but {}", schedule.status.as_str()),
     };
-    Rejection::with_code("schedule_finished", message)
+    Rejection::new(NewerCode::ScheduleFinished, message)
 }
 
 fn not_schedulable(name: &str, why: &str) -> Rejection {

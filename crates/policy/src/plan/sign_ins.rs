@@ -10,7 +10,7 @@ use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use crate::model::name::Name;
 use crate::model::not_found;
 use crate::model::object::{Credential, CredentialKind, Secret};
-use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
 use crate::model::sign_in::*;
 use crate::model::state::State;
@@ -58,7 +58,7 @@ fn start(
     if existing.iter().any(|(_, earlier)| earlier.issued_at >= token.issued_at) {
         let message = "the ID token was already used, or is not newer than the last one that was: \
                        sign in again";
-        return Err(Rejection::with_code(ID_TOKEN_USED, message));
+        return Err(Rejection::new(NewerCode::IdTokenUsed, message));
     }
     credentials::check_new(state, id, secret)?;
     // Credentials are never removed, because the audit log refers to them. One is reused instead.
@@ -98,7 +98,7 @@ fn refresh(
         .and_then(|own| Some((own, state.sign_in_of(own)?)))
         .filter(|(_, record)| record.issuer == token.issuer)
         .ok_or_else(|| {
-            Rejection::with_code(SIGN_IN_ENDED, "the sign-in was revoked or replaced")
+            Rejection::new(NewerCode::SignInEnded, "the sign-in was revoked or replaced")
         })?;
     // Only a newer token shows that the provider still accepts the user.
     if token.issued_at <= record.issued_at {

@@ -17,8 +17,7 @@ pub fn state_after(
     now: Tick,
 ) -> Result<State, Rejection> {
     let mut planned = preview(state, actor, commands, now, false);
-    let rejection = planned.rejected.as_ref().map(|(_, rejection)| rejection.code);
-    if rejection == Some(RejectionCode::ApprovalRequired) {
+    if planned.rejected.as_ref().is_some_and(|(_, it)| it.code == RejectionCode::ApprovalRequired) {
         let proposals: Vec<Command> = commands.iter().map(proposed).collect();
         planned = preview(state, actor, &proposals, now, false);
     }

@@ -302,7 +302,7 @@ fn ac_2_a_control_never_goes_to_a_user() {
     let rejection = world.rejection(direct);
     assert_eq!(
         (rejection.code, &*rejection.examples[0]),
-        (RejectionCode::DirectControlForbidden, "eve")
+        (RejectionCode::DirectControlForbidden.into(), "eve")
     );
     assert!(group(&world, "sellers").controls.is_empty());
     world.ok(give("Sellers", &["ORDERS_VIEWER"]));
@@ -397,7 +397,10 @@ fn ac_6_an_application_is_never_a_member() {
         applications: vec![id("erp")],
     };
     let rejection = world.rejection(command);
-    assert_eq!((rejection.code, &*rejection.examples[0]), (RejectionCode::MemberForbidden, "erp"));
+    assert_eq!(
+        (rejection.code, &*rejection.examples[0]),
+        (RejectionCode::MemberForbidden.into(), "erp")
+    );
     assert!(world.acme_state().users["eve"].more().groups.is_empty());
 }
 
@@ -454,7 +457,7 @@ fn ac_9_an_assigned_control_goes_only_by_force_and_everywhere_at_once() {
     }
     world.ok(join("A", &["eve"]));
     let rejection = world.rejection(remove(control_object("lookers")));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::ControlAssigned, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::ControlAssigned.into(), 2));
     let executed = world.try_as(operator(), force(control_object("lookers")));
     assert_eq!(
         executed.changes.len(),
@@ -499,7 +502,7 @@ fn ac_11_three_tiers_and_no_scope_outside_them() {
         "Odd",
         &["order.order_read", "order.order_export", "boat.boat_read", "order.nope", "nope"],
     ));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::ScopeUnknown, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::ScopeUnknown.into(), 2));
     world.ok(create_control("Fine", &["order.order_read", "order.order_export", "boat.boat_read"]));
     assert_eq!(world.no(edit_control("Fine", Verb::Add, &["nope"])), RejectionCode::ScopeUnknown);
     let org = world.acme_state();
@@ -668,7 +671,7 @@ fn ac_21_a_group_with_members_goes_only_by_force() {
     );
     world.ok(join("Others", &["eve"]));
     let rejection = world.rejection(remove(group_object("sellers")));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::UserGroupInUse, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::UserGroupInUse.into(), 2));
     let executed = world.try_as(operator(), force(group_object("sellers")));
     assert_eq!(executed.changes.len(), 4, "two users, the retired id and the group, in one entry");
     assert_eq!(may(&world, "user:eve", "order.order_read"), Reason::ScopeMissing);

@@ -404,7 +404,10 @@ fn app_6_endpoint_privileges_are_predefined() {
         org: id("acme"),
         id: id("endpoint.ccadmin.getSites"),
     });
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::EndpointPrivilegeReadonly, 8));
+    assert_eq!(
+        (rejection.code, rejection.count),
+        (RejectionCode::EndpointPrivilegeReadonly.into(), 8)
+    );
     // The org's own endpoints take precedence over those of the platform.
     world.ok(register("crm", None));
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/sites/s1"), Reason::PermitPrivilege);
@@ -710,7 +713,7 @@ fn a_role_that_is_assigned_goes_by_force_from_everybody_in_one_entry() {
     world.ok(register("erp", Some(&["Sites", DEFAULT_ROLE])));
     let target = ObjectId::Role(id("acme"), id("Sites"));
     let rejection = world.rejection(remove(target.clone()));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::RoleAssigned, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::RoleAssigned.into(), 2));
     let before = content(&world.state);
     let row = world.ok_row(Command::Remove { target, force: true });
     assert_eq!(held(&world, "crm"), Vec::<String>::new());
@@ -797,7 +800,7 @@ fn ag_27_a_group_that_an_application_has_is_allocated() {
     let rejection = world.rejection(deactivate("Kiosk"));
     assert_eq!(
         (rejection.code, rejection.examples[0].as_ref()),
-        (RejectionCode::GroupAllocated, "application:crm")
+        (RejectionCode::GroupAllocated.into(), "application:crm")
     );
     world.ok(own_group(Field::Clear));
     world.ok(deactivate("Kiosk"));

@@ -326,7 +326,7 @@ fn a_scope_in_an_action_table_cannot_be_removed() {
     let rejection = world.rejection(removal.clone());
     assert_eq!(
         (rejection.code, &*rejection.examples[0]),
-        (RejectionCode::ScopeInUse, "entity:wish")
+        (RejectionCode::ScopeInUse.into(), "entity:wish")
     );
     world.ok(clear(wish(), AttachmentKind::ActionTable));
     world.ok(removal);

@@ -110,13 +110,13 @@ fn ag_40_every_fault_of_a_file_is_named_and_nothing_is_applied() {
     assert_eq!(
         found,
         [
-            (1, "method", RejectionCode::EndpointInvalid),
-            (2, "path", RejectionCode::EndpointInvalid),
-            (3, "path", RejectionCode::KeyRepeated),
+            (1, "method", RejectionCode::EndpointInvalid.into()),
+            (2, "path", RejectionCode::EndpointInvalid.into()),
+            (3, "path", RejectionCode::KeyRepeated.into()),
         ]
     );
     let rejection = world.rejection(command);
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::EndpointInvalid, 3));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::EndpointInvalid.into(), 3));
     assert!(!world.acme_state().endpoints.contains_key("GET /v2/fine"));
 }
 
@@ -143,7 +143,7 @@ fn a_resource_goes_when_nothing_belongs_to_it() {
     let mut world = World::acme();
     let customer = || ObjectId::Resource(id("acme"), id("Customer"));
     let rejection = world.rejection(remove(customer()));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::ResourceInUse, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::ResourceInUse.into(), 2));
     for endpoint in ["GET /v2/customers", "POST /v2/customers"] {
         world.ok(remove(endpoint_id(endpoint)));
     }

@@ -255,7 +255,7 @@ fn um_1_the_creation_of_a_user_is_undone_once_nothing_lets_them_in_and_their_id_
     let rejection = world.rejection(undo(&row));
     assert_eq!(
         (rejection.code, &*rejection.examples[0]),
-        (RejectionCode::NotUndoable, "acme-next")
+        (RejectionCode::NotUndoable.into(), "acme-next")
     );
     world.ok(revoke("acme-next"));
     world.ok(invite("next", "next-code", 72, HOUR));
@@ -284,7 +284,7 @@ fn ag_37_the_creation_of_a_place_that_somebody_is_assigned_at_is_not_undone() {
     world.ok(assign("sid", Verb::Add, &[("Care", &["store:north-9", "zone:West"])]));
     for (row, code) in [(&store, RejectionCode::StoreInUse), (&zone, RejectionCode::ZoneInUse)] {
         let rejection = world.rejection(undo(row));
-        assert_eq!((rejection.code, &*rejection.examples[0]), (code, "user:sid"));
+        assert_eq!((rejection.code, &*rejection.examples[0]), (code.into(), "user:sid"));
     }
     // A file can't remove such a place either, unless it also removes the assignment.
     let mut document = Document::of(acme(&world.state));

@@ -210,7 +210,7 @@ fn um_26_what_a_group_uses_is_removed_only_by_force() {
         (zone_id("North-a"), RejectionCode::ZoneInUse),
     ] {
         let rejection = world.rejection(remove(target.clone()));
-        assert_eq!((rejection.code, &*rejection.examples[0]), (code, "user-group:nobody"));
+        assert_eq!((rejection.code, &*rejection.examples[0]), (code.into(), "user-group:nobody"));
         world.ok(forced(target));
     }
     assert_eq!(stored(&world), ["desk zone:South"]);

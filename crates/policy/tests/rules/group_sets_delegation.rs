@@ -2,7 +2,8 @@
 
 use bailiwick_policy::command::{Assign, Command, PutMode, Verb};
 use bailiwick_policy::object::SetGrant;
-use bailiwick_policy::outcome::RejectionCode::{self, *};
+use bailiwick_policy::outcome::Code;
+use bailiwick_policy::outcome::RejectionCode::*;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 
@@ -11,7 +12,7 @@ use crate::group_sets::*;
 use crate::people::*;
 use crate::world::*;
 
-fn refused(world: &mut World, user: &str, command: Command) -> RejectionCode {
+fn refused(world: &mut World, user: &str, command: Command) -> Code {
     world.rejection_as(by(&format!("acme-{user}")), command).code
 }
 

@@ -196,7 +196,7 @@ fn ag_9_unknown_resources_are_refused_all_at_once() {
     let mut world = World::acme();
     let rejection =
         world.rejection(create_group("New", &[("Customer", "R"), ("Nope", "R"), ("Neither", "W")]));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::ResourceUnknown, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::ResourceUnknown.into(), 2));
     world.ok(create_group("New", &[("Customer", "R")]));
     assert_eq!(world.no(edit_group("New", &[("Nope", "R")])), RejectionCode::ResourceUnknown);
     assert_eq!(
@@ -359,7 +359,7 @@ fn ag_18_unknown_stores_and_unknown_groups_are_refused_whole() {
         RejectionCode::StoreUnknown
     );
     let rejection = world.rejection(allocate(&["nowhere", "north-1", "neither"], Some("POS")));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::StoreUnknown, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::StoreUnknown.into(), 2));
     assert_eq!(world.no(allocate(&["north-1"], Some("nope"))), RejectionCode::GroupUnknown);
     assert_eq!(world.store("north-1").group, None);
 }
@@ -452,7 +452,7 @@ fn ag_24_a_till_has_its_stores_group_and_no_other() {
     };
     assert_eq!(world.no(to_till(&[], Some("Admin".into()))), RejectionCode::TillOverrideForbidden);
     let rejection = world.rejection(to_till(&["north-1"], None));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::TillOverrideForbidden, 1));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::TillOverrideForbidden.into(), 1));
     world.ok(allocate(&["north-1"], Some("Admin")));
     assert_eq!(world.check("till:north-1/t1 GET /v2/webhooks"), Reason::PermitGroup);
     assert_eq!(world.check("till:north-2/t1 GET /v2/webhooks"), Reason::ResourceNone);

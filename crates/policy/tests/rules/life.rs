@@ -159,7 +159,7 @@ fn ag_27_only_a_group_that_nobody_has_is_deactivated() {
     let rejection = world.rejection(deactivate("Kiosk"));
     assert_eq!(
         (rejection.code, rejection.count),
-        (RejectionCode::GroupAllocated, 1),
+        (RejectionCode::GroupAllocated.into(), 1),
         "suspended stores count"
     );
     assert_eq!(&*rejection.examples[0], "north-1");
@@ -290,6 +290,6 @@ fn ag_40_allocations_come_by_rows_all_or_none() {
         ("nowhere", Some("POS")),
         ("north-2", Some("Nope")),
     ]));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::StoreUnknown, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::StoreUnknown.into(), 2));
     assert_eq!(world.state.revision, before);
 }

@@ -5,7 +5,7 @@ use bailiwick_policy::execute::Executed;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX, PROPOSALS_MAX, PROPOSALS_OF_ONE_MAX};
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
+use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::{is_undoable, plan};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::query::{Anchor, Item, List, ListQuery, list};
@@ -79,7 +79,7 @@ impl World {
     }
 
     #[track_caller]
-    fn refused(&mut self, actor: &str, command: Command) -> RejectionCode {
+    fn refused(&mut self, actor: &str, command: Command) -> Code {
         self.rejection_as(by(actor), command).code
     }
 }
@@ -277,7 +277,7 @@ fn a_preview_of_several_proposals_approves_none_of_them() {
     let (place, no) = preview(&world.state, &by("acme-ann"), &all, Tick(world.now), true)
         .rejected
         .expect("a refusal");
-    assert_eq!((place, no.code), (1, RejectionCode::GroupUnknown));
+    assert_eq!((place, no.code), (1, RejectionCode::GroupUnknown.into()));
     let [first, second] = all;
     world.ok_as(by("acme-ann"), first);
     assert_eq!(world.refused("acme-ann", second), RejectionCode::GroupUnknown);
@@ -600,7 +600,7 @@ fn a_preview_shows_what_would_be_done() {
     };
     let refused =
         shown(&world, "acme-ann", command.clone()).rejected.map(|(_, rejection)| rejection.code);
-    assert_eq!(refused, Some(RejectionCode::ApprovalRequired));
+    assert_eq!(refused, Some(RejectionCode::ApprovalRequired.into()));
     let proposing = shown(&world, "acme-ann", propose(command.clone()));
     assert_eq!(
         proposing.changes.iter().filter_map(Delta::id).collect::<Vec<_>>(),
@@ -613,7 +613,7 @@ fn a_preview_shows_what_would_be_done() {
     assert!(!approving.impact.lines().is_empty());
     let own =
         shown(&world, "acme-ann", approve(proposal)).rejected.map(|(_, rejection)| rejection.code);
-    assert_eq!(own, Some(RejectionCode::SelfApproval));
+    assert_eq!(own, Some(RejectionCode::SelfApproval.into()));
 }
 
 /// A world, an actor and a command that is refused with this code, for the codes of proposals.
@@ -679,7 +679,7 @@ proptest! {
                         prop_assert!(on.acme_state().proposals.is_empty());
                     }
                     // Bob would lock himself out.
-                    Outcome::Rejected(Rejection { code: RejectionCode::SelfLockout, .. }) => {}
+                    Outcome::Rejected(Rejection { code: Code::Released(RejectionCode::SelfLockout), .. }) => {}
                     Outcome::Rejected(other) => prop_assert!(false, "{other}"),
                 }
             }

@@ -69,7 +69,11 @@ fn assert_no_effect(setup: &[Command], proposed: Command, later: Command) {
 fn assert_conflicts(setup: &[Command], proposed: Command, later: Command) {
     let (mut world, proposal) = pending(setup, proposed, later);
     let rejection = world.rejection_as(by("acme-bob"), approve(proposal));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::Conflict, 1), "{rejection}");
+    assert_eq!(
+        (rejection.code.clone(), rejection.count),
+        (RejectionCode::Conflict.into(), 1),
+        "{rejection}"
+    );
 }
 
 fn cell(levels: &str) -> Command {

@@ -112,7 +112,7 @@ fn ag_37_what_has_stores_or_children_cannot_be_removed() {
         (concept("city"), RejectionCode::ConceptInUse),
     ] {
         let rejection = world.rejection(remove(target));
-        assert_eq!((rejection.code, rejection.count), (code, 1), "{rejection}");
+        assert_eq!((rejection.code.clone(), rejection.count), (code.into(), 1), "{rejection}");
     }
     let bare =
         StoreRow { zone: Field::Clear, concept: Field::Clear, ..StoreRow::new(id("north-1")) };
@@ -247,14 +247,14 @@ fn ag_40_faults_name_row_column_and_cause() {
     assert_eq!(
         found,
         [
-            (0, "name", RejectionCode::NameRequired),
-            (1, "zone", RejectionCode::ZoneUnknown),
-            (1, "concept", RejectionCode::ConceptUnknown),
-            (2, "latitude", RejectionCode::TextInvalid),
-            (2, "longitude", RejectionCode::TextInvalid),
-            (3, "currency", RejectionCode::TextInvalid),
-            (3, "external_ids", RejectionCode::TextInvalid),
-            (4, "code", RejectionCode::KeyRepeated),
+            (0, "name", RejectionCode::NameRequired.into()),
+            (1, "zone", RejectionCode::ZoneUnknown.into()),
+            (1, "concept", RejectionCode::ConceptUnknown.into()),
+            (2, "latitude", RejectionCode::TextInvalid.into()),
+            (2, "longitude", RejectionCode::TextInvalid.into()),
+            (3, "currency", RejectionCode::TextInvalid.into()),
+            (3, "external_ids", RejectionCode::TextInvalid.into()),
+            (4, "code", RejectionCode::KeyRepeated.into()),
         ]
     );
 }

@@ -6,14 +6,14 @@ use bailiwick_policy::command::Envelope;
 use bailiwick_policy::execute::{Known, outcome_of};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::{REQUEST_AHEAD_MS, REQUEST_KEPT_MS, REQUESTS_OF_ORG_MAX};
-use bailiwick_policy::outcome::{Outcome, RejectionCode};
+use bailiwick_policy::outcome::{Code, Outcome, RejectionCode};
 use bailiwick_policy::preview::preview;
 
 use crate::world::*;
 
-fn code(outcome: &Outcome) -> Option<RejectionCode> {
+fn code(outcome: &Outcome) -> Option<Code> {
     match outcome {
-        Outcome::Rejected(rejection) => Some(rejection.code),
+        Outcome::Rejected(rejection) => Some(rejection.code.clone()),
         Outcome::Committed { .. } => None,
     }
 }
@@ -45,7 +45,7 @@ fn another_actors_request_id_is_refused_and_says_nothing() {
     let id = request(world.now, 50);
     world.execute(&envelope(id, by("acme-ann"), world.now, create_group("Once", &[])));
     let taken = world.execute(&envelope(id, by("beta-ann"), world.now, create_group("Once", &[])));
-    assert_eq!(code(&taken.outcome), Some(RejectionCode::RequestIdTaken));
+    assert_eq!(code(&taken.outcome), Some(RejectionCode::RequestIdTaken.into()));
     assert!(!taken.repeated);
     assert_eq!(outcome_of(&world.state, &by("beta-ann"), id), Known::NotApplied);
     assert!(matches!(
@@ -68,7 +68,7 @@ fn an_outcome_is_kept_for_a_day_of_replicated_time() {
     assert!(evicted.contains(&id) && evicted.is_sorted());
     assert_eq!(world.state.requests_floor, id);
     let expired = world.execute(&first).outcome;
-    assert_eq!(code(&expired), Some(RejectionCode::RequestExpired));
+    assert_eq!(code(&expired), Some(RejectionCode::RequestExpired.into()));
     assert!(
         matches!(&expired, Outcome::Rejected(no) if no.message.contains("correct the client's clock")),
         "its maker's may be a day behind: {expired:?}"
@@ -86,7 +86,7 @@ fn an_id_from_the_future_is_refused_until_its_time_comes() {
     let refused = world.execute(&early);
     assert_eq!(
         (code(&refused.outcome), refused.recorded),
-        (Some(RejectionCode::RequestAhead), None)
+        (Some(RejectionCode::RequestAhead.into()), None)
     );
     assert_eq!(
         code(&world.execute(&Envelope { proposed_at: Tick(now + 1), ..early }).outcome),
@@ -130,7 +130,7 @@ fn nobody_pushes_out_the_outcomes_of_another_org() {
     let expired = world.execute(&own_first);
     assert_eq!(
         (code(&expired.outcome), expired.recorded),
-        (Some(RejectionCode::RequestExpired), None)
+        (Some(RejectionCode::RequestExpired.into()), None)
     );
     assert!(world.execute(&flood(REQUESTS_OF_ORG_MAX)).repeated);
     assert_eq!(
@@ -176,7 +176,7 @@ fn a_clock_that_was_days_ahead_stops_nobody_after_it() {
     world.execute(&first);
     let wrong =
         world.execute(&envelope(request(now, 72), operator(), ahead, default(Some("Admin"))));
-    assert_eq!(code(&wrong.outcome), Some(RejectionCode::RequestExpired));
+    assert_eq!(code(&wrong.outcome), Some(RejectionCode::RequestExpired.into()));
     let after =
         envelope(request(now + 1_000, 73), operator(), now + 1_000, create_group("After", &[]));
     assert_eq!(code(&world.execute(&after).outcome), None);
@@ -185,7 +185,8 @@ fn a_clock_that_was_days_ahead_stops_nobody_after_it() {
     let again = world.execute(&first);
     assert!(
         again.changes.is_empty()
-            && (again.repeated || code(&again.outcome) == Some(RejectionCode::RequestExpired))
+            && (again.repeated
+                || code(&again.outcome) == Some(RejectionCode::RequestExpired.into()))
     );
 }
 
@@ -226,7 +227,7 @@ fn any_stamp_can_be_applied() {
         let outcome = world
             .execute(&envelope(request(world.now, stamp), operator(), stamp, default(None)))
             .outcome;
-        assert_eq!(code(&outcome), Some(RejectionCode::RequestExpired));
+        assert_eq!(code(&outcome), Some(RejectionCode::RequestExpired.into()));
     }
 }
 
@@ -306,7 +307,7 @@ fn a_reason_given_is_text_and_goes_into_the_audit() {
     let mut envelope =
         envelope(request(world.now, 60), operator(), world.now, create_group("Why", &[]));
     envelope.reason = Some("a\u{202e}b".into());
-    assert_eq!(code(&world.execute(&envelope).outcome), Some(RejectionCode::TextInvalid));
+    assert_eq!(code(&world.execute(&envelope).outcome), Some(RejectionCode::TextInvalid.into()));
     envelope.request_id = request(world.now, 61);
     envelope.reason = Some("ticket 7,\nasked by Ann".into());
     envelope.job = Some(request(1, 2));

@@ -9,11 +9,11 @@ use bailiwick_policy::limits::{
 };
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
-use bailiwick_policy::outcome::{Outcome, RejectionCode};
+use bailiwick_policy::outcome::{NewerCode, Outcome, RejectionCode};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::schedule::{
-    Failure, NOT_DUE, NewSchedule, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus,
+    Failure, NewSchedule, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus,
 };
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, RecordId};
@@ -72,7 +72,10 @@ fn a_change_runs_once_at_its_time_in_its_authors_name_and_can_be_undone() {
     let mut world = world();
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     let early = world.rejection_as(Actor::System, step(ScheduleCommand::Run { id }));
-    assert_eq!((early.code_name(), world.store("north-1").active), (NOT_DUE, true));
+    assert_eq!(
+        (early.code_name(), world.store("north-1").active),
+        (NewerCode::ScheduleNotDue.as_str(), true)
+    );
 
     let row = run(&mut world, id).row.expect("an audit entry");
     assert!(!world.store("north-1").active && world.state.next_schedule().is_none());
@@ -122,7 +125,7 @@ fn a_right_that_expires_before_the_due_time_does_not_count() {
     let id = schedule(&mut world, "acme-sam", close("north-1"));
     world.now += HOUR;
     let before_tick = world.rejection_as(Actor::System, step(ScheduleCommand::Run { id }));
-    assert_eq!(before_tick.code_name(), NOT_DUE);
+    assert_eq!(before_tick.code, NewerCode::ScheduleNotDue);
     assert_eq!(rejection_of_run(&mut world, id), "forbidden");
 }
 

@@ -6,8 +6,8 @@ use bailiwick_policy::issuer::{Issuer, IssuerOptionsEdit, SignIn};
 use bailiwick_policy::limits::{SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
-use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::sign_in::{ID_TOKEN_USED, SIGN_IN_ENDED, SignInCommand, VerifiedToken};
+use bailiwick_policy::outcome::{NewerCode, RejectionCode};
+use bailiwick_policy::sign_in::{SignInCommand, VerifiedToken};
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::view::Viewer;
@@ -161,7 +161,7 @@ fn an_id_token_starts_at_most_one_sign_in() {
     world.ok_as(node(), refresh(200, second.clone()));
     world.ok_as(node(), end(200));
     for (byte, used) in [(200, first.clone()), (201, first), (201, second)] {
-        assert_eq!(world.rejection_as(node(), start(byte, used)).code_name(), ID_TOKEN_USED);
+        assert_eq!(world.rejection_as(node(), start(byte, used)).code, NewerCode::IdTokenUsed);
     }
     let early = VerifiedToken { issued_at: Tick(world.now + 9 * MINUTE), ..token(&world, "bob") };
     let late = VerifiedToken { expires_at: Tick(world.now), ..token(&world, "bob") };
@@ -180,7 +180,7 @@ fn only_a_live_sign_in_of_the_same_user_is_refreshed() {
     // Secret 60 is Bob's ordinary credential.
     for (byte, user) in [(200, "ann"), (201, "bob"), (202, "bob"), (60, "bob")] {
         let rejection = world.rejection_as(node(), refresh(byte, token(&world, user)));
-        assert_eq!(rejection.code_name(), SIGN_IN_ENDED, "{byte}");
+        assert_eq!(rejection.code, NewerCode::SignInEnded, "{byte}");
     }
     assert!(!world.ok_as(node(), end(60)).changed);
 }

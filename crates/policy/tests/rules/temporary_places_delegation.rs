@@ -2,7 +2,8 @@
 
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::outcome::RejectionCode::{self, *};
+use bailiwick_policy::outcome::Code;
+use bailiwick_policy::outcome::RejectionCode::*;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::powers::AdminRights;
 use bailiwick_policy::state::State;
@@ -27,7 +28,7 @@ fn world() -> World {
 }
 
 #[track_caller]
-fn refused(world: &mut World, user: &str, command: Command) -> RejectionCode {
+fn refused(world: &mut World, user: &str, command: Command) -> Code {
     world.rejection_as(by(&format!("acme-{user}")), command).code
 }
 

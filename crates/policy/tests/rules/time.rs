@@ -380,7 +380,7 @@ fn ag_27_a_group_that_break_glass_goes_back_to_stays_active() {
     let rejection = world.rejection(deactivate("Kiosk"));
     assert_eq!(
         (rejection.code, rejection.examples[0].as_ref()),
-        (RejectionCode::GroupAllocated, "north-1")
+        (RejectionCode::GroupAllocated.into(), "north-1")
     );
     // If a store is removed meanwhile, the end of its break-glass is removed too.
     world.ok(Command::Remove { target: store_id("north-1"), force: true });

@@ -248,7 +248,7 @@ fn ag_37_what_is_in_use_is_not_removed_and_a_removed_id_is_never_given_again() {
     let rejection = world.rejection(remove(store_id("north-1")));
     assert_eq!(
         (rejection.code, &*rejection.examples[0]),
-        (RejectionCode::StoreInUse, "till:north-1/t1")
+        (RejectionCode::StoreInUse.into(), "till:north-1/t1")
     );
     let row = world.ok_row(Command::Remove { target: store_id("north-1"), force: true });
     assert_eq!(

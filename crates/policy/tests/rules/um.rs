@@ -414,7 +414,7 @@ fn um_13_a_custom_set_holds_what_is_on_offer_and_no_action_includes_another() {
         let rejection = world.rejection(create_set("New", &[missing]));
         assert_eq!(
             (rejection.code, rejection.count),
-            (RejectionCode::PermissionUnavailable, 1),
+            (RejectionCode::PermissionUnavailable.into(), 1),
             "{missing:?}"
         );
     }
@@ -510,7 +510,7 @@ fn um_17_a_designation_grants_nothing_and_names_the_kind_of_place() {
     let rejection = world.rejection(give("sid", "Care", "zone:South"));
     assert_eq!(
         (rejection.code, &*rejection.examples[0]),
-        (RejectionCode::LevelMismatch, "zone:South")
+        (RejectionCode::LevelMismatch.into(), "zone:South")
     );
     world.ok(give("sid", "Care", "store:south-1"));
     assert_eq!(
@@ -616,7 +616,7 @@ fn um_22_an_assigned_set_goes_only_by_force_and_from_everybody() {
     let mut world = people();
     world.ok(give("sid", "Care", "zone:South"));
     let rejection = world.rejection(remove(set_id("care")));
-    assert_eq!((rejection.code, rejection.count), (RejectionCode::SetAssigned, 2));
+    assert_eq!((rejection.code, rejection.count), (RejectionCode::SetAssigned.into(), 2));
     let row = world.ok_row(forced(set_id("care")));
     assert!(sets_of(&world, "sid").is_empty() && sets_of(&world, "nor").is_empty());
     assert_eq!(
@@ -983,7 +983,10 @@ fn ag_37_a_place_that_assignments_name_goes_by_force_and_from_them() {
         &[("Care", &["store:north-1", "store:north-2"]), ("Desk", &["store:north-2"])],
     ));
     let rejection = world.rejection(remove(store_id("north-2")));
-    assert_eq!((rejection.code, &*rejection.examples[0]), (RejectionCode::StoreInUse, "user:sam"));
+    assert_eq!(
+        (rejection.code, &*rejection.examples[0]),
+        (RejectionCode::StoreInUse.into(), "user:sam")
+    );
     let row = world.ok_row(forced(store_id("north-2")));
     assert_eq!(sets_of(&world, "sam"), ["care at store:north-1"], "what named only it is gone");
     world.ok(undo(&row));

@@ -4,7 +4,7 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::decision::Reason;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::outcome::{Code, RejectionCode};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::powers::{AdminModule, AdminRights};
@@ -16,7 +16,7 @@ use crate::world::*;
 const ADMIN: &str = "acme-adm";
 const NORTH: &str = "acme-nor";
 
-fn no(world: &mut World, actor: &str, command: Command) -> RejectionCode {
+fn no(world: &mut World, actor: &str, command: Command) -> Code {
     world.rejection_as(by(actor), command).code
 }
 
@@ -288,7 +288,7 @@ fn um_4_membership_gives_what_the_groups_controls_hold() {
     let rejection = world.rejection_as(by(NORTH), keepers);
     assert_eq!(
         (rejection.code, &*rejection.examples[0]),
-        (RejectionCode::DelegationExceedsOwn, "acme.stock at zone:North")
+        (RejectionCode::DelegationExceedsOwn.into(), "acme.stock at zone:North")
     );
     assert_eq!(
         no(&mut world, ADMIN, pickers.clone()),
@@ -423,13 +423,13 @@ fn a_desk_at_a_zone_allocates_there_and_nowhere_else() {
     let refusals = ["south-1", "nowhere"]
         .map(|store| world.rejection_as(by("acme-sam"), allocate(&[store], Some("Admin"))));
     assert_eq!(
-        (refusals[0].code, refusals[1].code),
-        (RejectionCode::StoreUnknown, RejectionCode::StoreUnknown)
+        (refusals[0].code.clone(), refusals[1].code.clone()),
+        (RejectionCode::StoreUnknown.into(), RejectionCode::StoreUnknown.into())
     );
     assert_eq!(refusals[0].message.replace("south-1", "nowhere"), *refusals[1].message);
     let two = world
         .rejection_as(by("acme-sam"), allocate(&["north-1", "south-1", "nowhere"], Some("Admin")));
-    assert_eq!((two.code, two.count), (RejectionCode::StoreUnknown, 2));
+    assert_eq!((two.code, two.count), (RejectionCode::StoreUnknown.into(), 2));
     assert_eq!(
         no(&mut world, "acme-sam", default(Some("Admin"))),
         RejectionCode::Forbidden,

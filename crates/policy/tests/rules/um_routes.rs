@@ -6,7 +6,7 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::outcome::{Code, RejectionCode};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::{codec, reference};
@@ -39,7 +39,7 @@ fn controls(group: &str, verb: Verb, all: Vec<Assign>) -> Command {
     }
 }
 
-fn no(world: &mut World, actor: &str, command: Command) -> RejectionCode {
+fn no(world: &mut World, actor: &str, command: Command) -> Code {
     world.rejection_as(by(actor), command).code
 }
 
@@ -501,7 +501,10 @@ fn um_4_an_endpoint_is_opened_by_access_groups_only_by_those_who_edit_them() {
     let rejection = world.rejection_as(by(ADMIN), to("Points"));
     assert_eq!(
         (rejection.code, &*rejection.examples[0]),
-        (EXCEEDS, "endpoint DELETE /v2/webhooks/{} through access groups that you may not edit")
+        (
+            EXCEEDS.into(),
+            "endpoint DELETE /v2/webhooks/{} through access groups that you may not edit"
+        )
     );
     assert_eq!(no(&mut world, ADMIN, put("/v2/badges", "Points")), EXCEEDS);
     // What POS could call before, it may call by another endpoint.

@@ -49,7 +49,7 @@ fn what_has_changed_since_is_a_conflict_that_names_it() {
     let rejection = world.rejection(undo(&row));
     assert_eq!(
         (rejection.code, &*rejection.examples[0]),
-        (RejectionCode::Conflict, "store:south-1")
+        (RejectionCode::Conflict.into(), "store:south-1")
     );
 }
 

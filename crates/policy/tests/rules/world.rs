@@ -9,7 +9,7 @@ use bailiwick_policy::execute::{Executed, execute};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::*;
-use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
+use bailiwick_policy::outcome::{Code, Outcome, Rejection};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::view::Viewer;
@@ -190,7 +190,7 @@ impl World {
 
     /// Executes a command of the operator that must be refused, and returns the rejection's code.
     #[track_caller]
-    pub fn no(&mut self, command: Command) -> RejectionCode {
+    pub fn no(&mut self, command: Command) -> Code {
         self.rejection(command).code
     }
 

@@ -105,7 +105,7 @@ fn a_year(seed: u64) -> BTreeMap<String, usize> {
             .excuse(at)
             .unwrap_or_else(|| unreachable!("seed {seed}, change {at}, {command}: {no}"));
         assert!(
-            excuse.codes().contains(&no.code),
+            excuse.codes().iter().any(|code| no.code == *code),
             "seed {seed}, {command}, {}: {no}",
             excuse.words()
         );

@@ -8,7 +8,7 @@ use bailiwick_client::home::Lookup;
 use bailiwick_client::profile::{Profile, Profiles};
 use bailiwick_client::{Client, ClientConfig, ClientError};
 use bailiwick_policy::ids::{CredentialId, OrgCode, UserId};
-use bailiwick_policy::sign_in::ID_TOKEN_USED;
+use bailiwick_policy::outcome::NewerCode;
 use bailiwick_rpc::api::{SignInIssuer, SignInReply, SignInRequest};
 use bailiwick_rpc::token::Token;
 use serde::Serialize;
@@ -216,7 +216,7 @@ async fn exchange(
     // Issue times have a resolution of one second, so a new token counts as used if the same user
     // signed in or refreshed elsewhere in that second.
     if let (Err(ClientError::Api(error)), Some(current)) = (&reply, &refresh_token)
-        && error.code == ID_TOKEN_USED
+        && error.code == NewerCode::IdTokenUsed.as_str()
     {
         sleep(Duration::from_secs(1)).await;
         let later = provider.refresh(current).await?;

@@ -10,7 +10,7 @@ use super::State;
 use crate::limits::{REQUEST_AHEAD_MS, REQUESTS_OF_ORG_MAX, REQUESTS_OF_PLATFORM_MAX};
 use crate::model::command::{Actor, Idempotency};
 use crate::model::ids::{CredentialId, OrgCode, RequestId};
-use crate::model::outcome::{Outcome, Recorded, Rejection};
+use crate::model::outcome::{NewerCode, Outcome, Recorded, Rejection};
 
 /// Returns the number of outcomes that are kept for an org or for the platform.
 fn share(org: Option<&OrgCode>) -> usize {
@@ -39,7 +39,7 @@ impl State {
             return Some(earlier.outcome.clone());
         }
         let message = "this idempotency key was used for a different request: choose a new key";
-        Some(Outcome::Rejected(Rejection::with_code("idempotency_key_reused", message)))
+        Some(Outcome::Rejected(Rejection::new(NewerCode::IdempotencyKeyReused, message)))
     }
 
     /// The org that an actor belongs to; none for the platform. It never changes: credentials are revoked, not removed.

@@ -81,6 +81,7 @@ structs! {
     proposal::Proposal { org, id, maker, user, until, planned_at, reason, command, meta }
     object::Retired { org, what, meta }
     outcome::Recorded { actor, at, outcome, idempotency }
+    outcome::Rejection { code, message, examples, count }
     outcome::AuditRow { revision, at, org, actor, actor_label, request_id, job, reason, command,
         changes }
     stored::Delta { before, after }

@@ -39,7 +39,7 @@ pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault
                 "new {what} `{new}` resembles the existing `{present}`: {why}; if both are \
                  intended, create the new {what} individually"
             );
-            faults.push(RowFault { row, column, code: RejectionCode::KeyRepeated, cause });
+            faults.push(RowFault { row, column, code: RejectionCode::KeyRepeated.into(), cause });
         };
     let store = |code: &StoreCode| twin(code.as_str(), &|from| first(&org.stores, from));
     let mut named: Vec<&StoreCode> = Vec::new();
