@@ -65,8 +65,8 @@ fn plan_basic(
         }
         Command::Suspend { target } => orgs::set_active(draft, target, false)?,
         Command::Resume { target } => orgs::set_active(draft, target, true)?,
-        Command::PutZones { org, mode, rows } => places::put_zones(draft, org, *mode, rows)?,
-        Command::PutConcepts { org, mode, rows } => places::put_concepts(draft, org, *mode, rows)?,
+        Command::PutZones { org, rows, .. } => places::put_tree(draft, command, org, rows)?,
+        Command::PutConcepts { org, rows, .. } => places::put_tree(draft, command, org, rows)?,
         Command::PutStores { org, mode, rows } => places::put_stores(draft, org, *mode, rows)?,
         Command::PutTills { org, mode, rows } => places::put_tills(draft, org, *mode, rows)?,
         Command::CreateResource { org, id, description } => {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::draft::Draft;
+use super::rows::TreeRow;
 use super::{org as org_of, rows};
 use crate::model::command::*;
 use crate::model::ids::*;
@@ -28,66 +29,20 @@ fn name_or_code(name: Option<&Name>, code: &str) -> Result<Name, Rejection> {
     }
 }
 
-pub(super) fn put_zones(
+/// Creates, edits or imports zones or concepts. `command` is the one that has the rows.
+pub(super) fn put_tree<R: TreeRow>(
     draft: &mut Draft<'_>,
+    command: &Command,
     org: &OrgCode,
-    mode: PutMode,
-    rows: &[ZoneRow],
+    rows: &[R],
 ) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
-    judged(draft, &Command::PutZones { org: org.clone(), mode, rows: rows.to_vec() }, rows.len())?;
+    judged(draft, command, rows.len())?;
     let mut done = BTreeSet::new();
-    for row in rows.iter().filter(|r| done.insert(r.code.clone())) {
-        let mut zone = match state.zones.get(&row.code) {
-            Some(zone) => (**zone).clone(),
-            None => Zone {
-                org: org.clone(),
-                code: row.code.clone(),
-                name: name_or_code(row.name.as_ref(), row.code.as_str())?,
-                parent: None,
-                meta: draft.new_meta(),
-                suspended: false,
-            },
-        };
-        if let Some(name) = &row.name {
-            zone.name = name.clone();
-        }
-        row.parent.clone().apply(&mut zone.parent);
-        draft.put(Stored::Zone(Arc::new(zone)));
-    }
-    Ok(())
-}
-
-pub(super) fn put_concepts(
-    draft: &mut Draft<'_>,
-    org: &OrgCode,
-    mode: PutMode,
-    rows: &[ConceptRow],
-) -> Result<(), Rejection> {
-    let state = org_of(draft.state, org)?;
-    judged(
-        draft,
-        &Command::PutConcepts { org: org.clone(), mode, rows: rows.to_vec() },
-        rows.len(),
-    )?;
-    let mut done = BTreeSet::new();
-    for row in rows.iter().filter(|r| done.insert(r.code.clone())) {
-        let mut concept = match state.concepts.get(&row.code) {
-            Some(concept) => (**concept).clone(),
-            None => Concept {
-                org: org.clone(),
-                code: row.code.clone(),
-                name: name_or_code(row.name.as_ref(), row.code.as_str())?,
-                parent: None,
-                meta: draft.new_meta(),
-                suspended: false,
-            },
-        };
-        if let Some(name) = &row.name {
-            concept.name = name.clone();
-        }
-        row.parent.clone().apply(&mut concept.parent);
-        draft.put(Stored::Concept(Arc::new(concept)));
+    for row in rows.iter().filter(|row| done.insert(row.fields().0)) {
+        let (code, name, _) = row.fields();
+        let name = name_or_code(name.or(row.present_name(state)), &code.to_string())?;
+        draft.put(row.applied(state, name, draft.new_meta()));
     }
     Ok(())
 }

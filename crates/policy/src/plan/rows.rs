@@ -1,11 +1,13 @@
 //! Checks the rows of a command, and finds every fault of every row at once. So a refused import names all of its faults.
 
+mod tree_row;
 mod twins;
 pub(super) mod users;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub(super) use self::tree_row::TreeRow;
 use crate::limits::{IMPORT_ROWS_MAX, TREE_LEVELS_MAX};
 use crate::model::command::*;
 use crate::model::ids::*;
@@ -38,10 +40,10 @@ pub fn faults(state: &State, command: &Command) -> Vec<RowFault> {
     let Some(command) = mutation.command() else { return Vec::new() };
     let mut faults = match (command, command.org().and_then(|org| state.orgs.get(org))) {
         (Command::PutZones { mode, rows, .. }, Some(org)) => {
-            zone_faults(org, *mode, rows, Blame::NearestRow)
+            tree_faults(org, *mode, rows, Blame::NearestRow)
         }
         (Command::PutConcepts { mode, rows, .. }, Some(org)) => {
-            concept_faults(org, *mode, rows, Blame::NearestRow)
+            tree_faults(org, *mode, rows, Blame::NearestRow)
         }
         _ => refused(state, command),
     };
@@ -56,10 +58,8 @@ pub(super) fn refused(state: &State, command: &Command) -> Vec<RowFault> {
     let Some(org) = command.org().and_then(|org| state.orgs.get(org)) else { return Vec::new() };
 
     match command {
-        Command::PutZones { mode, rows, .. } => zone_faults(org, *mode, rows, Blame::FirstRow),
-        Command::PutConcepts { mode, rows, .. } => {
-            concept_faults(org, *mode, rows, Blame::FirstRow)
-        }
+        Command::PutZones { mode, rows, .. } => tree_faults(org, *mode, rows, Blame::FirstRow),
+        Command::PutConcepts { mode, rows, .. } => tree_faults(org, *mode, rows, Blame::FirstRow),
         Command::PutStores { mode, rows, .. } => store_faults(org, *mode, rows),
         Command::PutTills { mode, rows, .. } => till_faults(org, *mode, rows),
         Command::PutEndpoints { mode, rows, .. } => endpoint_faults(state, org, *mode, rows),
@@ -198,107 +198,43 @@ impl Faults {
     }
 }
 
-struct Words {
+/// How faults name a kind of row.
+pub(super) struct Words {
     noun: &'static str,
     column: &'static str,
     exists: RejectionCode,
     unknown: RejectionCode,
 }
 
-fn zone_faults(org: &OrgState, mode: PutMode, rows: &[ZoneRow], blame: Blame) -> Vec<RowFault> {
-    let words = Words {
-        noun: "zone",
-        column: "code",
-        exists: RejectionCode::ZoneExists,
-        unknown: RejectionCode::ZoneUnknown,
-    };
-    let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
-    let mut tree: Tree<ZoneCode> =
-        Tree { parents: org.zones.values().map(|z| (z.code.clone(), z.parent.clone())).collect() };
-    for (at, row) in rows.iter().enumerate() {
-        let exists = org.zones.contains_key(&row.code);
-        if faults.key((at, row, row.code.clone()), &mut seen, exists, mode, &words) {
-            faults.retired(
-                at,
-                "code",
-                org,
-                exists,
-                &ObjectId::Zone(org.org.org.clone(), row.code.clone()),
-            );
-            faults.name(
-                at,
-                &format!("zone `{}`", row.code),
-                row.name.as_ref(),
-                org.zones.get(&row.code).map(|zone| &zone.name),
-            );
-            row.parent.clone().apply(tree.parents.entry(row.code.clone()).or_default());
-        }
-    }
-    for (at, row) in rows.iter().enumerate() {
-        // Whoever sees only a part of the org doesn't see the parent of its root, and leaves it as it is.
-        let present = org.zones.get(&row.code).and_then(|zone| zone.parent.as_ref());
-        if let Some(parent) = row.parent.value()
-            && !tree.parents.contains_key(parent)
-            && present != Some(parent)
-        {
-            faults.add(at, "parent", RejectionCode::ZoneUnknown, missing_parent("zone", parent));
-        }
-    }
-    tree.check(rows.iter().map(|r| &r.code), "zone", blame, &mut faults);
-    faults.0
-}
-
-fn concept_faults(
+fn tree_faults<R: TreeRow>(
     org: &OrgState,
     mode: PutMode,
-    rows: &[ConceptRow],
+    rows: &[R],
     blame: Blame,
 ) -> Vec<RowFault> {
-    let words = Words {
-        noun: "concept",
-        column: "code",
-        exists: RejectionCode::ConceptExists,
-        unknown: RejectionCode::ConceptUnknown,
-    };
+    let Words { noun, unknown, .. } = R::WORDS;
     let (mut faults, mut seen) = (Faults(Vec::new()), BTreeMap::new());
-    let mut tree: Tree<ConceptCode> = Tree {
-        parents: org.concepts.values().map(|z| (z.code.clone(), z.parent.clone())).collect(),
-    };
+    let present = R::parents(org);
+    let mut tree = Tree { parents: present.clone() };
     for (at, row) in rows.iter().enumerate() {
-        let exists = org.concepts.contains_key(&row.code);
-        if faults.key((at, row, row.code.clone()), &mut seen, exists, mode, &words) {
-            faults.retired(
-                at,
-                "code",
-                org,
-                exists,
-                &ObjectId::Concept(org.org.org.clone(), row.code.clone()),
-            );
-            faults.name(
-                at,
-                &format!("concept `{}`", row.code),
-                row.name.as_ref(),
-                org.concepts.get(&row.code).map(|concept| &concept.name),
-            );
-            row.parent.clone().apply(tree.parents.entry(row.code.clone()).or_default());
+        let (code, name, parent) = row.fields();
+        let exists = present.contains_key(code);
+        if faults.key((at, row, code.clone()), &mut seen, exists, mode, &R::WORDS) {
+            faults.retired(at, "code", org, exists, &row.id(org));
+            faults.name(at, &format!("{noun} `{code}`"), name, row.present_name(org));
+            parent.clone().apply(tree.parents.entry(code.clone()).or_default());
         }
     }
-    for (at, row) in rows.iter().enumerate() {
+    for (at, (code, _, parent)) in rows.iter().map(R::fields).enumerate() {
         // Whoever sees only a part of the org doesn't see the parent of its root, and leaves it as it is.
-        let present = org.concepts.get(&row.code).and_then(|concept| concept.parent.as_ref());
-        if let Some(parent) = row.parent.value()
+        if let Some(parent) = parent.value()
             && !tree.parents.contains_key(parent)
-            && present != Some(parent)
+            && present.get(code).and_then(Option::as_ref) != Some(parent)
         {
-            faults.add(
-                at,
-                "parent",
-                RejectionCode::ConceptUnknown,
-                missing_parent("concept", parent),
-            );
+            faults.add(at, "parent", unknown, missing_parent(noun, parent));
         }
     }
-    tree.check(rows.iter().map(|r| &r.code), "concept", blame, &mut faults);
+    tree.check(rows.iter().map(|row| row.fields().0), noun, blame, &mut faults);
     faults.0
 }
 
@@ -505,8 +441,8 @@ pub(super) fn validate_trees(org: &OrgState) -> Result<(), Rejection> {
             format!("the parent of concept `{}` does not exist", concept.code),
         ));
     }
-    reject(&zone_faults(org, PutMode::Import, &zones.collect::<Vec<_>>(), Blame::FirstRow))?;
-    reject(&concept_faults(org, PutMode::Import, &concepts.collect::<Vec<_>>(), Blame::FirstRow))
+    reject(&tree_faults(org, PutMode::Import, &zones.collect::<Vec<_>>(), Blame::FirstRow))?;
+    reject(&tree_faults(org, PutMode::Import, &concepts.collect::<Vec<_>>(), Blame::FirstRow))
 }
 
 /// Checks the texts in a store's details.
