@@ -3,8 +3,9 @@
 use super::draft::Draft;
 use super::{
     Origin, applications, catalogue, compound, controls, credential_terms, credentials, erasure,
-    group_sets, groups, issuers, objects, orgs, places, platform, proposals, provision, removals,
-    reviews, roles, schedules, scopes, sets, sign_ins, time, user_groups, users, widening,
+    group_sets, groups, issuers, orgs, places, platform, policy_files, proposals, provision,
+    removals, reviews, roles, schedules, scopes, sets, sign_ins, time, undo, user_groups, users,
+    widening,
 };
 use crate::model::command::Command;
 use crate::model::mutation::{Mutation, Submission};
@@ -17,8 +18,8 @@ pub(super) fn plan(
 ) -> Result<(), Rejection> {
     match submission.mutation {
         Mutation::Basic(command) => plan_basic(draft, submission, command),
-        Mutation::Apply { org, changes } => objects::apply(draft, org, changes),
-        Mutation::Revert { of, changes } => objects::revert(draft, *of, changes),
+        Mutation::Apply { org, changes } => policy_files::apply(draft, org, changes),
+        Mutation::Revert { of, changes } => undo::revert(draft, *of, changes),
         Mutation::Propose { org, proposed, lasts_ms } => {
             proposals::propose(draft, submission, org, proposed, *lasts_ms)
         }

@@ -30,6 +30,7 @@ mod orgs;
 mod patch;
 mod places;
 mod platform;
+mod policy_files;
 mod proposals;
 mod provision;
 mod removals;
@@ -43,6 +44,7 @@ mod sets;
 mod sign_ins;
 mod temporary_places;
 mod time;
+mod undo;
 mod user_groups;
 mod users;
 mod version_gate;
@@ -66,7 +68,7 @@ use crate::model::stored::Delta;
 
 pub use events::ClusterEvent;
 pub(crate) use groups::unallocated;
-pub use objects::{inverse, inverse_changes, is_undoable, undoes};
+pub use undo::{inverse, inverse_changes, is_undoable, undoes};
 
 pub use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};
