@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 use bailiwick_rpc::api::At;
 use bailiwick_tests::harness::*;
 use serde_json::Value;

@@ -9,7 +9,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{At, OutcomeReply, SubmitReply};
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;

@@ -6,7 +6,7 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::place::Place;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::{At, PreviewRequest, SubmitReply, SubmitRequest, encode_command};
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::object::{ApplicationType, Secret};
 use bailiwick_policy::permission::ModuleGrant;

@@ -204,7 +204,9 @@ async fn a_request_applies_once_and_conflicts_are_told() {
         .get(seed::store_id(ORG, "s3"), At::Linearizable)
         .await
         .expect("the store");
-    let bailiwick_policy::query::Item::Store { store, .. } = fresh.item else { panic!("a store") };
+    let bailiwick_policy::report::list::Item::Store { store, .. } = fresh.item else {
+        panic!("a store")
+    };
     stale.request_id = new_id();
     stale.reads =
         vec![(ObjectId::Store(store.org.clone(), store.code.clone()), store.meta.revision)];

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Grant, Narrow};
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::{Ask, Verdict};
+use bailiwick_policy::decide::request::{Ask, Verdict};
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::*;
@@ -20,7 +20,7 @@ use bailiwick_policy::index::Index;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::state::State;
-use bailiwick_policy::{decide, reference};
+use bailiwick_policy::{decide, decide::evaluate};
 use bailiwick_rpc::api::{At, CheckContext, CheckRequest, Receipt, SubmitReply};
 use bailiwick_storage::View;
 use bailiwick_tests::harness::caller::request;
@@ -236,13 +236,13 @@ impl<'a> Scenario<'a> {
         };
         let (here, there) = (&self.state, &restored.state);
         let mut answers = vec![
-            ("the reference", said(reference::decide(here, &asked), here, &asked)),
+            ("the reference", said(evaluate::decide(here, &asked), here, &asked)),
             ("the index", said(decide::decide(&self.index, &asked), here, &asked)),
             (
                 "the index, built anew",
                 said(decide::decide(&Index::build(here), &asked), here, &asked),
             ),
-            ("the reference, restored", said(reference::decide(there, &asked), there, &asked)),
+            ("the reference, restored", said(evaluate::decide(there, &asked), there, &asked)),
             ("the index, restored", said(decide::decide(&restored.index, &asked), there, &asked)),
         ];
         for (name, caller) in [("the leader", self.leader), ("a follower", self.follower)] {
@@ -258,7 +258,7 @@ impl<'a> Scenario<'a> {
         ) {
             let question =
                 Asked { method, path, subject: Some(&sent.subject), authorization: None };
-            let verdict = reference::decide(here, &asked).verdict();
+            let verdict = evaluate::decide(here, &asked).verdict();
             for (name, answer) in [
                 ("forward-auth", Handle::current().block_on(gateway.nginx(question))?),
                 ("Envoy", Handle::current().block_on(gateway.envoy(question))?),
@@ -282,7 +282,7 @@ impl<'a> Scenario<'a> {
         if answers.windows(2).any(|pair| pair[0].1 != pair[1].1) {
             return Err(format!("the answers differ: {answers:?}").into());
         }
-        let verdict = reference::decide(&self.state, &asked).verdict();
+        let verdict = evaluate::decide(&self.state, &asked).verdict();
         let said = answers[0].1.clone();
         self.asked.push(Question { request: sent.clone(), said });
         let mut lines = vec![format!("{verdict}: {}", answers[0].1)];

@@ -1,10 +1,10 @@
 //! A credential of one org can't see another org, and an enforcement point can't search.
 
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::{
     At, CheckContext, CheckRequest, PreviewRequest, WatchRequest, WhatCanRequest, WhoCanRequest,
     encode_command,

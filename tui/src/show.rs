@@ -11,7 +11,7 @@ pub use bailiwick_admin::results::item::object_of;
 use bailiwick_admin::results::object::{ObjectFields, ObjectRecord};
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::impact::{Impact, PeopleRow, counted};
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::MemberSets;
 use indicatif::HumanCount;

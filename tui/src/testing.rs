@@ -11,7 +11,7 @@ use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::decision::{Request, Subject, Verdict};
+use bailiwick_policy::decide::request::{Request, Subject, Verdict};
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::explain::explain;

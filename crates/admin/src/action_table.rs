@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bailiwick_policy::action_table::{ActionRow, ActionTable, Condition, PropertySource, Scalar};
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::document::ActionTablePart;
 use serde_json::Value;
 
@@ -44,7 +44,8 @@ pub fn parse_row(text: &str) -> Result<ActionRow, RowSyntaxError> {
 }
 
 fn parse_condition(text: &str) -> Result<Condition, RowSyntaxError> {
-    let error = |problem: &str| RowSyntaxError(format!("condition `{}` {problem}", shown(text)));
+    let error =
+        |problem: &str| RowSyntaxError(format!("condition `{}` {problem}", abbreviate(text)));
     let (path, value) = text.split_once('=').ok_or_else(|| error("has no `=`"))?;
     let (of, property) = match path.trim().split_once('.') {
         Some(("resource", property)) => (PropertySource::Resource, property),

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use encoding_rs::{Encoding, MACINTOSH, WINDOWS_1252};
 
 /// Characters that start a formula, their full-width forms, and the apostrophe that escapes them.
@@ -114,7 +114,7 @@ pub fn decode(cell: &str) -> Result<Option<Cow<'_, str>>, DamagedCell> {
     }
     match detect_damage(trimmed) {
         None => Ok(Some(trimmed.into())),
-        Some(damage) => Err(DamagedCell { text: shown(trimmed), damage }),
+        Some(damage) => Err(DamagedCell { text: abbreviate(trimmed), damage }),
     }
 }
 

@@ -8,7 +8,7 @@ mod codes;
 use std::sync::Arc;
 
 use bailiwick_policy::command::{Field, StoreRow};
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::StoreDetails;
 
 /// A regional setting of a store.
@@ -47,7 +47,7 @@ impl Setting {
             Self::Language => "a BCP 47 language tag, such as `en-GB`",
             Self::Currency => "an ISO 4217 currency code, such as `GBP`",
         };
-        format!("`{}` is not {expected}, and is stored as written", shown(text))
+        format!("`{}` is not {expected}, and is stored as written", abbreviate(text))
     }
 
     /// The setting's field in a row.

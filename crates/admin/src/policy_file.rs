@@ -116,7 +116,7 @@ pub fn plan(
     }
     if !source.placeholders.is_empty() {
         // Text that the policy already has is meant literally.
-        let present = serde_json::to_string(&Document::of(org))
+        let present = serde_json::to_string(&Document::from_org(org))
             .map_err(|error| PolicyFileError::Serialize(error.to_string()))?;
         source.check_placeholders(|text| {
             present.contains(serde_json::Value::from(text).to_string().trim_matches('"'))

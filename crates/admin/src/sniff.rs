@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use encoding_rs::UTF_8;
 
 /// How many bytes at the start of a file are examined.
@@ -212,13 +212,13 @@ fn sniff_text(text: &str) -> Option<Content> {
     }
     let header = text.lines().take(5).find_map(|line| line.strip_prefix("# Policy of org "));
     if let Some(org) = header.and_then(|rest| rest.split_whitespace().next()) {
-        return Some(Content::PolicyExport(shown(org)));
+        return Some(Content::PolicyExport(abbreviate(org)));
     }
     let status = lower.trim_start_matches(|c: char| c.is_ascii_digit() || c == ':' || c == ' ');
     let is_error = ERROR_PREFIXES.iter().any(|prefix| lower.starts_with(prefix))
         || HTTP_ERRORS.contains(&status.trim_end_matches('.'))
         || (lower.starts_with("http/") && lower.contains(' '));
-    is_error.then(|| Content::ErrorMessage(shown(text.lines().next().unwrap_or_default())))
+    is_error.then(|| Content::ErrorMessage(abbreviate(text.lines().next().unwrap_or_default())))
 }
 
 /// The message of a JSON object that reports an error, in the shapes that HTTP APIs use.
@@ -234,7 +234,7 @@ fn json_error(text: &str) -> Option<String> {
         "/error",
         "/errors/0",
     ];
-    paths.iter().find_map(|path| value.pointer(path)?.as_str()).map(shown)
+    paths.iter().find_map(|path| value.pointer(path)?.as_str()).map(abbreviate)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_rpc::api::SUGGEST_CALLS_MAX;
 
 use crate::import::{Column, ImportError, Layout, RowError, RowErrorCode, read_table};
@@ -34,7 +34,10 @@ pub fn read_log(bytes: &[u8], layout: &Layout) -> Result<CallLog, ImportError> {
                     line: record.line,
                     column: "count".to_owned(),
                     code: RowErrorCode::InvalidValue,
-                    message: format!("invalid value `{}`: expected a whole number", shown(text)),
+                    message: format!(
+                        "invalid value `{}`: expected a whole number",
+                        abbreviate(text)
+                    ),
                 }]))
             })?,
         };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::query::ListQuery;
+use bailiwick_policy::report::list::ListQuery;
 use bailiwick_rpc::api::{
     AUDIT_VERIFY_WAIT_MS, AbilitiesReply, AbilitiesRequest, ApiError, AssumedChecksReply,
     AssumedChecksRequest, At, AttachmentsReply, AttachmentsRequest, AuditEntry, AuditFeedReply,

@@ -266,7 +266,7 @@ impl Client {
         Ok(())
     }
 
-    /// Ends all connections, including those of clones, as soon as the calls under way on them are over. Waits until that is
+    /// Ends all connections, including those of clones, as soon as the calls in progress on them are over. Waits until that is
     /// done. Calls that still wait for a connection fail, and so do further calls of clones.
     pub async fn close(self) {
         self.inner.stop.cancel();
@@ -615,7 +615,7 @@ impl Inner {
         answer
     }
 
-    /// Lets reads return to their home, if it failed a while ago and is well again. No call waits for that, and those under way
+    /// Lets reads return to their home, if it failed a while ago and is well again. No call waits for that, and those in progress
     /// stay on their connections.
     fn ask_home<S: Service>(self: &Arc<Self>) {
         let Some(home) = self.lock().failover.home_to_ask(self.now_ms()) else { return };

@@ -31,7 +31,7 @@ impl ClusterClock {
 }
 
 /// Returns whether a write was rejected for the time in its id. No copy of such a write can be
-/// applied: if one may still be under way, the outcome is `Unknown` instead.
+/// applied: if one may still be in progress, the outcome is `Unknown` instead.
 pub(crate) fn is_rejected_for_its_time(outcome: &WriteOutcome) -> bool {
     let codes = [RejectionCode::RequestAhead, RejectionCode::RequestExpired].map(|c| c.as_str());
     matches!(outcome, WriteOutcome::Rejected(rejection) if codes.contains(&&*rejection.code))

@@ -11,7 +11,7 @@ pub struct ClusterHealth {
     pub reading_from: Option<usize>,
     /// The leader's id, as last heard.
     pub leader: Option<u64>,
-    /// Whether a call under way has failed, and no node is known to answer. A call that waits for a node's answer isn't
+    /// Whether a call in progress has failed, and no node is known to answer. A call that waits for a node's answer isn't
     /// looking for another node, even if it failed before.
     pub failing_over: bool,
     /// When this state was last found out.

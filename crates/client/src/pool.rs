@@ -79,7 +79,7 @@ macro_rules! services {
         }
 
         impl NodeSlots {
-            /// Forgets all connections. Calls under way on them still end; new calls connect again.
+            /// Forgets all connections. Calls in progress on them still end; new calls connect again.
             pub(crate) fn forget(&self) {
                 $(self.$field.forget();)*
             }

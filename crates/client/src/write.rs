@@ -79,13 +79,13 @@ pub enum NotMade {
     NotSent(String),
 }
 
-/// One write under way.
+/// One write in progress.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Write {
     request_id: RequestId,
     /// Whether some node may have proposed it.
     maybe: bool,
-    /// Whether the question for the outcome is under way, rather than the request.
+    /// Whether the question for the outcome is in progress, rather than the request.
     asking: bool,
     /// Why a copy of the request was refused as a conflict, after an earlier copy may have been proposed.
     conflict: Option<String>,
@@ -123,7 +123,7 @@ impl Write {
             Heard::Answer(reply) | Heard::Outcome(OutcomeReply::Known(reply)) => {
                 self.replied(reply)
             }
-            // The write wasn't applied when the node looked, but it may still be under way. Sending it again is safe, as its
+            // The write wasn't applied when the node looked, but it may still be in progress. Sending it again is safe, as its
             // id applies once.
             Heard::Outcome(OutcomeReply::NotApplied) => match &self.conflict {
                 Some(message) => self.unknown(message),

@@ -24,7 +24,7 @@ pub enum DecryptError {
     /// An identity file is missing or invalid.
     #[error(
         "cannot use the identity file {} ({reason}): expected a file that `age-keygen` created",
-        crate::shown(file)
+        crate::display_path(file)
     )]
     InvalidIdentity { file: PathBuf, reason: String },
     /// No identity matches a recipient.

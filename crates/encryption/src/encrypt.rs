@@ -13,7 +13,7 @@ pub enum RecipientError {
     #[error("{location}: {reason}")]
     Invalid { location: String, reason: &'static str },
     /// A recipients file cannot be read.
-    #[error("cannot read the recipients file {}: {source}", crate::shown(file))]
+    #[error("cannot read the recipients file {}: {source}", crate::display_path(file))]
     Unreadable { file: PathBuf, source: io::Error },
     /// A recipients file has only comments and blank lines.
     #[error("the recipients file `{}` lists no recipient: add an age public key", .0.display())]

@@ -13,7 +13,7 @@ pub use decrypt::{DecryptError, reader};
 pub use encrypt::{RecipientError, Recipients, Writer};
 
 /// A path for an error message. Users sometimes pass a private key where its file belongs.
-fn shown(file: &std::path::Path) -> String {
+fn display_path(file: &std::path::Path) -> String {
     let text = file.display().to_string();
     if text.contains("AGE-SECRET-KEY-") {
         return "(a private key, which is not shown: pass the path of a file)".to_owned();

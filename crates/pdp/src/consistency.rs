@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{ApiError, At, Receipt};
 use tokio::time::timeout;

@@ -14,9 +14,9 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::decision::{Ask, Decision, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate::MatchedEndpoint;
+use bailiwick_policy::decide::request::{Ask, Decision, Request, Subject, Verdict};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::reference::MatchedEndpoint;
 use serde_json::{Value, json};
 use tracing::warn;
 
@@ -213,7 +213,7 @@ fn write(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bailiwick_policy::decision::Reason;
+    use bailiwick_policy::decide::request::Reason;
 
     use bailiwick_policy::state::State;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use bailiwick_policy::decision::{Decision, Reason, Verdict};
+use bailiwick_policy::decide::request::{Decision, Reason, Verdict};
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::name::fold;
 use bailiwick_rpc::api::*;

@@ -8,12 +8,12 @@
 
 use std::time::Instant;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Reason, Request, Subject};
+use bailiwick_policy::decide::request::{Reason, Request, Subject};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::object::Secret;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
 use bailiwick_rpc::auth_log;
 use bailiwick_rpc::identity::CallerIdentity;

@@ -13,6 +13,7 @@ use std::error::Error;
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{
     Actor, Assign, Command, Envelope, Field, PutMode, StoreRow, UserRow, Verb, ZoneRow,
 };
@@ -27,7 +28,6 @@ use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::state::State;
 use bailiwick_policy::usage::{self, Used};
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::Viewer;
 
 type Fallible<T> = Result<T, Box<dyn Error>>;
 

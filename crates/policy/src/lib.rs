@@ -1,7 +1,7 @@
 //! The rules of Bailiwick: what a command changes, and how an access request is decided. Everything here is pure: no IO, no
 //! async, no clock and no randomness. The same arguments give the same answer on every replica.
 //!
-//! Read in the order below. Each folder may use those above it and none below: a test compares their imports with the table
+//! Read in the order below. Each module may use those above it and none below: a test compares their imports with the table
 //! in ARCHITECTURE.md.
 
 pub mod authority;
@@ -12,9 +12,8 @@ pub mod model;
 pub mod plan;
 pub mod report;
 
-// The paths by which other crates name these modules.
-pub use authority::{rights as powers, visibility as view};
-pub use decide::{evaluate as reference, index, request as decision};
+// Shorter paths for the modules that other crates use most.
+pub use decide::index;
 pub use model::{
     access, action_table, attachment, command, credential, directory, effects, erasure, group_sets,
     ids, issuer, labels, moment, name, object, outcome, path, people, permission, place, platform,
@@ -25,11 +24,19 @@ pub use model::{
 pub use model::{codec, mutation, stored};
 pub use plan::execute;
 pub use report::{
-    audit, compare, document, entitlements, explain, impact, lint, list as query, preview,
-    selector, suggest, usage, what_can as whatcan, who_can as whocan, whoami,
+    audit, compare, document, entitlements, explain, impact, lint, preview, selector, suggest,
+    usage, whoami,
 };
 
-/// The name by which other crates import `entitlements`.
+// Second names under which releases exported some modules.
+#[doc(hidden)]
+pub use self::{
+    authority::{rights as powers, visibility as view},
+    decide::{evaluate as reference, request as decision},
+    report::{list as query, what_can as whatcan, who_can as whocan},
+};
+
+#[doc(hidden)]
 pub mod holdings {
     pub use crate::report::entitlements::Entitlement as Holding;
 }

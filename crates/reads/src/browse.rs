@@ -1,11 +1,11 @@
 //! Reads objects and lists, filtered by what the caller may see.
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::{PlatformRole, Principal};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::query::{self, ListQuery, Window};
+use bailiwick_policy::report::list::{self, ListQuery, Window};
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{GetReply, ListReply, WhoAmI};
 use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
 
@@ -40,7 +40,7 @@ impl Read for GetRequest {
 
     async fn serve(self, cx: Context) -> Result<GetReply, Error> {
         let snapshot = cx.snapshot(&self.at).await?;
-        let mut item = query::item(snapshot.state(), &snapshot.viewer()?, &self.id)
+        let mut item = list::item(snapshot.state(), &snapshot.viewer()?, &self.id)
             .ok_or_else(|| Error::NotFound(format!("`{}` not found", self.id)))?;
         cx.add_certificate_expiries(std::slice::from_mut(&mut item)).await?;
         Ok(GetReply { item, revision: snapshot.revision(), staleness_ms: snapshot.staleness_ms() })
@@ -86,5 +86,5 @@ fn list(snapshot: &Snapshot, query: ListQuery) -> Result<ListReply, Error> {
 
 /// A window of a list. An invalid selector is the caller's error.
 pub fn window(state: &State, viewer: &Viewer, query: &ListQuery) -> Result<Window, Error> {
-    query::try_list(state, viewer, query).map_err(|error| Error::BadRequest(error.to_string()))
+    list::try_list(state, viewer, query).map_err(|error| Error::BadRequest(error.to_string()))
 }

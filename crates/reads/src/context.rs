@@ -6,10 +6,10 @@ use std::sync::Arc;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::authn::past_viewer;
 use bailiwick_pdp::consistency::ReadView;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::At;
 use futures::channel::oneshot;
 

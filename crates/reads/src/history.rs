@@ -3,15 +3,15 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::{build_reply, normalize_action};
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Ask, Request, Subject};
+use bailiwick_policy::decide::request::{Ask, Request, Subject};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::limits::REQUEST_AHEAD_MS;
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::history::{Rewind, advances_clock, audit_part, in_effect};
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 
 use crate::audit::{

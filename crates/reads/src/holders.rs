@@ -2,7 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::normalize_action;
-use bailiwick_policy::decision::Ask;
+use bailiwick_policy::decide::request::Ask;
 use bailiwick_policy::report::holders::holders;
 use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest};
 use bailiwick_rpc::api::{HoldersReply, HoldersRequest, WhoCanReply, WhoCanRequest};

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadView;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
 
 use crate::audit::AuditLog;

@@ -1,9 +1,9 @@
 //! A window of a permission matrix.
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::report::matrix::{self, MatrixError, MatrixQuery, MatrixWindow, Viewpoint};
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{At, MatrixReply, MatrixRequest};
 
 use crate::{Context, Read, Snapshot};

@@ -1,11 +1,11 @@
 //! An organisation's key figures, latest changes, denials and traffic.
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::report::overview::{ChangeSummary, LISTED, overview, summarize_change};
 use bailiwick_policy::sign_in::is_sign_in_entry;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{
     At, DenialsRequest, DeniedSubject, OverviewPart, OverviewReply, OverviewRequest,
 };

@@ -1,12 +1,12 @@
 //! Dry runs: what commands would change, and which rows of an import are invalid.
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::{reduced, visible};
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::plan;
 use bailiwick_policy::preview::{Preview, effective_command};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
-use bailiwick_policy::view::{reduced, visible};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::{FaultsReply, FaultsRequest};
 use sha2::{Digest, Sha256};

@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::decision::Subject;
+use bailiwick_policy::authority::visibility::{Viewer, visible};
+use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::Impact;
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::view::{Viewer, visible};
 use bailiwick_rpc::api::SubmitReply;
 
 /// Encodes a change for a reply, with the hashes of secrets blanked.

@@ -1,8 +1,8 @@
 //! The rights of one subject, with where, through what and until when.
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::decision::Subject;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::decide::request::Subject;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::rights::rights;
 use bailiwick_rpc::api::{RightsReply, RightsRequest};
 
@@ -25,6 +25,6 @@ fn reply(snapshot: &Snapshot, request: RightsRequest) -> Result<RightsReply, Err
         Some(rights) if is_visible_now => {
             Ok(RightsReply { rights, staleness_ms: snapshot.staleness_ms() })
         }
-        _ => Err(Error::NotFound(format!("`{}` not found", shown(&request.subject)))),
+        _ => Err(Error::NotFound(format!("`{}` not found", abbreviate(&request.subject)))),
     }
 }

@@ -1,11 +1,11 @@
 //! Access reports: what a subject can do, and what it holds and how.
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::decision::{Reason, Subject};
+use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::decide::request::{Reason, Subject};
 use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::report::what_can::{self, WhatCan};
 use bailiwick_policy::scopes;
-use bailiwick_policy::view::Viewer;
-use bailiwick_policy::whatcan::{self, WhatCan};
 use bailiwick_policy::whoami::whoami;
 use bailiwick_rpc::api::*;
 
@@ -130,7 +130,7 @@ fn what_can(snapshot: &Snapshot, request: WhatCanRequest) -> Result<WhatCanReply
     let mut can = if is_hidden {
         WhatCan { closed: Some(Reason::OutOfScope), ..WhatCan::default() }
     } else {
-        whatcan::what_can(&view.state, &view.index, org.as_str(), parsed, request.context.read())
+        what_can::what_can(&view.state, &view.index, org.as_str(), parsed, request.context.read())
     };
     if request.nodes {
         can = WhatCan { closed: can.closed, nodes: can.nodes, ..WhatCan::default() };
@@ -180,7 +180,7 @@ fn holdings(snapshot: &Snapshot, request: HoldingsRequest) -> Result<HoldingsRep
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::whatcan::NodeCan;
+    use bailiwick_policy::report::what_can::NodeCan;
 
     use super::*;
 

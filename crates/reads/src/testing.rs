@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, Envelope, PutMode, StoreRow};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::{RequestId, Revision, Tick};
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 
 use crate::audit::MemoryLog;
 

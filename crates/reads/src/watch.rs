@@ -2,6 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::audit::who;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::outcome::AuditRow;
@@ -9,7 +10,6 @@ use bailiwick_policy::report::attachments::subjects;
 use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 
 use crate::Context;

@@ -9,7 +9,7 @@ use std::marker::PhantomData;
 
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::limits::REVERT_CHANGES_MAX;
-use bailiwick_policy::query::{Item, Window};
+use bailiwick_policy::report::list::{Item, Window};
 use serde::de::{IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 

@@ -38,7 +38,7 @@ pub enum ConnectError {
         /// What the network says.
         source: io::Error,
     },
-    /// One side doesn't believe the other: trying again won't help.
+    /// One side doesn't trust the other: trying again won't help.
     #[error("`{addr}` failed the TLS handshake: {cause}")]
     Tls {
         /// Where.
@@ -94,7 +94,7 @@ impl Connected {
         tarpc::serde_transport::new(Framed::new(self.io, frames()), ClientCodec)
     }
 
-    /// The generated client's settings: no more under way than the node lets in; those above wait here.
+    /// The generated client's settings: no more in progress than the node lets in; those above wait here.
     pub fn client_config(&self) -> tarpc::client::Config {
         let mut config = tarpc::client::Config::default();
         let told = usize::try_from(self.hello.in_flight_max).unwrap_or(usize::MAX);

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bailiwick_policy::decision::{Obligations, Reason};
+use bailiwick_policy::decide::request::{Obligations, Reason};
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::{EndpointId, EntityId, PrivilegeId, ScopeId};
 use bailiwick_policy::permission::Permission;

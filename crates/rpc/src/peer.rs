@@ -123,7 +123,7 @@ impl PeerFaultCode {
     pub const MALFORMED: Self = Self(std::borrow::Cow::Borrowed("malformed"));
     /// The node is damaged and has stopped; nothing was proposed.
     pub const STOPPED: Self = Self(std::borrow::Cow::Borrowed("stopped"));
-    /// The asker is no member of the cluster any more, or not yet; nothing was proposed.
+    /// The caller is no member of the cluster any more, or not yet; nothing was proposed.
     pub const NOT_MEMBER: Self = Self(std::borrow::Cow::Borrowed("not_member"));
     /// The request may have been proposed, and may still happen.
     pub const UNKNOWN: Self = Self(std::borrow::Cow::Borrowed("unknown"));

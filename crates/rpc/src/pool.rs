@@ -1,4 +1,4 @@
-//! The place of one connection: opened when first wanted, shared by all who want it, and opened anew once it has broken.
+//! The place of one connection: opened when first wanted, shared by all who want it, and opened again once it has broken.
 
 use std::sync::Arc;
 
@@ -49,7 +49,7 @@ impl<L: Link> Slot<L> {
         shared.await
     }
 
-    /// Gives up a connection that is taking too long to come about; the next call dials anew.
+    /// Gives up a connection that is taking too long to come about; the next call dials again.
     pub fn give_up(&self) {
         let mut place = self.dial.lock();
         if place.as_ref().is_some_and(|shared| shared.peek().is_none()) {
@@ -57,7 +57,7 @@ impl<L: Link> Slot<L> {
         }
     }
 
-    /// Forgets the connection: what is under way on it ends its calls, new calls connect anew.
+    /// Forgets the connection: what is in progress on it ends its calls, new calls connect again.
     pub fn forget(&self) {
         let mut place = self.dial.lock();
         if let Some(Ok(live)) = place.as_ref().and_then(Shared::peek) {

@@ -6,7 +6,7 @@
 use std::ops::RangeInclusive;
 use std::{fmt, io};
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::plan::RULES;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -172,7 +172,7 @@ pub struct Accepted {
     pub cluster: String,
     /// The node's version, for people.
     pub version: String,
-    /// How many requests may be under way on this connection; those above may be refused. 0 when it isn't said.
+    /// How many requests may be in progress on this connection; those above may be refused. 0 when it isn't said.
     pub in_flight_max: u32,
     /// As in [`ClientHello`].
     pub rules: u32,
@@ -210,7 +210,7 @@ impl Refusal {
             code: RefusalCode::SERVICE,
             message: format!(
                 "unknown service `{}`: this port serves {}",
-                shown(asked),
+                abbreviate(asked),
                 known.join(", ")
             ),
             services: known.iter().map(|name| (*name).to_owned()).collect(),

@@ -161,7 +161,7 @@ impl NodeTls {
     }
 }
 
-/// Why nobody would believe a certificate.
+/// Why nobody would trust a certificate.
 enum Unfit {
     /// It has ended, or hasn't begun.
     Time(TlsError),

@@ -10,10 +10,10 @@ use bailiwick_policy::impact::Impact;
 use bailiwick_policy::lint::Finding;
 use bailiwick_policy::name::fold;
 use bailiwick_policy::outcome::{AuditRow, Change};
+use bailiwick_policy::report::what_can::WhatCan;
 use bailiwick_policy::scopes::HeldScope;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::whatcan::WhatCan;
 use bailiwick_policy::whoami::WhoAmI as Holdings;
 use serde::{Deserialize, Serialize};
 

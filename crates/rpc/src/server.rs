@@ -41,7 +41,7 @@ pub struct Limits {
     pub connections_max: usize,
     /// Connections that haven't finished TLS and preface. One more makes the oldest give way.
     pub handshakes_max: usize,
-    /// Requests under way on one connection, as told to the client. Twice as many are borne, since a client forgets
+    /// Requests in progress on one connection, as told to the client. Twice as many are borne, since a client forgets
     /// a request it has given up sooner than the node; one more is refused.
     pub in_flight_max: usize,
     /// How long TLS may take.
@@ -50,7 +50,7 @@ pub struct Limits {
     pub preface_timeout: Duration,
     /// How long a connection may stand without a message either way. Must be longer than a long poll.
     pub idle_max: Duration,
-    /// How long requests under way may go on after a stop.
+    /// How long requests in progress may go on after a stop.
     pub grace: Duration,
 }
 
@@ -123,7 +123,7 @@ pub struct Connection<I> {
     pub from: String,
     /// What messages may take. None is as much as they like.
     pub memory: Option<MessageMemory>,
-    /// Once this is cancelled, no more requests are read; those under way have their grace. The server's stop cancels it too.
+    /// Once this is cancelled, no more requests are read; those in progress have their grace. The server's stop cancels it too.
     pub stop: CancellationToken,
     io: SecureIo,
     limits: Limits,

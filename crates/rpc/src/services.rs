@@ -2,7 +2,7 @@
 //! a request type that is named after the service.
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::query::ListQuery;
+use bailiwick_policy::report::list::ListQuery;
 use serde_bytes::ByteBuf;
 
 use crate::api;
@@ -73,7 +73,7 @@ pub trait Browse {
     ) -> Result<api::ScopesReply, api::ApiError>;
     /// All that a user or an application holds, by which way and until when.
     async fn holdings(request: api::HoldingsRequest) -> Result<api::HoldingsReply, api::ApiError>;
-    /// What is lawful in an org and still most likely a mistake.
+    /// What is valid in an org and still most likely a mistake.
     async fn lint(org: Option<OrgCode>) -> Result<api::LintReply, api::ApiError>;
 }
 

@@ -37,7 +37,7 @@ pub struct KeyFiles {
     pub key: PathBuf,
 }
 
-/// What a node needs: whom to believe, and who it is.
+/// What a node needs: whom to trust, and who it is.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NodeFiles {
     /// The certificates of the authorities that are believed, PEM.
@@ -294,7 +294,7 @@ pub(crate) fn caller_config(material: &Material) -> Result<Arc<ServerConfig>, Tl
     Ok(without_resumption(config))
 }
 
-/// The configuration of somebody who calls a node: believes `ca`, and shows a certificate if there is one.
+/// The configuration of somebody who calls a node: trusts `ca`, and shows a certificate if there is one.
 pub fn caller_client_config(
     ca: &Path,
     own: Option<&KeyFiles>,
@@ -312,7 +312,7 @@ pub fn caller_client_config(
     Ok(client_without_resumption(config))
 }
 
-/// Reads a certificate that is to let a caller in, and checks it as nodes do that believe `ca`.
+/// Reads a certificate that is to let a caller in, and checks it as nodes do that trust `ca`.
 pub fn caller_certificate(file: &Path, ca: &Path) -> Result<CertificateDer<'static>, TlsError> {
     let bad = |cause: String| TlsError::File { path: file.to_owned(), cause };
     let chain = read_certificates(file)?;

@@ -283,7 +283,7 @@ impl Encoder<Bytes> for BoundedFrames {
     }
 }
 
-/// Notes when something moved last. The timer is set anew only when it fires, not at each message.
+/// Notes when something moved last. The timer is set again only when it fires, not at each message.
 struct Idle {
     max: Duration,
     moved: Instant,

@@ -111,7 +111,11 @@ impl AuditReader {
     }
 
     /// A page of the rows about an org, by an actor, or of an object.
-    pub fn of(&self, subject: &AuditSubject, page: AuditPage) -> Result<Vec<AuditRow>, Fault> {
+    pub fn page_about(
+        &self,
+        subject: &AuditSubject,
+        page: AuditPage,
+    ) -> Result<Vec<AuditRow>, Fault> {
         self.about(std::slice::from_ref(subject), page)?.collect()
     }
 

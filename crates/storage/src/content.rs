@@ -18,7 +18,7 @@ pub fn content_hash(state: &State) -> [u8; 32] {
         *object.meta_mut() = Meta::default();
 
         match &mut object {
-            // Keys and one-time codes are made anew wherever a content is put again.
+            // Keys and one-time codes are made again wherever a content is put again.
             Stored::Credential(credential) => match credential.kind {
                 CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => continue,
                 CredentialKind::Operator

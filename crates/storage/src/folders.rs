@@ -173,7 +173,7 @@ impl Folders {
         Ok(read(&folder.join(FILE))?.and_then(|record| record.wrong))
     }
 
-    /// Forgets all of it, for a cluster that begins anew on a stopped node's folder: none of the others that it tells of is in that cluster.
+    /// Forgets all of it, for a cluster that starts again on a stopped node's folder: none of the others that it tells of is in that cluster.
     pub fn forget(folder: &Path) -> Result<(), Fault> {
         let file = folder.join(FILE);
         match fs::remove_file(&file) {

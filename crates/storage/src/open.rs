@@ -141,7 +141,7 @@ impl Storage {
         self.log.surplus(snapshot, entries_max, bytes_max)
     }
 
-    /// The number of the write to the log's disk that is under way. The same number again and again is a disk that hangs.
+    /// The number of the write to the log's disk that is in progress. The same number again and again is a disk that hangs.
     pub fn log_write(&self) -> Option<u64> {
         self.log.write_under_way()
     }
@@ -222,7 +222,7 @@ impl Storage {
         self.snapshots.folder()
     }
 
-    /// The room on the device. When it is near full, growth is to be refused by the doors; apply looks at nothing local.
+    /// The room on the device. When it is near full, growth is to be refused by the writer; apply looks at nothing local.
     pub fn disk_free(&self) -> Result<DiskSpace, Fault> {
         disk::disk_free(&self.folder)
     }

@@ -1,6 +1,6 @@
 //! When grants were last used, as this node saw it: a small database of the node's own beside the state.
 //!
-//! It is advice, and treated so: what can't be read is begun anew, with a window that begins now, and what can't be
+//! It is advice, and treated so: what can't be read is started again, with a window that begins now, and what can't be
 //! written stays in memory; neither keeps a node from starting or stops it. One batch is written at a time, of what
 //! changed, and is on the disk when `write` returns.
 
@@ -65,7 +65,7 @@ pub struct UsageStore {
 }
 
 impl UsageStore {
-    /// That of a data folder, made if it isn't there, begun anew if it is damaged; in memory if even that can't be.
+    /// That of a data folder, made if it isn't there, started again if it is damaged; in memory if even that can't be.
     #[cfg(feature = "rocksdb")]
     pub fn open(data: &Path, now: Tick) -> (Self, UsageRead) {
         use crate::engine::{Database, RocksEngine};
@@ -73,12 +73,12 @@ impl UsageStore {
 
         let folder = data.join(FOLDER);
         let opened = RocksEngine::open(&folder, Database::Usage)
-            .and_then(|engine| Self::of(Arc::new(engine), now));
+            .and_then(|engine| Self::load(Arc::new(engine), now));
         let fault = match opened {
             Ok((store, read)) => return (Self { folder: Some(folder), ..store }, read),
             Err(fault) => fault,
         };
-        let anew = match fault.kind {
+        let recreated = match fault.kind {
             // The disk may be well again, and then what is on it counts.
             FaultKind::Io | FaultKind::Full => Err(fault),
             FaultKind::Corrupt
@@ -96,10 +96,10 @@ impl UsageStore {
                 }
                 begin_anew(&folder)
                     .and_then(|()| RocksEngine::create(&folder, Database::Usage))
-                    .and_then(|engine| Self::of(Arc::new(engine), now))
+                    .and_then(|engine| Self::load(Arc::new(engine), now))
             }
         };
-        let (store, read) = anew.unwrap_or_else(|fault| {
+        let (store, read) = recreated.unwrap_or_else(|fault| {
             tracing::warn!(
                 error = %fault,
                 "cannot store grant usage data: resetting it and keeping it in memory until it can \
@@ -138,7 +138,7 @@ impl UsageStore {
         not(feature = "rocksdb"),
         expect(dead_code, reason = "only what is on a disk is read back")
     )]
-    fn of(engine: Arc<dyn Engine>, now: Tick) -> Result<(Self, UsageRead), Fault> {
+    fn load(engine: Arc<dyn Engine>, now: Tick) -> Result<(Self, UsageRead), Fault> {
         let window = match engine.get(Space::Usage, family::WINDOW)? {
             Some(value) => family::decode_window(&value)?,
             None => {
@@ -206,12 +206,12 @@ mod tests {
     const NOW: Tick = Tick(1_700_000_000_000);
 
     fn written(engine: &MemoryEngine) -> UsageRead {
-        UsageStore::of(Arc::new(engine.after_power_loss()), Tick(NOW.0 + 1)).unwrap().1
+        UsageStore::load(Arc::new(engine.after_power_loss()), Tick(NOW.0 + 1)).unwrap().1
     }
 
     #[test]
     fn marks_and_the_window_survive_and_a_mark_is_replaced_or_forgotten() {
-        let (mut store, read) = UsageStore::of(Arc::new(MemoryEngine::default()), NOW).unwrap();
+        let (mut store, read) = UsageStore::load(Arc::new(MemoryEngine::default()), NOW).unwrap();
         assert_eq!(
             read,
             UsageRead { window: UsageWindow { since: NOW, missed: 0 }, rows: Vec::new() }
@@ -243,7 +243,7 @@ mod tests {
             grant: "02\tPOS".into(),
             mark: UsageMark { first: 1, last },
         });
-        let read = UsageStore::of(store.engine.unwrap(), Tick(NOW.0 + 1)).unwrap().1;
+        let read = UsageStore::load(store.engine.unwrap(), Tick(NOW.0 + 1)).unwrap().1;
         assert_eq!(
             read,
             UsageRead { window, rows: rows.to_vec() },
@@ -254,7 +254,7 @@ mod tests {
     #[test]
     fn what_was_written_survives_the_loss_of_power() {
         let engine = Arc::new(MemoryEngine::default());
-        let (mut store, read) = UsageStore::of(engine.clone(), NOW).unwrap();
+        let (mut store, read) = UsageStore::load(engine.clone(), NOW).unwrap();
         store
             .write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 1 }))])
             .unwrap();
@@ -265,13 +265,13 @@ mod tests {
     #[test]
     fn a_rotten_row_is_told_from_a_sound_one() {
         let engine = Arc::new(MemoryEngine::default());
-        let (mut store, read) = UsageStore::of(engine.clone(), NOW).unwrap();
+        let (mut store, read) = UsageStore::load(engine.clone(), NOW).unwrap();
         store
             .write(read.window, [("acme", "02\tPOS", Some(UsageMark { first: 1, last: 1 }))])
             .unwrap();
         for (nth, what) in [(0, "the window"), (1, "a mark")] {
             engine.rot(Space::Usage, nth, 9);
-            let fault = UsageStore::of(Arc::new(engine.after_power_loss()), NOW).err().unwrap();
+            let fault = UsageStore::load(Arc::new(engine.after_power_loss()), NOW).err().unwrap();
             assert_eq!(fault.kind, FaultKind::Corrupt, "{what}");
             engine.rot(Space::Usage, nth, 9);
         }

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use bailiwick_storage::{AuditReader, Fault, Storage};
 use tracing::{info, warn};
 

@@ -9,7 +9,7 @@ use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadError;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::state::State;
 use bailiwick_storage::{AuditReader, Fault, Views};

@@ -108,7 +108,7 @@ impl Config {
             [] => "its entries have no names".to_owned(),
             names => format!("it lists {}", names.join(", ")),
         };
-        let name = bailiwick_policy::name::shown(name);
+        let name = bailiwick_policy::name::abbreviate(name);
         format!("`initial_members` has no member named `{name}` ({known})")
     }
 }

@@ -12,7 +12,7 @@ use bailiwick_policy::credential::CertificateName;
 use bailiwick_policy::ids::{CredentialId, Tick};
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::object::{Credential, Secret};
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 
 use super::Inner;
 use super::peer_requests::ask_members;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::report::history::sees_denial;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{Denial, DenialsReply, DenialsRequest};
 use serde::{Deserialize, Serialize};
 

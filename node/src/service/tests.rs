@@ -13,7 +13,7 @@ use bailiwick_policy::issuer::{
 };
 use bailiwick_policy::object::{ApplicationType, Secret};
 use bailiwick_policy::plan::RULES;
-use bailiwick_policy::query::{List, ListQuery};
+use bailiwick_policy::report::list::{List, ListQuery};
 use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::call::{

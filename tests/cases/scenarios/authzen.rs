@@ -1,6 +1,6 @@
 //! Asks the questions of the scripts over AuthZEN.
 
-use bailiwick_policy::decision::{Ask, EntityAction, Request};
+use bailiwick_policy::decide::request::{Ask, EntityAction, Request};
 use bailiwick_rpc::api::{CheckReply, CheckRequest};
 use bailiwick_tests::harness::Authzen;
 use serde_json::{Value, json};

@@ -4,8 +4,8 @@
 
 use std::error::Error;
 
-use bailiwick_policy::decision::{Ask, Decision, Obligations, Reason, Request, Subject};
-use bailiwick_policy::reference::people;
+use bailiwick_policy::decide::evaluate::people;
+use bailiwick_policy::decide::request::{Ask, Decision, Obligations, Reason, Request, Subject};
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
 use goldenscript::Argument;

@@ -5,7 +5,7 @@ use bailiwick_admin::import::{self, ImportKind, Layout, ParsedFile};
 use bailiwick_policy::attachment::Attachment;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::RowFault;
 use futures::executor::block_on;
 

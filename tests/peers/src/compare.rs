@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Reason, Verdict};
+use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::platform::Platform;
-use bailiwick_policy::reference;
+use bailiwick_policy::decide::evaluate;
 
 use crate::corpus::{ORG, Question};
 use crate::scene::Made;
@@ -72,13 +72,13 @@ pub fn compare(
     plant: Option<Plant>,
     counts: &mut Counts,
 ) -> Result<(Vec<bool>, Vec<Difference>), String> {
-    let translation = Translation::of(&made.scene, &made.scene.catalogue(catalogue), plant)?;
+    let translation = Translation::from_scene(&made.scene, &made.scene.catalogue(catalogue), plant)?;
     let state = &made.cluster.state;
     let index = Index::build(state);
     let (mut answers, mut differences) = (Vec::new(), Vec::new());
     for question in &made.questions {
         let request = question.request(ORG)?;
-        let (by_rules, by_index) = (reference::decide(state, &request), decide(&index, &request));
+        let (by_rules, by_index) = (evaluate::decide(state, &request), decide(&index, &request));
         let theirs = translation.ask(question).map_err(|why| format!("{question}: {why}"))?;
         let permit = by_rules.verdict() == Verdict::Permit;
         if permit != theirs.permit || by_rules != by_index {

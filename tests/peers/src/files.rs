@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use bailiwick_policy::decision::Verdict;
+use bailiwick_policy::decide::request::Verdict;
 use bailiwick_policy::platform::Platform;
-use bailiwick_policy::reference;
+use bailiwick_policy::decide::evaluate;
 use serde_json::Value;
 
 use crate::corpus::{Cluster, ORG, Scene};
@@ -96,13 +96,13 @@ pub fn check(folder: &Path, catalogue: &Platform) -> Result<usize, String> {
     let scenes = scenes(folder)?;
     for (path, scene) in &scenes {
         let name = path.display();
-        let translation = Translation::of(scene, &scene.catalogue(catalogue), None)
+        let translation = Translation::from_scene(scene, &scene.catalogue(catalogue), None)
             .map_err(|why| format!("{name}: {why}"))?;
-        let cluster = Cluster::of(scene, catalogue).map_err(|why| format!("{name}: {why}"))?;
+        let cluster = Cluster::from_scene(scene, catalogue).map_err(|why| format!("{name}: {why}"))?;
         for (question, filed) in scene.questions().map_err(|why| format!("{name}: {why}"))? {
             let theirs =
                 translation.ask(&question).map_err(|why| format!("{name}: {question}: {why}"))?;
-            let ours = reference::decide(&cluster.state, &question.request(ORG)?);
+            let ours = evaluate::decide(&cluster.state, &question.request(ORG)?);
             asked += 1;
             if theirs.permit != filed || (ours.verdict() == Verdict::Permit) != filed {
                 faults += 1;

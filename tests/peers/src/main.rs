@@ -46,7 +46,7 @@ fn run(options: &Options) -> Result<usize, String> {
     let catalogue = files::catalogue()?;
     if let Some(seed) = options.show {
         let made = scene::make(seed, options.requests, &catalogue)?;
-        let translation = translate::Translation::of(
+        let translation = translate::Translation::from_scene(
             &made.scene,
             &made.scene.catalogue(&catalogue),
             options.plant,

@@ -38,7 +38,7 @@ fn the_answers_on_file_alone_notice_each_rule_read_wrongly() {
     let catalogue = files::catalogue().expect("a catalogue");
     let scenes = files::scenes(&corpus()).expect("scenes");
     let differs = |scene: &crate::corpus::Scene, plant| {
-        let translation = Translation::of(scene, &scene.catalogue(&catalogue), Some(plant))
+        let translation = Translation::from_scene(scene, &scene.catalogue(&catalogue), Some(plant))
             .expect("a translation");
         let mut questions = scene.questions().expect("questions").into_iter();
         questions

@@ -68,7 +68,7 @@ async fn run(options: Options) -> Result<(), String> {
         Some(file) => options::listed(file, &options.maps)?,
         None => Vec::new(),
     };
-    let told = |part: &str, began: Instant, of: Value| tell(options.json, part, began, &of);
+    let told = |part: &str, began: Instant, of: Value| print_result(options.json, part, began, &of);
 
     let cluster = Cluster::start(settings).await;
     let began = Instant::now();
@@ -127,7 +127,7 @@ async fn run(options: Options) -> Result<(), String> {
     told("wipe and apply", began, json!({"content": anew}))
 }
 
-fn tell(as_json: bool, part: &str, began: Instant, of: &Value) -> Result<(), String> {
+fn print_result(as_json: bool, part: &str, began: Instant, of: &Value) -> Result<(), String> {
     let seconds = began.elapsed().as_secs_f64();
     let line = if as_json {
         json!({"part": part, "seconds": seconds, "of": of}).to_string()

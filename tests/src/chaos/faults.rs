@@ -39,7 +39,8 @@ impl Fault {
     pub async fn draw(dice: &mut Dice, cluster: &Cluster) -> Self {
         let all: Vec<u64> = cluster.nodes().iter().map(|node| node.id).collect();
         let leader = cluster.leader().await;
-        let one = if dice.one_in(3) { leader } else { dice.of(&all).copied().unwrap_or(leader) };
+        let one =
+            if dice.one_in(3) { leader } else { dice.choose(&all).copied().unwrap_or(leader) };
         let other = all.iter().copied().find(|id| *id != one).unwrap_or(one);
         let some = |dice: &mut Dice| if dice.one_in(3) { all.clone() } else { vec![one] };
         match dice.below(13) {

@@ -135,7 +135,7 @@ pub struct History {
 
 impl History {
     /// Builds the history from the acknowledged writes, which were compared with the audit before.
-    pub fn of(log: &Log, groups: &Groups, stores: &[String]) -> Self {
+    pub fn from_log(log: &Log, groups: &Groups, stores: &[String]) -> Self {
         let place: BTreeMap<&str, usize> =
             stores.iter().enumerate().map(|(at, store)| (store.as_str(), at)).collect();
         let mut permits = vec![BTreeMap::new(); stores.len()];

@@ -123,7 +123,7 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
     log.every_write_is_in_the_audit(&cluster.node(1).caller, base).await;
     let events = log.cluster_events(&cluster.node(1).caller, base, head).await;
     assert_eq!(events, vec![UPGRADE_EVENT; usize::from(starts_at_version_1)]);
-    let history = History::of(&log, &groups, &stores);
+    let history = History::from_log(&log, &groups, &stores);
     answers.iter().for_each(|answer| history.judge(answer));
     let checks = answers.iter().map(|answer| answer.permits.len() as u64).sum();
     Judged { changes: log.len(), unknown: log.unknown(), checks, ..judged }

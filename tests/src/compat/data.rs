@@ -262,7 +262,7 @@ async fn create_load_org(client: &Client) {
     }
 }
 
-/// Creates stores concurrently, runs `fault` once the load is under way, and returns the stores
+/// Creates stores concurrently, runs `fault` once the load is in progress, and returns the stores
 /// whose creation was acknowledged until `fault` was done.
 async fn under_load(client: &Client, round: usize, fault: impl Future<Output = ()>) -> Vec<String> {
     let acknowledged = RefCell::new(Vec::new());

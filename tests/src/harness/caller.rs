@@ -8,7 +8,7 @@ use std::time::Duration;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::plan::RULES;
-use bailiwick_policy::query::{List, ListQuery};
+use bailiwick_policy::report::list::{List, ListQuery};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::connect::{Connected, connect};

@@ -10,7 +10,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::Change;
-use bailiwick_policy::query::{List, ListQuery};
+use bailiwick_policy::report::list::{List, ListQuery};
 use bailiwick_rpc::api::{
     ApiError, At, CHECKS_MAX, CheckContext, CheckManyRequest, CheckRequest, PreviewRequest,
     Receipt, SubmitRequest, WatchRequest, encode_command,
@@ -324,7 +324,7 @@ pub async fn attack_if_ordered() {
         .flat_map(|node| attacks.iter().flat_map(move |attack| [(node, attack); CALLERS]))
         .map(async |(node, (attack, messages))| {
             let hello = ClientHello::new(attack.service(), "flood").with_token(Some(owner.clone()));
-            // A connection that the node ends or refuses is made anew at once.
+            // A connection that the node ends or refuses is made again at once.
             loop {
                 drop(strike(node, &tls, &hello, messages, &counts).await);
             }
@@ -344,7 +344,7 @@ struct Counts {
     overloaded: Cell<u64>,
 }
 
-/// Keeps [`AT_ONCE`] calls under way on one connection, until it breaks.
+/// Keeps [`AT_ONCE`] calls in progress on one connection, until it breaks.
 async fn strike(
     node: &str,
     tls: &TlsConnector,

@@ -138,12 +138,12 @@ impl Namespaces {
 impl Drop for Namespaces {
     fn drop(&mut self) {
         for node in &self.made {
-            tell(ip(&["netns", "del", &self.name(*node)]));
+            report_failure(ip(&["netns", "del", &self.name(*node)]));
             if !self.round_trip.is_zero() {
-                tell(ip(&["link", "del", &self.outside(*node)]));
+                report_failure(ip(&["link", "del", &self.outside(*node)]));
             }
         }
-        tell(ip(&["link", "del", &self.bridge()]));
+        report_failure(ip(&["link", "del", &self.bridge()]));
     }
 }
 
@@ -160,7 +160,7 @@ fn claim_subnet(first: u32) -> Result<(u32, UnixDatagram), String> {
 }
 
 /// Prints what couldn't be deleted. That is no reason for a test to fail, but somebody should know.
-fn tell(done: Result<String, String>) {
+fn report_failure(done: Result<String, String>) {
     if let Err(why) = done {
         eprintln!("left behind: {why}");
     }
@@ -180,13 +180,13 @@ fn sweep() {
             .and_then(|n| n.split_once("-n"))
             .is_some_and(|(pid, _)| gone(pid))
         {
-            tell(ip(&["netns", "del", name]));
+            report_failure(ip(&["netns", "del", name]));
         }
     }
     for line in ip(&["-o", "link", "show", "type", "bridge"]).unwrap_or_default().lines() {
         let name = line.split(':').nth(1).unwrap_or_default().trim();
         if name.strip_prefix(PREFIX).is_some_and(gone) {
-            tell(ip(&["link", "del", name]));
+            report_failure(ip(&["link", "del", name]));
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use bailiwick_client::Client;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::{At, WatchRequest};
 use tokio::task::JoinHandle;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, StoreCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
-use bailiwick_policy::query::{GroupFilter, List};
+use bailiwick_policy::report::list::{GroupFilter, List};
 
 use super::args::Allocate;
 use super::commands::bundle;

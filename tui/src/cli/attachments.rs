@@ -8,8 +8,8 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::labels::{LabelEdits, LabelKey, LabelValue};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::query::Item;
 use bailiwick_policy::report::attachments::kinds_of;
+use bailiwick_policy::report::list::Item;
 use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest};
 

@@ -10,7 +10,7 @@ use bailiwick_admin::results::audit::{AuditPage, AuditRecord, RevisionDiff};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::query::{Anchor, List, ListQuery};
+use bailiwick_policy::report::list::{Anchor, List, ListQuery};
 use bailiwick_rpc::api::{
     AUDIT_PAGE_MAX, ApiError, At, AuditFeedRequest, AuditQuery, AuditReply, FeedStart, Proposed,
     decode_command,

@@ -4,7 +4,7 @@ use bailiwick_admin::backend::{CallError, Reader, SubmitOutcome, Writer};
 use bailiwick_admin::policy_tests::Checker;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
     ApiError, AssumedAnswer, AssumedChecksReply, AssumedChecksRequest, At, AttachmentsRequest,

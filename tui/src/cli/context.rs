@@ -7,7 +7,7 @@ use bailiwick_admin::schedule::Due;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::query::{Anchor, Item, List, ListQuery};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
 use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
 use tokio::time::sleep;

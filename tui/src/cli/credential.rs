@@ -8,7 +8,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::credential::{CertificateName, PlatformRole, Principal};
 use bailiwick_policy::ids::{CredentialId, ObjectId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::ApiError;
 use bailiwick_rpc::client_certificate::CertificateFacts;

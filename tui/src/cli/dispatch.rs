@@ -2,7 +2,7 @@
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 use bailiwick_rpc::api::{MemberChange, encode_command};
 use futures::TryFutureExt;
 

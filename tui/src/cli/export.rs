@@ -5,7 +5,7 @@ use std::path::Path;
 use bailiwick_admin::export::{ExportKind, ExportTable};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::query::{GroupFilter, Item};
+use bailiwick_policy::report::list::{GroupFilter, Item};
 use bailiwick_policy::selector::Selector;
 use bailiwick_policy::state::Via;
 use bailiwick_rpc::api::{At, AttachmentsRequest};

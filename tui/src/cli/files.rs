@@ -12,7 +12,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::impact::Impact;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Meta, Scope};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};

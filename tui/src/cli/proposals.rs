@@ -11,7 +11,7 @@ use bailiwick_admin::results::object::ProposalRecord;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
 use bailiwick_policy::object::Proposal;
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{At, PreviewReply, SubmitRequest, encode_command};
 use serde::Serialize;
 

@@ -5,7 +5,7 @@ use bailiwick_admin::request_id;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 
 use super::context::{Context, Proposing};
 use super::exit::CliError;

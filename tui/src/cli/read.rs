@@ -2,7 +2,7 @@
 
 use bailiwick_admin::results::item::{ItemList, ItemRecord, ItemView, Related};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::state::Via;
 use serde::Serialize;
 use serde_json::Value;

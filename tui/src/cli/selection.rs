@@ -3,7 +3,7 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, StoreCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::selector::Selector;
 
 use super::context::Context;

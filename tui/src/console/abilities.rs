@@ -4,8 +4,8 @@
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::query::Item;
 use bailiwick_policy::report::abilities::{Abilities, Ability, Assignable};
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::AbilitiesRequest;
 
 use super::effect::{Read, Response};

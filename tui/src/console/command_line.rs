@@ -4,7 +4,7 @@
 use bailiwick_policy::ids::{
     ConceptCode, ObjectId, OrgCode, ResourceId, StoreCode, Tick, ZoneCode,
 };
-use bailiwick_policy::query::{GroupFilter, List};
+use bailiwick_policy::report::list::{GroupFilter, List};
 use crossterm::event::KeyCode;
 
 use super::effect::{Read, Response};

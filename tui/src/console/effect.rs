@@ -2,7 +2,7 @@
 //! the runtime must do.
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::query::{Item, ListQuery};
+use bailiwick_policy::report::list::{Item, ListQuery};
 use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AttachmentsRequest, AuditEntry, AuditQuery, AuditReply,
@@ -131,7 +131,7 @@ impl Response {
 /// Something that the runtime must do.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Effect {
-    /// Send a read after a delay. It replaces the read that is under way for the same query.
+    /// Send a read after a delay. It replaces the read that is in progress for the same query.
     Read {
         ticket: Ticket,
         read: Read,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bailiwick_policy::ids::GroupId;
 use bailiwick_policy::name::{fold, has_words};
-use bailiwick_policy::query::{GroupFilter, Item, List};
+use bailiwick_policy::report::list::{GroupFilter, Item, List};
 use bailiwick_policy::selector::Selector;
 
 use super::model::Model;

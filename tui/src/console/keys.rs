@@ -406,7 +406,7 @@ pub static EVERYWHERE: &[Binding] = &[
     .rowless(),
     Binding::new("freeze", "F", "", "Freeze or resume live updates", |model, _| {
         model.frozen = !model.frozen;
-        // The next change mustn't come in on the watch that is under way.
+        // The next change mustn't come in on the watch that is in progress.
         model.requests.forget(QueryKey::Watch);
         model.notify(
             Tone::Plain,

@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::name::fold;
-use bailiwick_policy::query::{Anchor, Item, ListQuery, Window};
+use bailiwick_policy::report::list::{Anchor, Item, ListQuery, Window};
 
 /// Rows asked for at once.
 pub const PAGE_ROWS: usize = 100;
@@ -51,7 +51,7 @@ pub struct Listing {
     pub cursor: usize,
     /// The first row on the screen.
     pub top: usize,
-    /// Where the rows of the read under way go.
+    /// Where the rows of the read in progress go.
     seeking: Option<Seek>,
     /// The edge of the list that the cursor goes to, if its rows are to be read first.
     wanted: Option<Seek>,
@@ -142,7 +142,7 @@ impl Listing {
         Some(ListQuery { anchor, limit, ..self.query.clone() })
     }
 
-    /// Takes in the rows of the read under way; none if it has failed.
+    /// Takes in the rows of the read in progress; none if it has failed.
     pub fn on_page(&mut self, window: Option<Window>) {
         let (Some(seek), Some(window)) = (self.seeking.take(), window) else { return };
         let (shown, was) = (std::mem::take(&mut self.rows), self.cursor);
@@ -195,7 +195,7 @@ impl Listing {
         self.step(0);
     }
 
-    /// Whether the wanted rows aren't loaded yet, and a read for them is under way.
+    /// Whether the wanted rows aren't loaded yet, and a read for them is in progress.
     pub fn is_expected(&self) -> bool {
         self.seeking.is_some_and(|seek| {
             self.outdated || self.rows.is_empty() || matches!(seek, Seek::Start | Seek::End)

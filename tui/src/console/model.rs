@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::ids::{GroupId, OrgCode, ResourceId, Revision};
 use bailiwick_policy::object::Org;
-use bailiwick_policy::query::{Item, ListQuery};
+use bailiwick_policy::report::list::{Item, ListQuery};
 use bailiwick_rpc::api::{At, Receipt, WhoAmI};
 use crossterm::event::{Event, KeyCode};
 use ratatui::layout::Rect;
@@ -122,7 +122,7 @@ pub struct Model {
     pub open_tab: records::OpenTab,
     pub till_stores: tills::TillStores,
     pub marks: BTreeMap<View, marks::Marks>,
-    /// The query for all stores that are to be marked, while it is under way.
+    /// The query for all stores that are to be marked, while it is in progress.
     pub marking: Option<ListQuery>,
     pub grants: grants::Grants,
     pub matrices: matrices::Matrices,

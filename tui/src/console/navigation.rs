@@ -1,6 +1,6 @@
 //! Navigation: moves cursors, scrolls, sorts, and goes back.
 
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use ratatui::buffer::Buffer;
 
 use super::effect::{Effect, Effects};

@@ -4,7 +4,7 @@ use std::iter::successors;
 
 use bailiwick_policy::ids::{ConceptCode, ZoneCode};
 use bailiwick_policy::limits::{PAGE_ROWS_MAX, TREE_LEVELS_MAX};
-use bailiwick_policy::query::{Item, List, ListQuery};
+use bailiwick_policy::report::list::{Item, List, ListQuery};
 
 use super::effect::{Read, Response};
 use super::model::Model;

@@ -1,12 +1,12 @@
 //! Reads from the cluster: when they are sent, repeated, refreshed and given up. No other module decides this.
 //!
 //! A screen names the queries whose answers it shows. After each message `sync` compares them with the reads that were sent,
-//! and sends only the difference. Each key has at most one read under way; the answers to older reads are dropped.
+//! and sends only the difference. Each key has at most one read in progress; the answers to older reads are dropped.
 
 use std::collections::BTreeMap;
 
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::query::{Anchor, Item, List, ListQuery};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
 use bailiwick_rpc::api::{ApiError, WatchRequest};
 
 use super::effect::{Effect, Effects, Read, Response};
@@ -154,7 +154,7 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// When the read under way was sent, if there is one.
+    /// When the read in progress was sent, if there is one.
     pub fn since(&self, key: QueryKey) -> Option<u64> {
         self.asked.get(&key).filter(|asked| asked.waiting).map(|asked| asked.at_ms)
     }
@@ -180,7 +180,7 @@ impl Requests {
         self.errors.remove(&key);
     }
 
-    /// Forgets all reads that aren't under way, so that their queries are sent again.
+    /// Forgets all reads that aren't in progress, so that their queries are sent again.
     pub fn restart(&mut self) {
         self.asked.retain(|_, asked| asked.waiting);
     }

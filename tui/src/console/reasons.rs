@@ -1,6 +1,6 @@
 //! Short descriptions of the reason codes of decisions, for display next to the code.
 
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 
 /// Describes a reason code. Returns `None` for an unknown code, which a newer node may send.
 pub fn describe(code: &str) -> Option<&'static str> {

@@ -48,7 +48,7 @@ const CLOCK_WAITING: Duration = Duration::from_millis(100);
 /// Maximum number of events handled before a frame is drawn, so that a paste without brackets can't keep the screen from
 /// updating.
 const EVENTS_PER_TURN: usize = 256;
-/// How long a console that ends waits for writes under way.
+/// How long a console that ends waits for writes in progress.
 const GRACE: Duration = Duration::from_secs(1);
 
 /// What the event loop needs besides a terminal to draw on.
@@ -270,7 +270,7 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
         self.redraw()
     }
 
-    /// Has every cell drawn anew.
+    /// Has every cell drawn again.
     fn redraw(&mut self) -> Result<(), B::Error> {
         // `clear` would ask the terminal for its cursor's position, and the answer would arrive among the keys.
         let size = self.terminal.size()?;

@@ -2,7 +2,7 @@
 //!
 //! To add a screen, add a file to `screens`, and its view to a section of `views!` below.
 
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use ratatui::layout::Rect;
 
 use super::effect::{Read, Response};

@@ -4,7 +4,7 @@
 //! Keys go to the overlay if there is one, else to a filter that is being typed, else to the view. After each message the
 //! view updates its derived data, and `query::sync` asks for data that is missing.
 
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{ApiError, At};
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 
@@ -87,7 +87,7 @@ fn settle(model: &mut Model, fx: &mut Effects) {
     (model.view.screen().refresh_derived)(model);
     keep_cursor(model);
     sync(model, fx);
-    // Errors of questions that are asked anew are forgotten, and their rows with them.
+    // Errors of questions that are asked again are forgotten, and their rows with them.
     keep_cursor(model);
     if model.overlay.is_none() && !model.secrets.is_empty() {
         model.overlay = Some(Overlay::Secret { warned: false });

@@ -1,9 +1,9 @@
 //! The in-memory cluster's three members: their status, versions and backup.
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 use sha2::Digest;
 

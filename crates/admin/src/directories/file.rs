@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bailiwick_policy::ids::{ExternalId, ObjectId, UserId};
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::User;
 
 use super::NewLink;
@@ -97,7 +97,7 @@ impl<'a> Users<'a> {
 
     fn find(&self, id: Option<&str>, email: Option<&str>) -> Result<&'a User, RowFault> {
         if let Some(id) = id {
-            let unknown = || RowFault::Unknown(format!("no user has the ID `{}`", shown(id)));
+            let unknown = || RowFault::Unknown(format!("no user has the ID `{}`", abbreviate(id)));
             return self.by_id.get(id).copied().ok_or_else(unknown);
         }
         let Some(email) = email else {
@@ -107,9 +107,11 @@ impl<'a> Users<'a> {
             Some(&[user]) => Ok(user),
             Some(_) => Err(RowFault::Invalid(format!(
                 "several users have the address `{}`: give an ID in the column `user`",
-                shown(email)
+                abbreviate(email)
             ))),
-            None => Err(RowFault::Unknown(format!("no user has the address `{}`", shown(email)))),
+            None => {
+                Err(RowFault::Unknown(format!("no user has the address `{}`", abbreviate(email))))
+            }
         }
     }
 }

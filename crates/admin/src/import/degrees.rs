@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 /// The largest latitude, in degrees.
 pub const LATITUDE: i64 = 90;
@@ -27,7 +27,7 @@ pub struct InvalidDegrees {
 pub fn parse(text: &str, limit: i64) -> Result<i32, InvalidDegrees> {
     let text = &*expand_exponent(text);
     let axis = if limit == LATITUDE { "latitude" } else { "longitude" };
-    let invalid = || InvalidDegrees { text: shown(text), axis, limit };
+    let invalid = || InvalidDegrees { text: abbreviate(text), axis, limit };
     let (sign, digits) = match text.strip_prefix('-') {
         Some(rest) => (-1, rest),
         None => (1, text.strip_prefix('+').unwrap_or(text)),

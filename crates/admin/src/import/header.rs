@@ -1,6 +1,6 @@
 //! Finds the columns of a file in a row that may be its header (AG-40).
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::error::{RowError, RowErrorCode};
 use super::layout::{Layout, OptionSyntax};
@@ -102,7 +102,7 @@ impl Header {
             };
             let map = layout.syntax.option("map", &format!("{column}={name}"));
             (missing.contains(&column) && !layout.ignores(name)).then(|| {
-                format!("line {}: to read `{}` as {column}, add {map}", self.line, shown(name))
+                format!("line {}: to read `{}` as {column}, add {map}", self.line, abbreviate(name))
             })
         };
         self.unused().filter_map(hint).collect()
@@ -167,11 +167,15 @@ impl Header {
                 self.describe(column, syntax)
             ),
             ([], Some(theirs)) => {
-                format!("column `{}` not found; {}", shown(theirs), self.describe(theirs, syntax))
+                format!(
+                    "column `{}` not found; {}",
+                    abbreviate(theirs),
+                    self.describe(theirs, syntax)
+                )
             }
             ([first, ..], _) => format!(
                 "column `{}` appears more than once in the header",
-                shown(self.names.get(*first).map_or(column, String::as_str))
+                abbreviate(self.names.get(*first).map_or(column, String::as_str))
             ),
         };
         self.report(column, message);
@@ -188,7 +192,7 @@ impl Header {
             return "the file seems to have no header: add a first row with column names".into();
         }
         let names: Vec<String> =
-            self.names.iter().take(20).map(|name| format!("`{}`", shown(name))).collect();
+            self.names.iter().take(20).map(|name| format!("`{}`", abbreviate(name))).collect();
         let text = format!("the header contains {}", names.join(", "));
         match self.names.as_slice() {
             [only] if only.contains([';', '\t', '|', ',']) => format!(

@@ -12,7 +12,7 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::labels::{LabelEdits, LabelValue, Labels, edited, size_in_bytes};
 use bailiwick_policy::limits::{LABELS_BYTES_MAX, SCHEDULE_BYTES_MAX};
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::stored::AttachmentEdit;
 use serde::{Deserialize, Serialize};
 
@@ -100,7 +100,8 @@ pub(super) fn read(table: &Table, layout: &Layout, file: &mut ParsedFile) {
         let code = table.cell(record, "code");
         let first = *first_lines.entry(code).or_insert(record.line);
         if !code.is_empty() && by_line.get(&first).is_some_and(|earlier| *earlier != edits) {
-            let message = format!("duplicate `{}`: line {first} has different labels", shown(code));
+            let message =
+                format!("duplicate `{}`: line {first} has different labels", abbreviate(code));
             let kind = RowErrorCode::ConflictingRows;
             file.errors.push(RowError::new(record.line, "code", kind, message));
         }
@@ -137,7 +138,7 @@ fn read_row(record: &Record, columns: &[LabelColumn], errors: &mut Vec<RowError>
         match read_cell(record, column) {
             Ok(value) => _ = edits.insert(column.key.clone(), value),
             Err((code, message)) => {
-                errors.push(RowError::new(record.line, shown(&column.header), code, message));
+                errors.push(RowError::new(record.line, abbreviate(&column.header), code, message));
             }
         }
     }

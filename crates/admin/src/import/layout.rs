@@ -1,6 +1,6 @@
 //! The options that say how a file is read, and how messages name them.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
 
@@ -68,7 +68,7 @@ impl OptionSyntax {
 
     /// An option with its value, in backticks. The value is quoted for a shell or encoded for a URL.
     pub(super) fn option(self, flag: &str, value: &str) -> String {
-        let (name, value) = (self.name(flag), shown(value));
+        let (name, value) = (self.name(flag), abbreviate(value));
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "=:._-".contains(c);
         match self {
             Self::Flags if value.chars().all(is_plain) => format!("`{name} {value}`"),

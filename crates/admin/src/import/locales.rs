@@ -6,9 +6,9 @@ use std::sync::Arc;
 use bailiwick_policy::command::Field;
 use bailiwick_policy::ids::{OrgCode, StoreCode};
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::StoreDetails;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -107,7 +107,7 @@ pub(super) fn describe(notes: &[ValueNote]) -> Vec<String> {
             let rows: u64 = normalized.iter().map(|note| note.rows).sum();
             lines.push(format!(
                 "{rows} × {column} normalised, such as `{}` to `{standard}` on line {line}",
-                shown(value)
+                abbreviate(value)
             ));
         }
         for ValueNote { value, line, rows, .. } in unknown.iter().take(WARNINGS_LISTED) {

@@ -1,6 +1,6 @@
 //! Says what a file is if it is not the table that the user meant to import.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::error::{RowError, RowErrorCode};
 use super::header::Header;
@@ -69,7 +69,7 @@ pub(super) fn check_kind(header: &mut Header, columns: &[Column], layout: &Layou
     // Of equal matches the last is chosen, so zones win over concepts.
     let Some((kind, names)) = matches.rev().max_by_key(|(_, names)| names.len()) else { return };
     let noun = if kind == ImportKind::Zones { "zones or concepts" } else { kind.name() };
-    let listed: Vec<String> = names.iter().map(|name| format!("`{}`", shown(name))).collect();
+    let listed: Vec<String> = names.iter().map(|name| format!("`{}`", abbreviate(name))).collect();
     let message = format!(
         "the file looks like a list of {noun}, because it has {}: import it as `{}`",
         listed.join(", "),

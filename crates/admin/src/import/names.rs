@@ -1,6 +1,6 @@
 //! Reads names from cells, into which people paste tabs and line breaks.
 
-use bailiwick_policy::name::{BadName, Name, is_bidirectional_control, shown};
+use bailiwick_policy::name::{BadName, Name, abbreviate, is_bidirectional_control};
 
 /// Parses a name. Other whitespace than tabs and line breaks is valid in a name, so it is kept:
 /// importing an export must not rename anything.
@@ -25,5 +25,5 @@ pub(super) fn describe_invalid(text: &str, error: &BadName) -> String {
     let control = text.chars().enumerate().find(|(_, c)| is_control(*c));
     let remedy = control
         .map(|(index, c)| format!(": remove U+{:04X} at character {}", u32::from(c), index + 1));
-    format!("`{}`: {error}{}", shown(text), remedy.unwrap_or_default())
+    format!("`{}`: {error}{}", abbreviate(text), remedy.unwrap_or_default())
 }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 
 use super::parse::{ParsedFile, Rows};
 use crate::backend::{CallError, Reader};

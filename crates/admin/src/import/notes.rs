@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::ids::ResourceId;
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::name::{fold, shown};
+use bailiwick_policy::name::{abbreviate, fold};
 use bailiwick_policy::path::TemplateNote;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Serialize, Serializer};
@@ -145,7 +145,8 @@ impl Notes {
     /// Says how the header was understood.
     pub fn describe_header(&self) -> Vec<String> {
         let provider = self.provider.map(|provider| {
-            let read = |(ours, theirs): &(&str, String)| format!("{ours} from `{}`", shown(theirs));
+            let read =
+                |(ours, theirs): &(&str, String)| format!("{ours} from `{}`", abbreviate(theirs));
             let columns: Vec<String> = self.columns.iter().map(read).collect();
             format!("read as a file from {}: {}", provider.product(), columns.join(", "))
         });
@@ -154,7 +155,7 @@ impl Notes {
 
     fn describe_rows(&self) -> Vec<String> {
         let defaults = self.defaults.iter().map(|DefaultNote { column, value, rows }| {
-            format!("{rows} × {column} is the default, `{}`", shown(value))
+            format!("{rows} × {column} is the default, `{}`", abbreviate(value))
         });
         let users = self.users.iter().map(|(note, ids)| {
             let named: Vec<&str> = ids.iter().take(USERS_NAMED).map(String::as_str).collect();
@@ -163,7 +164,7 @@ impl Notes {
         });
         let label = |(key, header): &(String, String)| match header.strip_prefix("label.") {
             unprefixed if unprefixed.unwrap_or(header) == key => key.clone(),
-            _ => format!("{key} from `{}`", shown(header)),
+            _ => format!("{key} from `{}`", abbreviate(header)),
         };
         let labels: Vec<String> = self.labels.iter().map(label).collect();
         let labels = (!labels.is_empty()).then(|| format!("labels: {}", labels.join(" · ")));

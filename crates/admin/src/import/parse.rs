@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use bailiwick_policy::command::{ConceptRow, EndpointRow, StoreRow, TillRow, ZoneRow};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::labels::LabelEdits;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::error::{RowError, RowErrorCode};
 use super::notes::{DefaultNote, Notes};
@@ -174,11 +174,14 @@ fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &La
         let is_foreign = |name: &&String| FOREIGN.iter().any(|it| providers::is_named(name, it));
         let product = provider.product();
         notes.assumed.extend(header.unused().filter(is_foreign).map(|name| {
-            format!("`{}` is not read, because it means something else in {product}", shown(name))
+            format!(
+                "`{}` is not read, because it means something else in {product}",
+                abbreviate(name)
+            )
         }));
     }
     if let Some(name) = header.name_of(ACTIVE).filter(|name| status::is_negated(name)) {
-        notes.assumed.push(format!("a yes under `{}` means suspended", shown(name)));
+        notes.assumed.push(format!("a yes under `{}` means suspended", abbreviate(name)));
     }
 }
 

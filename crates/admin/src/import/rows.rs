@@ -12,7 +12,7 @@ use bailiwick_policy::command::{
     AllocationRow, ConceptRow, EndpointRow, Field, GroupRef, StoreRow, TillRow, ZoneRow,
 };
 use bailiwick_policy::ids::{ConceptCode, ResourceId, StoreCode, TillCode, ZoneCode};
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::path;
 
 pub use self::cells::Cells;
@@ -215,7 +215,7 @@ impl Row for AllocationImport {
                 VIA_DEFAULT => Ok(true),
                 _ => Err(format!(
                     "invalid value `{}`: expected `{VIA_EXPLICIT}` or `{VIA_DEFAULT}`",
-                    shown(text)
+                    abbreviate(text)
                 )),
             });
         let (store, group, inherits) =
@@ -356,7 +356,7 @@ impl FromStr for Method {
         if upper.is_empty() || upper.len() > METHOD_BYTES_MAX || !upper.bytes().all(token) {
             return Err(format!(
                 "invalid HTTP method `{}`: expected a name such as GET or POST",
-                shown(text)
+                abbreviate(text)
             ));
         }
         Ok(Self(upper.into()))
@@ -374,6 +374,6 @@ impl FromStr for Template {
     fn from_str(text: &str) -> Result<Self, String> {
         path::template(text)
             .map(|_| Self(text.into()))
-            .map_err(|message| format!("`{}`: {message}", shown(text)))
+            .map_err(|message| format!("`{}`: {message}", abbreviate(text)))
     }
 }

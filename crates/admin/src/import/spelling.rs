@@ -1,7 +1,7 @@
 //! Compares names as people type them, and suggests corrections.
 
 use bailiwick_policy::limits::NAME_CHARS_MAX;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 /// A name without case, spaces and punctuation: `Time zone` and `time_zone` are equal.
 pub(super) fn letters(name: &str) -> String {
@@ -42,6 +42,6 @@ pub(super) fn closest<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) 
 /// The end of a message that suggests the closest name; empty if none is close.
 pub(super) fn did_you_mean<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     closest(text, known)
-        .map(|name| format!("; did you mean `{}`?", shown(name)))
+        .map(|name| format!("; did you mean `{}`?", abbreviate(name)))
         .unwrap_or_default()
 }

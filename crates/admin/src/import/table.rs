@@ -5,7 +5,7 @@ mod delimited;
 mod search;
 mod sheets;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use csv::StringRecord;
 
 use self::search::Candidate;
@@ -144,7 +144,7 @@ impl Table {
         match self.header.indexes.iter().find(|(_, p)| *p == index) {
             Some((name, _)) => (*name).to_owned(),
             None => {
-                let name = self.header.names.get(index).map(|name| shown(name));
+                let name = self.header.names.get(index).map(|name| abbreviate(name));
                 name.unwrap_or_else(|| format!("column {}", index + 1))
             }
         }

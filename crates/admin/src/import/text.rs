@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
@@ -38,7 +38,7 @@ pub fn decode<'a>(
             format!("the file is not valid UTF-8, and looks like {name}: {fix}")
         } else {
             let mut words = other.split(|c: char| !c.is_alphanumeric());
-            let word = shown(words.find(|word| !word.is_ascii()).unwrap_or_default());
+            let word = abbreviate(words.find(|word| !word.is_ascii()).unwrap_or_default());
             format!("the file is not valid UTF-8; decoded as {name}, it contains `{word}`: {fix}")
         }
     } else {

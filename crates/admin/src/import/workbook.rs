@@ -16,7 +16,7 @@ use std::fmt::Display;
 use std::io::{self, Cursor, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use zip::ZipArchive;
 
 pub(super) use self::value::{Cell, CellType};
@@ -57,7 +57,7 @@ pub(super) enum WorkbookError {
 }
 
 fn damaged(cause: impl Display) -> WorkbookError {
-    WorkbookError::Damaged(shown(&cause.to_string()))
+    WorkbookError::Damaged(abbreviate(&cause.to_string()))
 }
 
 /// The memory that reading a workbook may still take.

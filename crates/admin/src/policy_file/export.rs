@@ -56,7 +56,7 @@ pub fn export<'a>(
     if !is_allowed {
         return Err(PolicyFileError::ExportForbidden(code.clone()));
     }
-    Ok(PolicyExport { document: Document::of(org), state, org })
+    Ok(PolicyExport { document: Document::from_org(org), state, org })
 }
 
 impl PolicyExport<'_> {

@@ -1,6 +1,6 @@
 //! Finds the line of a policy file that an error is about.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::KIND;
 use crate::yaml::{self, Budget, Node};
@@ -34,7 +34,7 @@ pub fn locate_rejection(bytes: &[u8], code: &str, message: &str) -> Option<Strin
     let (mut named, mut values) = (None, Vec::new());
     let is_reference = code.ends_with("_unknown");
     yaml::search(&text, |node| {
-        let place = || format!("line {} (`{}`)", node.line, shown(&node.dotted_path()));
+        let place = || format!("line {} (`{}`)", node.line, abbreviate(&node.dotted_path()));
         let is_named = if is_reference {
             refers_to(node, before, first)
         } else {

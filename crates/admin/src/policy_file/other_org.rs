@@ -1,6 +1,6 @@
 //! Recognises the export of another organisation, and adapts one that is copied on purpose.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::report::document::{PolicyFile, UserInFile};
 use bailiwick_policy::state::OrgState;
@@ -12,7 +12,7 @@ pub(super) fn refuse(source: &Source, org: &OrgState) -> Result<(), PolicyFileEr
     let code = &org.org.org;
     let header = source.exported_from.iter().find(|(_, from)| from.as_str() != code.as_str());
     let origin = match header {
-        Some((line, from)) => format!("`{}` (line {line})", shown(from)),
+        Some((line, from)) => format!("`{}` (line {line})", abbreviate(from)),
         None if source.exported_from.is_empty() => match other_name(&source.file, org) {
             Some(name) => format!("\"{name}\", which has other owners"),
             None => return Ok(()),

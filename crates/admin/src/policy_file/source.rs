@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::document::PolicyFile;
 
 use super::{FOOTER, HEADER, KIND, PolicyFileError};
@@ -154,6 +154,6 @@ fn repeated(text: &str, path: &str) -> YamlError {
         [first, second, ..] => format!(", on lines {first} and {second}"),
         _ => String::new(),
     };
-    let message = format!("`{}` is in two documents{lines}: keep only one", shown(path));
+    let message = format!("`{}` is in two documents{lines}: keep only one", abbreviate(path));
     YamlError::Invalid { location: None, message }
 }

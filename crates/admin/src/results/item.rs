@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{
 use bailiwick_policy::name::Name;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::platform::PrivilegeKind;
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::Via;
 use bailiwick_policy::stored::Stored;

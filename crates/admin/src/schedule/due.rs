@@ -6,7 +6,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::moment::{Direction, date_of, length_ms, moment};
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::schedule::{NewSchedule, ScheduleCommand};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
@@ -153,7 +153,7 @@ impl<'a> Parts<'a> {
             DueError::Time(format!(
                 "invalid time `{}`: expected a date and a time such as `2026-12-31 24:00` or \
                  `2027-01-01 08:30 America/Chicago`, or a duration such as `2h`",
-                shown(text)
+                abbreviate(text)
             ))
         };
         let offset = self.offset.map(|it| parse_offset(it).ok_or_else(invalid)).transpose()?;
@@ -167,7 +167,7 @@ impl<'a> Parts<'a> {
             (None, None) => {
                 let message = format!(
                     "`{}` needs a time zone: specify one such as `America/Chicago` or `UTC`",
-                    shown(text)
+                    abbreviate(text)
                 );
                 return Err(DueError::Zone(message));
             }
@@ -180,7 +180,7 @@ impl<'a> Parts<'a> {
         {
             return Err(DueError::Time(format!(
                 "`{}` contradicts itself, because the offset of {name} is then {}: omit the offset",
-                shown(text),
+                abbreviate(text),
                 format_offset(zone.to_offset(time))
             )));
         }
@@ -229,7 +229,7 @@ fn parse_zone(name: &str) -> Result<TimeZone, String> {
         return Ok(zone);
     }
     const USE_NAME: &str = "use an IANA name such as `America/Chicago`, or `UTC`";
-    let (text, first) = (shown(name), name.split(' ').next().unwrap_or_default());
+    let (text, first) = (abbreviate(name), name.split(' ').next().unwrap_or_default());
     Err(if ["am", "pm"].contains(&first.to_ascii_lowercase().as_str()) {
         format!("`{first}` is not supported: use the 24-hour clock")
     } else if name.starts_with(|c: char| c.is_ascii_digit()) {

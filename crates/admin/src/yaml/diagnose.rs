@@ -1,6 +1,6 @@
 //! Finds out why a file can't be read, if the cause is the tool or the step that produced it.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::{Location, YamlError};
 use crate::sniff::{Content, sniff};
@@ -31,7 +31,7 @@ pub(crate) fn diagnose(text: &str, line: Option<u64>, expected: &'static str) ->
 pub(super) fn tool_output(text: &str, expected: &'static str) -> Option<YamlError> {
     let leftover = (1..).zip(text.lines()).find_map(|(line, content)| {
         let message = if content.starts_with("<<<<<<< ") || content.starts_with(">>>>>>> ") {
-            format!("`{}` is a merge conflict marker: resolve the conflict", shown(content))
+            format!("`{}` is a merge conflict marker: resolve the conflict", abbreviate(content))
         } else if content.contains("\u{1b}[") {
             "the text has ANSI colour codes: produce the file again without colours, for example \
              with NO_COLOR=1"
@@ -80,7 +80,7 @@ pub(crate) fn find_placeholder(text: &str) -> Option<&str> {
 pub(crate) fn unrendered(placeholder: &str) -> String {
     format!(
         "`{}` is an unrendered placeholder: render the template with all its variables set",
-        shown(placeholder)
+        abbreviate(placeholder)
     )
 }
 

@@ -1,6 +1,6 @@
 //! Describes the errors of the YAML library for whoever writes the file.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use serde_saphyr::budget::BudgetBreach;
 use serde_saphyr::granit_parser::{ErrorKind, ScanError};
 use serde_saphyr::{Error as ParserError, MessageFormatter, UserMessageFormatter};
@@ -82,7 +82,7 @@ pub(crate) fn convert(error: &ParserError, budget: Budget) -> YamlError {
             return too_complex(Excess::Values(budget.nodes));
         }
         ParserError::DuplicateMappingKey { key, .. } => {
-            format!("duplicate key `{}`", shown(key.as_deref().unwrap_or("(unknown)")))
+            format!("duplicate key `{}`", abbreviate(key.as_deref().unwrap_or("(unknown)")))
         }
         ParserError::MultipleDocuments { .. } => {
             "unexpected second YAML document: the file must contain only one".to_owned()
@@ -102,14 +102,22 @@ pub(crate) fn convert(error: &ParserError, budget: Budget) -> YamlError {
             "expected a single value; put text that starts with `[` or `{` in quotes".to_owned()
         }
         ParserError::SerdeUnknownField { field, expected, .. } if expected.is_empty() => {
-            format!("unknown field `{}`", shown(field))
+            format!("unknown field `{}`", abbreviate(field))
         }
         ParserError::SerdeUnknownField { field, expected, .. } => {
-            format!("unknown field `{}`: expected one of {}", shown(field), expected.join(", "))
+            format!(
+                "unknown field `{}`: expected one of {}",
+                abbreviate(field),
+                expected.join(", ")
+            )
         }
         ParserError::SerdeMissingField { field, .. } => format!("missing field `{field}`"),
         ParserError::SerdeUnknownVariant { variant, expected, .. } => {
-            format!("unknown value `{}`: expected one of {}", shown(variant), expected.join(", "))
+            format!(
+                "unknown value `{}`: expected one of {}",
+                abbreviate(variant),
+                expected.join(", ")
+            )
         }
         other => UserMessageFormatter.format_message(other).replace('\n', " "),
     };
@@ -133,11 +141,11 @@ fn value_at(text: &str, location: Location) -> Option<String> {
         }
         let field = match node.path {
             [] => "the document".to_owned(),
-            _ => format!("`{}`", shown(&node.dotted_path())),
+            _ => format!("`{}`", abbreviate(&node.dotted_path())),
         };
         found = Some(match node.value {
             Value::Scalar { text: "" | "~", .. } | Value::Alias => format!("{field}: "),
-            Value::Scalar { text, .. } => format!("{field} is `{}`: ", shown(text)),
+            Value::Scalar { text, .. } => format!("{field} is `{}`: ", abbreviate(text)),
             Value::Mapping => format!("{field} is a mapping: "),
             Value::List => format!("{field} is a list: "),
         });

@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_rpc::api::{At, CheckContext, Receipt};
 
 use super::{Error, ErrorKind};
@@ -291,8 +291,10 @@ impl Consistency {
 /// Nodes split a till's ID at `/` and trim a place, so such a code could name something else.
 fn validate_code(kind: &str, code: &str) -> Result<(), Error> {
     if code.contains(|c: char| c == '/' || c.is_whitespace()) {
-        let message =
-            format!("invalid {kind} code `{}`: must not contain `/` or whitespace", shown(code));
+        let message = format!(
+            "invalid {kind} code `{}`: must not contain `/` or whitespace",
+            abbreviate(code)
+        );
         return Err(Error::new(ErrorKind::InvalidRequest, message));
     }
     Ok(())

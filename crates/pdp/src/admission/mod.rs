@@ -21,8 +21,8 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{CredentialId, OrgCode};
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::transport::MessageMemory;
 use dashmap::DashMap;
 use parking_lot::Mutex;

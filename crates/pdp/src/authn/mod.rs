@@ -12,12 +12,12 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::PlatformRole;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, Revision};
 use bailiwick_policy::object::{Credential, CredentialKind, Secret};
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::identity::CallerIdentity;
 

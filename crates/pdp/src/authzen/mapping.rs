@@ -6,13 +6,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use bailiwick_policy::action_table::ActionTable;
+use bailiwick_policy::decide::evaluate::{endpoints, nearness, people};
+use bailiwick_policy::decide::request::{Ask, Decision, Obligations, Request, Subject};
 use bailiwick_policy::decide::{PolicyView, decide};
-use bailiwick_policy::decision::{Ask, Decision, Obligations, Request, Subject};
 use bailiwick_policy::ids::EndpointId;
 use bailiwick_policy::limits::PATH_SEGMENTS_MAX;
 use bailiwick_policy::path::{Part, template, unheard_of};
 use bailiwick_policy::platform::Platform;
-use bailiwick_policy::reference::{endpoints, nearness, people};
 use bailiwick_policy::scopes;
 use bailiwick_policy::state::OrgState;
 use bailiwick_rpc::api::CheckContext;

@@ -1,7 +1,7 @@
 //! The bodies of responses to evaluations. Revision and staleness are not in them, so that equal
 //! decisions have equal bodies.
 
-use bailiwick_policy::decision::{Decision, Obligations, Reason, Verdict};
+use bailiwick_policy::decide::request::{Decision, Obligations, Reason, Verdict};
 use bailiwick_policy::ids::Revision;
 use serde::Serialize;
 

@@ -3,11 +3,11 @@
 
 use std::ops::Bound;
 
-use bailiwick_policy::decision::{Subject, Verdict};
+use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::decide::request::{Subject, Verdict};
 use bailiwick_policy::ids::{OrgCode, Revision, StoreCode, TillCode};
 use bailiwick_policy::report::who_can::SubjectKind;
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::At;
 use ring::digest::{SHA256, digest};
 use serde::Serialize;

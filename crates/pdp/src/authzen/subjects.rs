@@ -1,7 +1,7 @@
 //! Finds subjects by the names that applications know them by: an ID, an external ID or an email
 //! address.
 
-use bailiwick_policy::decision::Subject;
+use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::report::who_can::SubjectKind;
 use bailiwick_policy::state::OrgState;

@@ -2,11 +2,11 @@
 
 use std::time::Instant;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
-use bailiwick_policy::decision::{Decision, Reason};
-use bailiwick_policy::reference;
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Decision, Reason};
 use bailiwick_policy::report::assumed::{any_owner, is_resource_unknown, state_after};
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{
     AssumedAnswer, AssumedCheck, AssumedChecksReply, AssumedChecksRequest, CHECKS_MAX, CheckReply,
     PREVIEW_COMMANDS_MAX, RejectionBody, decode_command,
@@ -96,7 +96,7 @@ impl Pdp {
             // A state that is only assumed has no index.
             let decision: Decision = match hidden_reason(viewer, &state, &check) {
                 Some(reason) => reason.into(),
-                None => reference::decide(&state, &check),
+                None => evaluate::decide(&state, &check),
             };
             let reply = CheckReply {
                 revision: read.view.revision,

@@ -3,9 +3,9 @@
 
 use std::time::Instant;
 
-use bailiwick_policy::decision::{Decision, Reason};
+use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::decide::request::{Decision, Reason};
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::view::Viewer;
 
 use super::record::{Purpose, hidden_reason};
 use super::{PLACES_MAX, cooperate, is_historical, resolve_org};

@@ -2,15 +2,15 @@
 
 use std::time::Instant;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Decision, Reason, Request};
+use bailiwick_policy::decide::request::{Decision, Reason, Request};
 use bailiwick_policy::explain::{Explanation, explain};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{
     CheckReply, CheckRequest, ExplainReply, PREVIEW_COMMANDS_MAX, decode_command,
 };

@@ -9,11 +9,11 @@ mod record;
 use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
-use bailiwick_policy::decision::{Ask, Decision, Obligations, Reason, Request, Subject};
-use bailiwick_policy::reference::people;
+use bailiwick_policy::decide::evaluate::people;
+use bailiwick_policy::decide::request::{Ask, Decision, Obligations, Reason, Request, Subject};
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{
     At, CHECKS_MAX, CheckContext, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest,
 };

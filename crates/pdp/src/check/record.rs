@@ -3,12 +3,12 @@
 
 use std::borrow::Cow;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Ask, Decision, Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::request::{Ask, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::path::query_once;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 
 use crate::Pdp;
 use crate::consistency::ReadView;

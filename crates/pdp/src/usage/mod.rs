@@ -7,11 +7,11 @@ mod queue;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::decide::request::{Decision, Request, Verdict};
 use bailiwick_policy::decide::{PolicyView, decide_noting};
-use bailiwick_policy::decision::{Decision, Request, Verdict};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::usage::RecentUses;
-use bailiwick_policy::view::Viewer;
 use parking_lot::Mutex;
 
 pub use queue::{OwnedRequest, Use};

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bailiwick_policy::decision::{Ask, Context, EntityAction, Request, Subject};
+use bailiwick_policy::decide::request::{Ask, Context, EntityAction, Request, Subject};
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::permission::Action;
 

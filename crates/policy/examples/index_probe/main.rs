@@ -18,8 +18,9 @@ use std::time::{Duration, Instant};
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels};
 use bailiwick_policy::command::{Actor, Command, Envelope};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, decide_batch};
-use bailiwick_policy::decision::{Request, Subject, Verdict};
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::{GroupId, OrgCode, RequestId, Tick};
 use bailiwick_policy::index::Index;
@@ -31,7 +32,6 @@ use bailiwick_policy::object::{
 use bailiwick_policy::path::template;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use hashbrown::HashMap;
@@ -109,7 +109,7 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
     for sample in 0..samples {
         // The index answers for one store, the floor for another: neither warms the memory for the other.
         for turn in 0..2 {
-            let (method, path) = chance.of(&calls).ok_or("no calls")?;
+            let (method, path) = chance.choose(&calls).ok_or("no calls")?;
             set_key(&mut key, chance.below(stores));
             let subject = key.get(ORG.len() + 1..).unwrap_or_default();
             let request = Request::call(ORG, Subject::Till(subject), method, path);
@@ -143,7 +143,7 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
         batches(&index, &calls, stores, samples, &mut chance),
     ));
     let asked: Vec<_> = (0..4 * noted::REQUESTS)
-        .filter_map(|_| Some((subject(chance.below(stores)), chance.of(&calls)?)))
+        .filter_map(|_| Some((subject(chance.below(stores)), chance.choose(&calls)?)))
         .collect();
     let requests = asked
         .iter()
@@ -230,7 +230,7 @@ fn check_against_reference(
         set_key(&mut key, chance.below(stores));
         let subject = Subject::Till(key.get(ORG.len() + 1..).unwrap_or_default());
         let request = Request::call(ORG, subject, method, path);
-        let expect = reference::decide(state, &request);
+        let expect = evaluate::decide(state, &request);
         let permit = expect.verdict() == Verdict::Permit;
         if decide(index, &request) != expect || floor.permits(&key, method, path) != permit {
             return Err(format!("answers differ for {request:?}").into());
@@ -248,7 +248,7 @@ fn match_alone(
 ) -> f64 {
     let mut took = Vec::new();
     for _ in 0..samples {
-        let Some((method, path)) = chance.of(calls) else { break };
+        let Some((method, path)) = chance.choose(calls) else { break };
         took.push(timed(|| black_box(floor.endpoints.find(method, path))).1.saturating_sub(clock));
     }
     percentiles(&mut took).0
@@ -269,7 +269,7 @@ fn batches(
         let requests: Vec<Request<'_>> = subjects
             .iter()
             .filter_map(|subject| {
-                let (method, path) = chance.of(calls)?;
+                let (method, path) = chance.choose(calls)?;
                 Some(Request::call(ORG, Subject::Till(subject), method, path))
             })
             .collect();
@@ -620,7 +620,7 @@ impl Chance {
         (self.0 % end.max(1) as u64) as usize
     }
 
-    fn of<'a>(&mut self, calls: &'a [(String, String)]) -> Option<(&'a str, &'a str)> {
+    fn choose<'a>(&mut self, calls: &'a [(String, String)]) -> Option<(&'a str, &'a str)> {
         let at = self.below(calls.len());
         calls.get(at).map(|(method, path)| (method.as_str(), path.as_str()))
     }

@@ -4,8 +4,8 @@
 use std::cell::Cell;
 use std::hint::black_box;
 
+use bailiwick_policy::decide::request::{Request, Verdict};
 use bailiwick_policy::decide::{decide, decide_noting};
-use bailiwick_policy::decision::{Request, Verdict};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::usage::RecentUses;
 

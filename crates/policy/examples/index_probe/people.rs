@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Ask, Context, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
@@ -17,11 +18,10 @@ use bailiwick_policy::platform::{
     Domain, Module, Platform, PlatformEndpoint, PlatformRole, PlatformScope, Privilege,
     PrivilegeKind, ScopeLevel,
 };
-use bailiwick_policy::reference;
+use bailiwick_policy::report::what_can::what_can;
+use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest, who_can};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::whatcan::what_can;
-use bailiwick_policy::whocan::{PageOf, SubjectlessRequest, who_can};
 
 use crate::{
     Chance, Fallible, Figures, ORG, clock_cost, code, named, noted, percentiles, timed, world,
@@ -61,7 +61,7 @@ pub fn measure(samples: usize) -> Fallible<Figures> {
             // Fresh in the cache, like what was just read from a connection.
             let Some(asked) = asks.get(chance.below(asks.len())).cloned() else { break };
             let request = asked.request(kind);
-            if sample < 200 && decide(&index, &request) != reference::decide(&state, &request) {
+            if sample < 200 && decide(&index, &request) != evaluate::decide(&state, &request) {
                 return Err(format!("answers differ for {request:?}").into());
             }
             let (decision, one) = timed(|| decide(black_box(&index), black_box(&request)));

@@ -55,10 +55,10 @@ pub(crate) fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc
         }
         (Principal::User { org, user }, Sender::Administrator) => {
             in_own_org(state, mutation, org)?;
-            let powers = viewer.powers(state).ok_or_else(|| forbidden(name))?;
-            Authorizer { state, powers, name }.judge(&requirements(powers.org, mutation))?;
+            let rights = viewer.admin_rights(state).ok_or_else(|| forbidden(name))?;
+            Authorizer { state, rights, name }.judge(&requirements(rights.org, mutation))?;
             if let Mutation::Revert { changes, .. } = mutation {
-                super::attachments::check_undo(&powers, changes)?;
+                super::attachments::check_undo(&rights, changes)?;
             }
             // People choose the labels of their credentials, so what they change bears their id.
             Ok(format!("user:{user}").into())
@@ -107,34 +107,34 @@ fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) ->
 }
 
 /// Whether a user could submit a mutation about their own org, as far as the table says.
-pub(crate) fn may(powers: &AdminRights<'_>, mutation: &Mutation) -> bool {
-    let (state, name) = (powers.state, mutation.operation().name);
-    match (mutation, requirements(powers.org, mutation)) {
-        (Mutation::Schedule { scheduled, .. }, _) => may(powers, &scheduled.mutation),
+pub(crate) fn may(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
+    let (state, name) = (rights.state, mutation.operation().name);
+    match (mutation, requirements(rights.org, mutation)) {
+        (Mutation::Schedule { scheduled, .. }, _) => may(rights, &scheduled.mutation),
         (Mutation::Compound { parts, edits, .. }, _) => {
             let mut targets = edits.iter().map(|edit| edit.target());
-            parts.iter().all(|part| may(powers, part))
-                && (powers.is_owner()
-                    || targets.all(|it| super::attachments::may_label(powers, it)))
+            parts.iter().all(|part| may(rights, part))
+                && (rights.is_owner()
+                    || targets.all(|it| super::attachments::may_label(rights, it)))
         }
-        (_, Requirements::WhenPlanned) => powers.is_owner(),
+        (_, Requirements::WhenPlanned) => rights.is_owner(),
         (_, needs) => {
-            in_own_org(state, mutation, &powers.org.org.org).is_ok()
-                && Authorizer { state, powers: *powers, name }.judge(&needs).is_ok()
+            in_own_org(state, mutation, &rights.org.org.org).is_ok()
+                && Authorizer { state, rights: *rights, name }.judge(&needs).is_ok()
         }
     }
 }
 
 /// Like `may`, for any zone, concept, store or user in place of those that the command names.
-pub(crate) fn may_somewhere(powers: &AdminRights<'_>, mutation: &Mutation) -> bool {
-    match requirements(powers.org, mutation) {
+pub(crate) fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
+    match requirements(rights.org, mutation) {
         Requirements::Holds(all) => all.iter().all(|need| match need.at {
-            Some(Place::Org) => powers.holds(need.sub, need.action, &Place::Org),
-            Some(_) | None => powers.holds_anywhere(need.sub, need.action),
+            Some(Place::Org) => rights.holds(need.sub, need.action, &Place::Org),
+            Some(_) | None => rights.holds_anywhere(need.sub, need.action),
         }),
         Requirements::Manages(_, or) => {
-            let edits = |sub| powers.holds_anywhere(sub, crate::model::permission::Action::Edit);
-            powers.is_owner() || powers.is_admin() || or.is_some_and(edits)
+            let edits = |sub| rights.holds_anywhere(sub, crate::model::permission::Action::Edit);
+            rights.is_owner() || rights.is_admin() || or.is_some_and(edits)
         }
         Requirements::NoUser
         | Requirements::Owner
@@ -142,7 +142,7 @@ pub(crate) fn may_somewhere(powers: &AdminRights<'_>, mutation: &Mutation) -> bo
         | Requirements::AdminAt(_)
         | Requirements::MakesUsers(_)
         | Requirements::Revokes(_)
-        | Requirements::All(_) => may(powers, mutation),
+        | Requirements::All(_) => may(rights, mutation),
     }
 }
 
@@ -174,14 +174,14 @@ fn in_own_org(state: &State, mutation: &Mutation, own: &OrgCode) -> Result<(), R
 /// A command of a user, about their own org.
 struct Authorizer<'a> {
     state: &'a State,
-    powers: AdminRights<'a>,
+    rights: AdminRights<'a>,
     /// The name of the operation, for messages.
     name: &'static str,
 }
 
 impl Authorizer<'_> {
     fn judge(&self, needs: &Requirements<'_>) -> Result<(), Rejection> {
-        let owner = self.powers.is_owner();
+        let owner = self.rights.is_owner();
         match needs {
             Requirements::NoUser => Err(forbidden(self.name)),
             Requirements::WhenPlanned => Ok(()),
@@ -209,7 +209,7 @@ impl Authorizer<'_> {
 
     /// Returns the refusal for a command that only owners may run. Users who don't administer anything aren't told that.
     fn owner_only(&self) -> Rejection {
-        if self.powers.is_admin() {
+        if self.rights.is_admin() {
             Rejection::new(
                 RejectionCode::OwnerOnly,
                 format!(
@@ -226,13 +226,13 @@ impl Authorizer<'_> {
         let mut hidden: Vec<&Place> = Vec::new();
         for need in all {
             let held = match &need.at {
-                Some(place) => self.powers.holds(need.sub, need.action, place),
-                None => self.powers.holds_anywhere(need.sub, need.action),
+                Some(place) => self.rights.holds(need.sub, need.action, place),
+                None => self.rights.holds_anywhere(need.sub, need.action),
             };
             match &need.at {
                 _held if held => {}
                 // If the actor holds the right nowhere, the refusal says nothing about the place.
-                Some(place) if self.powers.holds_anywhere(need.sub, need.action) => {
+                Some(place) if self.rights.holds_anywhere(need.sub, need.action) => {
                     if self.sees(place) {
                         return Err(lacks(self.name, need, Some(place)));
                     }
@@ -255,8 +255,8 @@ impl Authorizer<'_> {
     fn sees(&self, place: &Place) -> bool {
         // Every user may know that their own org exists.
         *place == Place::Org
-            || (place.is_known(self.powers.org)
-                && sees(&self.powers, &place.id(&self.powers.org.org.org)))
+            || (place.is_known(self.rights.org)
+                && sees(&self.rights, &place.id(&self.rights.org.org.org)))
     }
 
     /// Checks that the actor may manage a user. An admin manages standard users whose places all lie within the admin's own
@@ -264,32 +264,32 @@ impl Authorizer<'_> {
     fn manages(&self, user: &UserId, or: Option<AdminModule>) -> Result<(), Rejection> {
         use crate::model::permission::Action::Edit;
         let may_any =
-            self.powers.is_admin() || or.is_some_and(|sub| self.powers.holds_anywhere(sub, Edit));
+            self.rights.is_admin() || or.is_some_and(|sub| self.rights.holds_anywhere(sub, Edit));
         if !may_any {
             return Err(forbidden(self.name));
         }
-        let Some(record) = self.powers.org.users.get(user) else {
+        let Some(record) = self.rights.org.users.get(user) else {
             return Err(not_found::user(user));
         };
         let places = &record.more().places;
         let held = |sub: AdminModule| {
-            !places.is_empty() && places.iter().all(|place| self.powers.holds(sub, Edit, place))
+            !places.is_empty() && places.iter().all(|place| self.rights.holds(sub, Edit, place))
         };
-        if self.powers.manages(record)
+        if self.rights.manages(record)
             || (record.user_type == UserType::Standard && or.is_some_and(held))
         {
             return Ok(());
         }
-        let id = crate::model::ids::ObjectId::User(self.powers.org.org.org.clone(), user.clone());
-        let shown = sees(&self.powers, &id);
+        let id = crate::model::ids::ObjectId::User(self.rights.org.org.org.clone(), user.clone());
+        let shown = sees(&self.rights, &id);
         if shown { Err(self.owner_only()) } else { Err(not_found::user(user)) }
     }
 
     fn admin_at(&self, places: &[Place]) -> Result<(), Rejection> {
-        if !self.powers.is_admin() {
+        if !self.rights.is_admin() {
             return Err(forbidden(self.name));
         }
-        let own = PlaceSet::new(self.powers.org, &self.powers.user.more().places);
+        let own = PlaceSet::new(self.rights.org, &self.rights.user.more().places);
         match places.iter().find(|place| !own.covers(place)) {
             None => Ok(()),
             Some(hidden) if !self.sees(hidden) => Err(not_found::place(hidden)),
@@ -301,17 +301,17 @@ impl Authorizer<'_> {
     }
 
     fn makes(&self, rows: &[UserRow]) -> Result<(), Rejection> {
-        if !self.powers.is_admin() {
+        if !self.rights.is_admin() {
             return Err(forbidden(self.name));
         }
         for row in rows {
             let standard = row.user_type.is_none_or(|user_type| user_type == UserType::Standard);
-            if self.powers.org.users.contains_key(&row.id) || !standard {
+            if self.rights.org.users.contains_key(&row.id) || !standard {
                 return Err(self.owner_only());
             }
             let (_, more) = row.applied_to(None, crate::model::command::PutMode::Create);
             let outside: Vec<&Place> =
-                more.places.iter().filter(|place| !self.powers.reaches(place)).collect();
+                more.places.iter().filter(|place| !self.rights.reaches(place)).collect();
             // A place that the actor doesn't see is reported as unknown.
             if let Some(hidden) = outside.iter().find(|place| !self.sees(place)) {
                 return Err(not_found::place(hidden));
@@ -334,9 +334,9 @@ impl Authorizer<'_> {
             return Err(not_found::credential(id));
         };
         match &credential.kind {
-            CredentialKind::User { user, .. } if *user == self.powers.user.id => Ok(()),
+            CredentialKind::User { user, .. } if *user == self.rights.user.id => Ok(()),
             CredentialKind::Application { .. }
-                if self.powers.holds(
+                if self.rights.holds(
                     AdminModule::Applications,
                     crate::model::permission::Action::Edit,
                     &Place::Org,
@@ -350,7 +350,7 @@ impl Authorizer<'_> {
             | CredentialKind::EnforcementPoint { .. }
             | CredentialKind::Invitation { .. } => {
                 let shown =
-                    sees(&self.powers, &crate::model::ids::ObjectId::Credential(id.clone()));
+                    sees(&self.rights, &crate::model::ids::ObjectId::Credential(id.clone()));
                 if shown { Err(self.owner_only()) } else { Err(not_found::credential(id)) }
             }
         }
@@ -367,19 +367,19 @@ pub(crate) fn check_plan(
 ) -> Result<(), Rejection> {
     super::directories::check(state, after, submission.actor, changes)?;
     let viewer = Viewer::of_actor(state, submission.actor);
-    let Some(powers) = viewer.as_ref().and_then(|viewer| viewer.powers(state)) else {
+    let Some(rights) = viewer.as_ref().and_then(|viewer| viewer.admin_rights(state)) else {
         return Ok(());
     };
-    super::attachments::check(&powers, after, changes)?;
-    if powers.is_owner() {
+    super::attachments::check(&rights, after, changes)?;
+    if rights.is_owner() {
         return Ok(());
     }
-    super::directories::check_not_owner(&powers, changes)?;
-    let Some(org) = after.orgs.get(&powers.org.org.org) else { return Ok(()) };
-    Authorizer { state, powers, name: submission.mutation.operation().name }
+    super::directories::check_not_owner(&rights, changes)?;
+    let Some(org) = after.orgs.get(&rights.org.org.org) else { return Ok(()) };
+    Authorizer { state, rights, name: submission.mutation.operation().name }
         .holds(&of_changes(after, org, changes))?;
-    super::group_sets::check(&powers, org, changes)?;
-    super::delegation::check(&powers, after, changes)
+    super::group_sets::check(&rights, org, changes)?;
+    super::delegation::check(&rights, after, changes)
 }
 
 /// Checks that actors don't take away their own last right to administer, by whatever change; suspending or removing oneself
@@ -390,10 +390,10 @@ pub(crate) fn check_self_lockout(
     actor: &Actor,
 ) -> Result<(), Rejection> {
     let Some(viewer) = Viewer::of_actor(state, actor) else { return Ok(()) };
-    let Some(had) = viewer.powers(state).filter(|powers| powers.administers()) else {
+    let Some(had) = viewer.admin_rights(state).filter(|rights| rights.administers()) else {
         return Ok(());
     };
-    let Some(has) = viewer.powers(after).filter(|powers| powers.administers()) else {
+    let Some(has) = viewer.admin_rights(after).filter(|rights| rights.administers()) else {
         let message = format!(
             "this change would remove all of your own administrative rights (`{}`): ask someone \
              else to make it",

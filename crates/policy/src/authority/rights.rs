@@ -106,7 +106,7 @@ pub struct AdminRights<'a> {
 
 impl<'a> AdminRights<'a> {
     /// Returns the rights of a user; `None` if the user doesn't exist or isn't active.
-    pub fn of(state: &'a State, org: &str, user: &str) -> Option<Self> {
+    pub fn for_user(state: &'a State, org: &str, user: &str) -> Option<Self> {
         let org = state.orgs.get(org)?;
         let user = org.users.get(user).filter(|user| user.active)?;
         Some(Self { state, org, user })

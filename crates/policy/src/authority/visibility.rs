@@ -89,9 +89,9 @@ impl Viewer {
             | Principal::Directory { id: application, .. } => {
                 matches!(subject, Subject::Application(id) if id == application.as_str())
             }
-            Principal::User { .. } => self.powers(state).is_some_and(|powers| {
-                powers.is_owner()
-                    || (checks(&powers, subject) && place.is_none_or(|place| knows(&powers, place)))
+            Principal::User { .. } => self.admin_rights(state).is_some_and(|rights| {
+                rights.is_owner()
+                    || (checks(&rights, subject) && place.is_none_or(|place| knows(&rights, place)))
             }),
             Principal::Invitation { .. } | Principal::Platform(_) => false,
         }
@@ -100,17 +100,17 @@ impl Viewer {
     /// Returns whether an answer may depend on whether a place exists and is open. For a user, it may if they act there or see
     /// it (UM-2).
     pub fn knows_place(&self, state: &State, place: &str) -> bool {
-        self.powers(state).is_none_or(|powers| knows(&powers, place))
+        self.admin_rights(state).is_none_or(|rights| knows(&rights, place))
     }
 
     /// Returns the viewer by whom an older state is judged, since a viewer's present rights say what they may see of the past too.
     /// An owner sees what its own owners saw. `None` for those who had other rights then.
     pub fn at(&self, now: &State, then: &State) -> Option<Self> {
         let Principal::User { org, .. } = &self.principal else { return Some(self.clone()) };
-        let rights = self.powers(now)?;
+        let rights = self.admin_rights(now)?;
         if !rights.is_owner() {
             return self
-                .powers(then)
+                .admin_rights(then)
                 .is_some_and(|then| then.equals(&rights))
                 .then(|| self.clone());
         }
@@ -126,9 +126,11 @@ impl Viewer {
     }
 
     /// Returns the administrative rights of the credential's user; `None` if it has no user, or the user isn't active.
-    pub fn powers<'a>(&self, state: &'a State) -> Option<AdminRights<'a>> {
+    pub fn admin_rights<'a>(&self, state: &'a State) -> Option<AdminRights<'a>> {
         match &self.principal {
-            Principal::User { org, user } => AdminRights::of(state, org.as_str(), user.as_str()),
+            Principal::User { org, user } => {
+                AdminRights::for_user(state, org.as_str(), user.as_str())
+            }
             Principal::Operator
             | Principal::EnforcementPoint { .. }
             | Principal::Application { .. }
@@ -141,7 +143,7 @@ impl Viewer {
     /// Whether there is anything that the viewer may change.
     pub fn administers(&self, state: &State) -> bool {
         matches!(self.principal, Principal::Operator)
-            || self.powers(state).is_some_and(|powers| powers.administers())
+            || self.admin_rights(state).is_some_and(|rights| rights.administers())
     }
 
     /// Returns whether the viewer sees everything in an org. Only such viewers get answers about the org as a whole: its
@@ -150,7 +152,8 @@ impl Viewer {
         match &self.principal {
             Principal::Operator => true,
             Principal::User { org: own, .. } => {
-                own.as_str() == org && self.powers(state).is_some_and(|powers| powers.is_owner())
+                own.as_str() == org
+                    && self.admin_rights(state).is_some_and(|rights| rights.is_owner())
             }
             Principal::EnforcementPoint { .. }
             | Principal::Application { .. }
@@ -200,29 +203,29 @@ impl Viewer {
     }
 }
 
-fn checks(powers: &AdminRights<'_>, subject: Subject<'_>) -> bool {
-    let org = || powers.org.org.org.clone();
+fn checks(rights: &AdminRights<'_>, subject: Subject<'_>) -> bool {
+    let org = || rights.org.org.org.clone();
     let store = |code: &str| {
-        code.parse().is_ok_and(|code: StoreCode| sees(powers, &ObjectId::Store(org(), code)))
+        code.parse().is_ok_and(|code: StoreCode| sees(rights, &ObjectId::Store(org(), code)))
     };
     match subject {
-        Subject::User(id) => id.parse().is_ok_and(|id: UserId| sees_user(powers, &id)),
+        Subject::User(id) => id.parse().is_ok_and(|id: UserId| sees_user(rights, &id)),
         Subject::Store(code) => store(code),
         Subject::Till(id) => id.rsplit_once('/').is_some_and(|(code, _)| store(code)),
         Subject::Application(id) => {
-            id.parse().is_ok_and(|id| sees(powers, &ObjectId::Application(org(), id)))
+            id.parse().is_ok_and(|id| sees(rights, &ObjectId::Application(org(), id)))
         }
     }
 }
 
 /// Returns whether a user acts at a place or sees it. Whoever acts in the whole org may also learn that a place doesn't exist.
-fn knows(powers: &AdminRights<'_>, place: &str) -> bool {
+fn knows(rights: &AdminRights<'_>, place: &str) -> bool {
     let is_known = |place: Place| {
         place == Place::Org
-            || powers.reaches(&place)
-            || sees(powers, &place.id(&powers.org.org.org))
+            || rights.reaches(&place)
+            || sees(rights, &place.id(&rights.org.org.org))
     };
-    powers.reaches(&Place::Org) || named_place(powers.org, place, true).is_ok_and(is_known)
+    rights.reaches(&Place::Org) || named_place(rights.org, place, true).is_ok_and(is_known)
 }
 
 fn is_active(state: &State, principal: &Principal) -> bool {
@@ -248,7 +251,9 @@ pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
             ObjectId::Credential(id) => state.credentials.contains_key(id),
             _any => true,
         },
-        Principal::User { .. } => viewer.powers(state).is_some_and(|powers| sees(&powers, id)),
+        Principal::User { .. } => {
+            viewer.admin_rights(state).is_some_and(|rights| sees(&rights, id))
+        }
         Principal::EnforcementPoint { .. }
         | Principal::Application { .. }
         | Principal::Directory { .. }
@@ -260,31 +265,31 @@ pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
 /// Returns whether a user sees an object. An object at a place needs View on its sub-module there; a bundle, which has no
 /// place, needs View on its sub-module at any place. An admin sees the places within their own, standard users whose places
 /// all lie there, and all bundles.
-pub(crate) fn sees(powers: &AdminRights<'_>, id: &ObjectId) -> bool {
-    let own = &powers.org.org.org;
+pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
+    let own = &rights.org.org.org;
     if id.org().is_some_and(|org| org != own) {
         return false;
     }
     let credential =
-        |id: &CredentialId| powers.state.credentials.get(id).map(|credential| &credential.kind);
-    if powers.is_owner() {
+        |id: &CredentialId| rights.state.credentials.get(id).map(|credential| &credential.kind);
+    if rights.is_owner() {
         return match id {
             ObjectId::Credential(id) => credential(id).and_then(CredentialKind::org) == Some(own),
             _of_the_org => true,
         };
     }
     let at = |sub: AdminModule, place: &Place| {
-        powers.holds(sub, Action::View, place) || (powers.is_admin() && powers.reaches(place))
+        rights.holds(sub, Action::View, place) || (rights.is_admin() && rights.reaches(place))
     };
-    let bundle = |sub: AdminModule| powers.is_admin() || powers.holds_anywhere(sub, Action::View);
+    let bundle = |sub: AdminModule| rights.is_admin() || rights.holds_anywhere(sub, Action::View);
     match id {
-        ObjectId::User(_, user) => sees_user(powers, user),
+        ObjectId::User(_, user) => sees_user(rights, user),
         ObjectId::Credential(id) => match credential(id) {
             Some(CredentialKind::User { org, user } | CredentialKind::Invitation { org, user }) => {
-                org == own && sees_user(powers, user)
+                org == own && sees_user(rights, user)
             }
             Some(CredentialKind::Application { org, .. }) => {
-                org == own && powers.holds(AdminModule::Applications, Action::View, &Place::Org)
+                org == own && rights.holds(AdminModule::Applications, Action::View, &Place::Org)
             }
             Some(CredentialKind::Operator | CredentialKind::EnforcementPoint { .. }) | None => {
                 false
@@ -296,7 +301,7 @@ pub(crate) fn sees(powers: &AdminRights<'_>, id: &ObjectId) -> bool {
             at(AdminModule::Stores, &Place::Store(code.clone()))
         }
         ObjectId::Resource(..) | ObjectId::Endpoint(..) => {
-            powers.holds_anywhere(AdminModule::Catalogue, Action::View)
+            rights.holds_anywhere(AdminModule::Catalogue, Action::View)
         }
         ObjectId::Group(..) => bundle(AdminModule::AccessGroups),
         ObjectId::Scope(..) | ObjectId::Entity(..) => bundle(AdminModule::ScopesAndEntities),
@@ -305,52 +310,52 @@ pub(crate) fn sees(powers: &AdminRights<'_>, id: &ObjectId) -> bool {
         ObjectId::Set(..) => bundle(AdminModule::PermissionSets),
         ObjectId::Role(..) => bundle(AdminModule::Roles),
         ObjectId::Application(..) => {
-            powers.holds(AdminModule::Applications, Action::View, &Place::Org)
+            rights.holds(AdminModule::Applications, Action::View, &Place::Org)
         }
-        ObjectId::Org(_) => powers.administers(),
+        ObjectId::Org(_) => rights.administers(),
         ObjectId::Cluster | ObjectId::Platform | ObjectId::Clock | ObjectId::Settings(_) => {
-            powers.is_admin()
+            rights.is_admin()
         }
         // A proposal is visible to its maker, and to those who could run the proposed command: they may know the objects
         // that it is about.
-        ObjectId::Proposal(_, id) => powers.org.proposals.get(id).is_some_and(|proposal| {
-            proposal.user.as_ref() == Some(&powers.user.id)
-                || crate::authority::authorize::may(powers, &Mutation::from(&**proposal))
+        ObjectId::Proposal(_, id) => rights.org.proposals.get(id).is_some_and(|proposal| {
+            proposal.user.as_ref() == Some(&rights.user.id)
+                || crate::authority::authorize::may(rights, &Mutation::from(&**proposal))
         }),
         ObjectId::Retired(..) => match id.classify() {
-            IdKind::Record(record) => sees_record(powers, &record),
-            IdKind::Attachment(_, target) => sees(powers, &target),
+            IdKind::Record(record) => sees_record(rights, &record),
+            IdKind::Attachment(_, target) => sees(rights, &target),
             IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::Object => false,
         },
     }
 }
 
-fn sees_record(powers: &AdminRights<'_>, id: &RecordId) -> bool {
+fn sees_record(rights: &AdminRights<'_>, id: &RecordId) -> bool {
     match id {
-        RecordId::Review(id) => sees_review(powers, id),
-        RecordId::ReviewedUser(id, user) => sees_review(powers, id) && sees_items(powers, user),
+        RecordId::Review(id) => sees_review(rights, id),
+        RecordId::ReviewedUser(id, user) => sees_review(rights, id) && sees_items(rights, user),
         // A schedule is visible to the same users as a proposal.
-        RecordId::Schedule(id) => powers.org.records.schedule(*id).is_some_and(|(_, schedule)| {
-            schedule.user.as_ref() == Some(&powers.user.id)
-                || crate::authority::authorize::may(powers, &Mutation::from(&*schedule.command))
+        RecordId::Schedule(id) => rights.org.records.schedule(*id).is_some_and(|(_, schedule)| {
+            schedule.user.as_ref() == Some(&rights.user.id)
+                || crate::authority::authorize::may(rights, &Mutation::from(&*schedule.command))
         }),
     }
 }
 
-fn sees_user(powers: &AdminRights<'_>, id: &UserId) -> bool {
-    let Some(user) = powers.org.users.get(id) else { return false };
+fn sees_user(rights: &AdminRights<'_>, id: &UserId) -> bool {
+    let Some(user) = rights.org.users.get(id) else { return false };
     let places = &user.more().places;
     let viewed = || {
         !places.is_empty()
-            && places.iter().all(|place| powers.holds(AdminModule::Users, Action::View, place))
+            && places.iter().all(|place| rights.holds(AdminModule::Users, Action::View, place))
     };
-    user.id == powers.user.id || powers.manages(user) || viewed()
+    user.id == rights.user.id || rights.manages(user) || viewed()
 }
 
 /// Returns a copy of the state that has only what a viewer sees, with counts to match. `None` if the viewer sees everything.
 /// The copy takes time for each object, so it is meant for checking whole files, not for pages of a list.
 pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let Cow::Owned(shown) = &sight.state else { return None };
     let mut seen = State {
         revision: state.revision,
@@ -387,9 +392,9 @@ pub(crate) struct Sight<'a> {
 
 impl<'a> Sight<'a> {
     /// What a viewer is shown.
-    pub fn of(state: &'a State, viewer: &Viewer) -> Self {
+    pub fn new(state: &'a State, viewer: &Viewer) -> Self {
         let user = viewer.user().is_some();
-        let rights = viewer.powers(state);
+        let rights = viewer.admin_rights(state);
         let Some(rights) = rights.filter(|rights| !rights.is_owner()) else {
             let state = if user && rights.is_none() {
                 Cow::Owned(State::default())
@@ -488,7 +493,7 @@ impl<'a> Sight<'a> {
 fn shared(rights: &AdminRights<'_>) -> State {
     /// Removes all objects of a kind that a viewer sees either completely or not at all, if the viewer doesn't see the first
     /// one.
-    fn shown<K: Ord + Clone, V: Clone>(
+    fn keep_if_visible<K: Ord + Clone, V: Clone>(
         rights: &AdminRights<'_>,
         all: &mut OrdMap<K, V>,
         id: impl Fn(OrgCode, K) -> ObjectId,
@@ -499,16 +504,16 @@ fn shared(rights: &AdminRights<'_>) -> State {
         }
     }
     let mut org = rights.org.clone();
-    shown(rights, &mut org.resources, ObjectId::Resource);
-    shown(rights, &mut org.endpoints, ObjectId::Endpoint);
-    shown(rights, &mut org.groups, ObjectId::Group);
-    shown(rights, &mut org.scopes, ObjectId::Scope);
-    shown(rights, &mut org.entities, ObjectId::Entity);
-    shown(rights, &mut org.controls, ObjectId::Control);
-    shown(rights, &mut org.user_groups, ObjectId::UserGroup);
-    shown(rights, &mut org.sets, ObjectId::Set);
-    shown(rights, &mut org.roles, ObjectId::Role);
-    shown(rights, &mut org.applications, ObjectId::Application);
+    keep_if_visible(rights, &mut org.resources, ObjectId::Resource);
+    keep_if_visible(rights, &mut org.endpoints, ObjectId::Endpoint);
+    keep_if_visible(rights, &mut org.groups, ObjectId::Group);
+    keep_if_visible(rights, &mut org.scopes, ObjectId::Scope);
+    keep_if_visible(rights, &mut org.entities, ObjectId::Entity);
+    keep_if_visible(rights, &mut org.controls, ObjectId::Control);
+    keep_if_visible(rights, &mut org.user_groups, ObjectId::UserGroup);
+    keep_if_visible(rights, &mut org.sets, ObjectId::Set);
+    keep_if_visible(rights, &mut org.roles, ObjectId::Role);
+    keep_if_visible(rights, &mut org.applications, ObjectId::Application);
     if org.user_groups.is_empty() {
         org.control_groups = OrdMap::new();
     }
@@ -540,9 +545,9 @@ fn shared(rights: &AdminRights<'_>) -> State {
 }
 
 /// Returns the platform's catalogue with only the kinds of bundles that the user sees.
-fn platform(powers: &AdminRights<'_>) -> Platform {
-    let all = &*powers.state.platform;
-    let bundle = |sub: AdminModule| powers.is_admin() || powers.holds_anywhere(sub, Action::View);
+fn platform(rights: &AdminRights<'_>) -> Platform {
+    let all = &*rights.state.platform;
+    let bundle = |sub: AdminModule| rights.is_admin() || rights.holds_anywhere(sub, Action::View);
     let mut seen = Platform { version: all.version, meta: all.meta.clone(), ..Platform::default() };
     if bundle(AdminModule::PermissionSets) {
         seen.modules.clone_from(&all.modules);
@@ -582,12 +587,12 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
         |change: &Delta| change.org() == Some(org) || change.id() == Some(ObjectId::Platform);
     let of_org = row.org.as_ref() == Some(org)
         || (row.org.is_none() && !row.changes.is_empty() && row.changes.iter().all(concerns));
-    let powers = viewer.powers(state).filter(|_| of_org)?;
-    if powers.is_owner() {
+    let rights = viewer.admin_rights(state).filter(|_| of_org)?;
+    if rights.is_owner() {
         return Some(row);
     }
     let audited_store = |change: &Delta| match change.id() {
-        Some(ObjectId::Store(_, code)) if audits(&powers, change) => Some(code),
+        Some(ObjectId::Store(_, code)) if audits(&rights, change) => Some(code),
         _other => None,
     };
     let stores: BTreeSet<StoreCode> = row.changes.iter().filter_map(audited_store).collect();
@@ -600,7 +605,7 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
                 | ObjectId::Override(_, store)
                 | ObjectId::Store(_, store),
             ) if stores.contains(&store) => true,
-            _other => audits(&powers, change),
+            _other => audits(&rights, change),
         }
     });
     // The reason may name whatever was changed.
@@ -609,7 +614,7 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
 }
 
 /// Returns a change as users see it. The hosts of identity providers in the platform's catalogue are left out, since they tell
-/// whose tokens other orgs believe. `None` if nothing else was changed.
+/// whose tokens other orgs trust. `None` if nothing else was changed.
 pub fn without_issuer_hosts(mut change: Delta) -> Option<Delta> {
     for side in [&mut change.before, &mut change.after] {
         if let Some(Stored::Platform(platform)) = side {
@@ -628,14 +633,14 @@ pub fn without_issuer_hosts(mut change: Delta) -> Option<Delta> {
 
 /// Returns whether the user holds Audit View where the object lies, both before and after the change. An object that was
 /// moved would otherwise reveal something about its other place.
-fn audits(powers: &AdminRights<'_>, change: &Delta) -> bool {
-    let holds = |place: &Place| powers.holds(AdminModule::Audit, Action::View, place);
+fn audits(rights: &AdminRights<'_>, change: &Delta) -> bool {
+    let holds = |place: &Place| rights.holds(AdminModule::Audit, Action::View, place);
     // An attachment is where its store or user is now. Other targets belong to the organisation.
     if let Some((_, ObjectId::Store(_, store))) = change.attachment_key() {
         return holds(&Place::Org) || holds(&Place::Store(store));
     }
     if let Some((_, ObjectId::User(_, user))) = change.attachment_key()
-        && let Some(user) = powers.org.users.get(&user)
+        && let Some(user) = rights.org.users.get(&user)
         && !user.more().places.is_empty()
     {
         return user.more().places.iter().all(holds);
@@ -644,7 +649,7 @@ fn audits(powers: &AdminRights<'_>, change: &Delta) -> bool {
         Some(RecordValue::Review(review)) => return holds(&review.place),
         // A decision is where its user is now.
         Some(RecordValue::ReviewedUser(reviewed)) => {
-            let user = powers.org.users.get(&reviewed.user);
+            let user = rights.org.users.get(&reviewed.user);
             let places = user.map(|user| &user.more().places).filter(|places| !places.is_empty());
             return places.map_or_else(|| holds(&Place::Org), |places| places.iter().all(holds));
         }
@@ -666,7 +671,7 @@ fn audits(powers: &AdminRights<'_>, change: &Delta) -> bool {
                 o.concept.as_ref().is_some_and(|concept| holds(&Place::Concept(concept.clone())));
             zone || concept
                 || holds(&Place::Org)
-                || powers.holds(AdminModule::Audit, Action::View, &Place::Store(o.code.clone()))
+                || rights.holds(AdminModule::Audit, Action::View, &Place::Store(o.code.clone()))
         }
         Stored::Till(o) => holds(&Place::Store(o.store.clone())),
         Stored::Override(o) => holds(&Place::Store(o.store.clone())),

@@ -148,7 +148,7 @@ pub(super) fn name(domain: &str, entity: &str, level: ScopeLevel) -> String {
     format!("{domain}.{entity}{}", level.suffix())
 }
 
-fn told(entity: &str, level: ScopeLevel) -> String {
+fn describe(entity: &str, level: ScopeLevel) -> String {
     match level {
         ReadOwn => format!("Reading instances of `{entity}` that are one's own"),
         ManageOwn => {
@@ -180,7 +180,7 @@ pub(super) fn scopes() -> Vec<PlatformScope> {
                     domain,
                     entity: name,
                     level,
-                    description: told(entity, level).into(),
+                    description: describe(entity, level).into(),
                     implies: read_all(implied),
                 });
             }

@@ -192,7 +192,7 @@ pub fn check_group(
 ) -> Decision {
     let reason = endpoint
         .mapped(org)
-        .map_or(Reason::ResourceNone, |mapped| check_cell(Cell::of(group, mapped), via));
+        .map_or(Reason::ResourceNone, |mapped| check_cell(Cell::for_endpoint(group, mapped), via));
     if observes && reason.verdict() == Verdict::Deny {
         Decision {
             reason: permit(via),
@@ -217,7 +217,7 @@ pub struct Cell {
 
 impl Cell {
     /// Returns the cell of a group that applies to an endpoint.
-    pub fn of(group: &Group, (endpoint, resource): (&Endpoint, &ResourceId)) -> Self {
+    pub fn for_endpoint(group: &Group, (endpoint, resource): (&Endpoint, &ResourceId)) -> Self {
         Self {
             held: group.levels(resource, endpoint.class),
             needed: endpoint.needed(),

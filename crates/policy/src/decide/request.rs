@@ -5,7 +5,7 @@ use std::fmt;
 use bitflags::bitflags;
 use serde::{Deserialize, Serialize};
 
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::outcome::codes;
 use crate::model::permission::Action;
 
@@ -130,7 +130,7 @@ impl std::str::FromStr for EntityAction {
             "manage" => Ok(Self::Manage),
             _other => Err(format!(
                 "invalid entity action `{}`: expected view, read, create or manage",
-                shown(text)
+                abbreviate(text)
             )),
         }
     }

@@ -126,8 +126,13 @@ impl Link {
 }
 
 impl DirectoryUser {
-    /// Reads the attributes of a linked user.
+    #[doc(hidden)]
     pub fn of(user: &User, link: &Link) -> Self {
+        Self::from_linked(user, link)
+    }
+
+    /// Reads the attributes of a linked user.
+    pub fn from_linked(user: &User, link: &Link) -> Self {
         Self {
             user_name: link.user_name.clone().unwrap_or_default(),
             external_id: link.external_id.clone(),

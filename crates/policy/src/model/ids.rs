@@ -9,14 +9,14 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{CODE_CHARS_MAX, EXTERNAL_ID_CHARS_MAX, NAME_CHARS_MAX};
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 
 /// Why a text is not the identifier it was given for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadId {
     /// The kind of identifier that was expected: "store code".
     pub what: &'static str,
-    /// The text as given, shortened by [`shown`].
+    /// The text as given, shortened by [`abbreviate`].
     pub text: String,
     /// What is wrong with the text, or what would be right.
     pub cause: &'static str,
@@ -31,7 +31,7 @@ impl fmt::Display for BadId {
 impl std::error::Error for BadId {}
 
 fn bad(what: &'static str, text: &str, cause: &'static str) -> BadId {
-    BadId { what, text: shown(text), cause }
+    BadId { what, text: abbreviate(text), cause }
 }
 
 /// Letters, digits, `.`, `_`, `-`, starting with a letter or a digit.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::model::ids::IssuerId;
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 
 pub use key_set::KeySet;
 pub use options::*;
@@ -172,7 +172,7 @@ impl std::str::FromStr for Algorithm {
     fn from_str(text: &str) -> Result<Self, String> {
         Self::ALL.into_iter().find(|known| known.as_str() == text).ok_or_else(|| {
             let all = Self::ALL.map(Self::as_str).join(", ");
-            format!("unsupported signature algorithm `{}`: expected one of {all}", shown(text))
+            format!("unsupported signature algorithm `{}`: expected one of {all}", abbreviate(text))
         })
     }
 }

@@ -12,7 +12,7 @@ use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
 use crate::limits::{LABEL_KEY_CHARS_MAX, LABEL_VALUE_CHARS_MAX};
-use crate::model::name::{is_bidirectional_control, is_visible, shown};
+use crate::model::name::{abbreviate, is_bidirectional_control, is_visible};
 
 /// Precedes a key in a selector or a header, to tell it from a field of the store.
 pub const LABEL_PREFIX: &str = "label.";
@@ -93,7 +93,7 @@ impl FromStr for LabelKey {
         Err(InvalidLabel(format!(
             "invalid label key `{}`: use up to {LABEL_KEY_CHARS_MAX} lower-case letters, digits, \
              `_` and `-`, as in `{}`",
-            shown(text),
+            abbreviate(text),
             example.as_ref().map_or("postal_code", Self::as_str)
         )))
     }
@@ -113,7 +113,7 @@ impl FromStr for LabelValue {
         } else {
             return Ok(Self(text.into()));
         };
-        Err(InvalidLabel(format!("invalid label value `{}`: {cause}", shown(text))))
+        Err(InvalidLabel(format!("invalid label value `{}`: {cause}", abbreviate(text))))
     }
 }
 
@@ -158,7 +158,7 @@ text_conversions!(LabelKey, LabelValue);
 /// Parses `KEY=VALUE`, or `KEY=` to remove the label.
 pub fn parse_edit(text: &str) -> Result<(LabelKey, Option<LabelValue>), InvalidLabel> {
     let Some((key, value)) = text.split_once('=') else {
-        let text = shown(text);
+        let text = abbreviate(text);
         return Err(InvalidLabel(format!("`{text}` is not KEY=VALUE, as in `state=TX`")));
     };
     let value = if value.trim().is_empty() { None } else { Some(value.parse()?) };

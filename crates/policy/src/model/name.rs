@@ -98,10 +98,13 @@ pub fn is_visible(text: &str) -> bool {
     text.chars().any(|c| !is_blank(c) && !is_combining_mark(c))
 }
 
+#[doc(hidden)]
+pub use abbreviate as shown;
+
 /// Shortens a text for a message. Invisible characters other than spaces become escapes.
 ///
 /// What `escape_debug` escapes depends on the version of the compiler, and nodes must store the same messages.
-pub fn shown(text: &str) -> String {
+pub fn abbreviate(text: &str) -> String {
     let mut shown = String::new();
     for c in text.chars().take(SHOWN_CHARS_MAX) {
         if c != ' ' && is_blank(c) { shown.extend(c.escape_default()) } else { shown.push(c) }
@@ -293,7 +296,7 @@ mod tests {
     #[test]
     fn messages_show_letters_as_they_are_and_what_is_invisible_as_escapes() {
         for plain in ["Řežov", "东京 1", "e\u{301}", "O'Neil \"x\" a\\b", ""] {
-            assert_eq!(shown(plain), plain);
+            assert_eq!(abbreviate(plain), plain);
         }
         for (text, message) in [
             ("a\u{200b}b", "a\\u{200b}b"),
@@ -302,10 +305,10 @@ mod tests {
             ("\u{202e}x", "\\u{202e}x"),
             ("a\n\u{1b}", "a\\n\\u{1b}"),
         ] {
-            assert_eq!(shown(text), message);
+            assert_eq!(abbreviate(text), message);
         }
         assert_eq!(
-            (shown(&"é".repeat(60)), shown(&"é".repeat(61))),
+            (abbreviate(&"é".repeat(60)), abbreviate(&"é".repeat(61))),
             ("é".repeat(60), "é".repeat(60) + "…")
         );
     }

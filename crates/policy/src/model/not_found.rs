@@ -2,7 +2,7 @@
 //! doesn't reveal whether an object exists.
 
 use crate::model::ids::*;
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Place;
 
@@ -69,7 +69,7 @@ pub(crate) fn set(id: &SetId) -> Rejection {
 }
 
 pub(crate) fn role(text: &str) -> Rejection {
-    Rejection::new(RejectionCode::RoleUnknown, format!("role `{}` not found", shown(text)))
+    Rejection::new(RejectionCode::RoleUnknown, format!("role `{}` not found", abbreviate(text)))
 }
 
 pub(crate) fn application(id: &ApplicationId) -> Rejection {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::access::{Class, Grant, Level, Levels};
 use crate::model::ids::*;
-use crate::model::name::{Name, shown};
+use crate::model::name::{Name, abbreviate};
 use crate::model::permission::Permission;
 use crate::model::place::Bounds;
 
@@ -309,7 +309,7 @@ impl std::str::FromStr for UserType {
             "standard" => Ok(Self::Standard),
             _other => Err(format!(
                 "invalid user type `{}`: expected standard, admin or owner",
-                shown(text)
+                abbreviate(text)
             )),
         }
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::model::ids::*;
 use crate::model::issuer::Issuer;
-use crate::model::name::{Name, shown};
+use crate::model::name::{Name, abbreviate};
 use crate::model::object::Meta;
 use crate::model::permission::ModuleGrant;
 use crate::model::place::{Bounds, Place, PlaceLevel};
@@ -243,7 +243,7 @@ impl std::str::FromStr for ApplicationType {
             "extension" => Ok(Self::Extension),
             _other => Err(format!(
                 "invalid type `{}`: expected `application` or `extension`",
-                shown(text)
+                abbreviate(text)
             )),
         }
     }

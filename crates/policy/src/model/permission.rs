@@ -7,7 +7,7 @@ use bitflags::bitflags;
 use serde::{Deserialize, Serialize};
 
 use crate::model::ids::ModuleId;
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 
 /// The module whose sub-modules govern administration.
 pub const ADMINISTRATION: &str = "Administration/";
@@ -67,7 +67,7 @@ impl FromStr for Action {
             "approval" | "approve" => Ok(Self::Approval),
             _other => Err(format!(
                 "invalid action `{}`: expected view, create, edit, delete or approve",
-                shown(text)
+                abbreviate(text)
             )),
         }
     }
@@ -185,7 +185,10 @@ impl FromStr for Permission {
     /// `Module/Sub-module:action`.
     fn from_str(text: &str) -> Result<Self, String> {
         let (module, action) = text.rsplit_once(':').ok_or_else(|| {
-            format!("invalid permission `{}`: expected `Module/Sub-module:action`", shown(text))
+            format!(
+                "invalid permission `{}`: expected `Module/Sub-module:action`",
+                abbreviate(text)
+            )
         })?;
         Ok(Self {
             module: module.parse().map_err(|why: crate::model::ids::BadId| why.to_string())?,

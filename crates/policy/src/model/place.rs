@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::model::ids::*;
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::state::OrgState;
 
 /// The place at which an assignment holds. A zone or a concept includes everything below it, now and later (UM-9).
@@ -123,7 +123,7 @@ impl FromStr for Place {
         let no = || {
             format!(
                 "invalid place `{}`: expected `org`, `zone:CODE`, `concept:CODE` or `store:CODE`",
-                shown(text)
+                abbreviate(text)
             )
         };
         if text.trim().eq_ignore_ascii_case("org") {
@@ -187,7 +187,7 @@ impl FromStr for PlaceLevel {
             "store" => Ok(Self::Store),
             _other => Err(format!(
                 "invalid level `{}`: expected `org`, `zone`, `concept` or `store`",
-                shown(text)
+                abbreviate(text)
             )),
         }
     }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::command::Command;
 use crate::model::credential::Principal;
 use crate::model::ids::{CredentialId, Tick, UserId};
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::object::CredentialKind;
 use crate::model::stored::Delta;
 
@@ -134,7 +134,7 @@ impl FromStr for ScheduleId {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let invalid = |_| format!("invalid schedule ID `{}`: expected a number", shown(text));
+        let invalid = |_| format!("invalid schedule ID `{}`: expected a number", abbreviate(text));
         text.parse().map(Self).map_err(invalid)
     }
 }

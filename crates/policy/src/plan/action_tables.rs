@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::law::Transition;
+use super::invariants::Transition;
 use super::scopes;
 use crate::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX, NAME_CHARS_MAX};
 use crate::model::action_table::{ActionRow, ActionTable, Scalar};
 use crate::model::ids::{ObjectId, ScopeId};
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::scopes::canonical;
 use crate::model::state::OrgState;
@@ -115,6 +115,6 @@ fn check_name(what: &str, name: &str) -> Result<(), String> {
     Err(format!(
         "{what} `{}` must have 1 to {NAME_CHARS_MAX} characters, without control characters or \
          surrounding whitespace",
-        shown(name)
+        abbreviate(name)
     ))
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
-use super::roles::{self, few};
+use super::invariants::Transition;
+use super::roles::{self, check_count};
 use super::{credentials, groups, org as org_of};
 use crate::limits::{KEY_MS_MAX, KEY_MS_MIN};
 use crate::model::command::{Assign, Command, Field, NewKey, Verb};
@@ -305,7 +305,7 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
             format!("the type of application `{}` cannot be changed", application.id),
         );
     }
-    few("roles", application.roles.len())?;
+    check_count("roles", application.roles.len())?;
     for grant in
         application.roles.iter().filter(|grant| !old.is_some_and(|old| old.roles.contains(grant)))
     {
@@ -320,7 +320,7 @@ pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result
         roles::find(platform, org.new, &grant.role.as_str().into())?;
         super::users::validate_bounds(grant.bounds)?;
     }
-    few("scopes", application.scopes.len())?;
+    check_count("scopes", application.scopes.len())?;
     let had: &[ScopeId] = old.map_or(&[], |old| &old.scopes);
     let scopes = super::scopes::known(org.after, org.new, &application.scopes, had)?;
     let inert: Vec<RoleId> = platform

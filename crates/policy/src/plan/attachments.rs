@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::{
     action_tables, directories, group_sets, issuer_options, labels, org as org_of, temporary_places,
 };
@@ -11,7 +11,7 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::model::command::Actor;
 use crate::model::group_sets::normalise;
 use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::not_found;
 use crate::model::object::{CredentialKind, Meta};
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
@@ -77,7 +77,9 @@ pub(super) fn remove_with_targets(draft: &mut Draft<'_>) {
     let state = draft.state;
     let removed = draft.changes().iter().filter(|change| change.after.is_none());
     let of_removed = removed.filter_map(|change| {
-        Some(state.orgs.get(change.org()?)?.attachments.of(&change.id()?).map(Attachment::id))
+        Some(
+            state.orgs.get(change.org()?)?.attachments.by_target(&change.id()?).map(Attachment::id),
+        )
     });
     let mut orphans: BTreeSet<ObjectId> = of_removed.flatten().collect();
     if orphans.is_empty() {
@@ -205,7 +207,7 @@ fn taken(own: &ObjectId, text: &str) -> Rejection {
     let message = format!(
         "`{}` cannot identify `{own}`, because it already identifies another {}: choose another \
          value, or clear the external ID first",
-        shown(text),
+        abbreviate(text),
         own.kind()
     );
     Rejection::new(NewerCode::ExternalIdTaken, message)

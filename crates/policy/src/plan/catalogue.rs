@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::objects::few;
+use super::objects::list_names;
 use super::{org as org_of, routes, rows};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::access::{Class, Level};
@@ -75,7 +75,7 @@ pub(super) fn warn_of_cells(draft: &mut Draft<'_>) {
         draft.warn(format!(
             "these access groups already have cells for resource `{resource}`, and will grant \
              access to its endpoints: {}",
-            few(&groups)
+            list_names(&groups)
         ));
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::names::Bundles;
 use super::{org as org_of, scopes};
 use crate::limits::CONTROL_SCOPES_MAX;
@@ -24,7 +24,7 @@ pub(super) fn find(
     org: &OrgState,
     reference: &Reference,
 ) -> Result<ControlId, Rejection> {
-    Bundles::of(state, org, CONTROL)
+    Bundles::new(state, org, CONTROL)
         .find(&reference.0)
         .and_then(|id| id.parse().ok())
         .ok_or_else(|| not_found::control(&reference.0))
@@ -69,7 +69,7 @@ pub(super) fn create(
     let state = org_of(draft.state, org)?;
     let control = Control {
         org: org.clone(),
-        id: Bundles::of(draft.state, state, CONTROL).id_for(name)?,
+        id: Bundles::new(draft.state, state, CONTROL).id_for(name)?,
         name: name.clone(),
         description: description.clone(),
         audience,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::objects::few;
+use super::objects::list_names;
 use super::{credential_terms, org as org_of, schedules};
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible};
@@ -254,7 +254,7 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
         draft.warn(format!(
             "this change also revokes invitations whose creators lose access, because they may \
              have kept the codes: invite {} again",
-            few(&users)
+            list_names(&users)
         ));
     }
     let lets_in =
@@ -275,7 +275,7 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
         draft.warn(format!(
             "users who lose access created credentials that are still valid, and may have kept \
              the secrets: rotate or revoke {}",
-            few(&kept)
+            list_names(&kept)
         ));
     }
 }
@@ -318,7 +318,7 @@ pub(super) fn warn_of_credentials(draft: &mut Draft<'_>, users: BTreeSet<ObjectI
         draft.warn(format!(
             "`{user}` can already sign in with {}: revoke any credential that the user does not \
              recognise",
-            few(&theirs)
+            list_names(&theirs)
         ));
     }
     if more > 0 {

@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::users;
 use crate::limits::{PLACES_MAX, USER_NAME_CHARS_MAX};
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::{ObjectId, OrgCode};
-use crate::model::name::{check_text, is_visible, shown};
+use crate::model::name::{abbreviate, check_text, is_visible};
 use crate::model::not_found;
 use crate::model::object::{Audience, User};
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
@@ -141,7 +141,7 @@ fn validate_user_link(org: &OrgState, user: &User, link: &Link) -> Result<(), Re
         let message = format!(
             "invalid user name `{}`: it must have at most {USER_NAME_CHARS_MAX} characters, and \
              no control characters",
-            shown(user_name)
+            abbreviate(user_name)
         );
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
@@ -150,7 +150,7 @@ fn validate_user_link(org: &OrgState, user: &User, link: &Link) -> Result<(), Re
         let message = format!(
             "another user of directory `{}` already has the user name `{}`: choose another",
             link.directory,
-            shown(user_name)
+            abbreviate(user_name)
         );
         return Err(Rejection::new(NewerCode::UserNameTaken, message));
     }

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::draft::Draft;
-use super::law::Transition;
-use super::objects::few;
+use super::invariants::Transition;
+use super::objects::list_names;
 use super::{org as org_of, sets, user_groups, users};
 use crate::authority::rights::reserved;
 use crate::limits::{GROUP_SETS_MAX, MEMBER_PERMISSIONS_MAX, SETS_ASSIGNED_MAX};
@@ -103,7 +103,7 @@ pub(super) fn warn_of_inherited(draft: &mut Draft<'_>, org: &OrgState, user: &Us
             "`user:{}` still has permission set `{set}` through user group {}: end the \
              membership to take it away",
             user.id,
-            few(&Vec::from_iter(groups))
+            list_names(&Vec::from_iter(groups))
         ));
     }
 }

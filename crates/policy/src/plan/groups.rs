@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::catalogue::resource_unknown;
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::names::Bundles;
 use super::org as org_of;
 use crate::limits::{ALLOCATE_STORES_MAX, EXAMPLES_MAX, NARROW_ENDPOINTS_MAX};
@@ -52,7 +52,7 @@ pub(super) fn create(
     let grants = merged(state, &[], grants)?;
     let group = Group {
         org: org.clone(),
-        id: Bundles::of(draft.state, state, GROUP).id_for(name)?,
+        id: Bundles::new(draft.state, state, GROUP).id_for(name)?,
         name: name.clone(),
         description: description.clone(),
         kind: GroupKind::Custom,

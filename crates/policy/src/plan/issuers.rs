@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::users::settings_of;
 use super::{issuer_options, org as org_of};
 use crate::limits::{ISSUER_LIST_MAX, ISSUERS_MAX, LEEWAY_S_MAX, TEXT_CHARS_MAX};

@@ -20,10 +20,10 @@ mod events;
 pub mod execute;
 mod group_sets;
 mod groups;
+mod invariants;
 mod issuer_options;
 mod issuers;
 mod labels;
-mod law;
 mod names;
 mod objects;
 mod orgs;
@@ -240,7 +240,7 @@ fn validate(
     authorize::check_plan(state, &after, submission, changes)?;
     // The passing of time can't be refused.
     if *submission.actor != Actor::System {
-        law::check(state, &after, changes)?;
+        invariants::check(state, &after, changes)?;
         version_gate::check_changes(state.cluster_version, changes)?;
     }
     authorize::check_self_lockout(state, &after, submission.actor)?;

@@ -37,7 +37,7 @@ fn texts<'a, T: AsRef<str> + 'a>(ids: impl Iterator<Item = &'a T>) -> Vec<&'a st
 }
 
 impl<'a> Bundles<'a> {
-    pub(super) fn of(state: &'a State, org: &'a OrgState, kind: &'static str) -> Self {
+    pub(super) fn new(state: &'a State, org: &'a OrgState, kind: &'static str) -> Self {
         let platform = &state.platform;
         let (ids, predefined) = match kind {
             GROUP => {
@@ -244,7 +244,7 @@ pub(super) fn check(after: &State, changes: &[Delta]) -> Result<(), Rejection> {
         };
         let Some(org) = object.org().and_then(|org| after.orgs.get(org)) else { continue };
         let bundles =
-            known.entry((&org.org.org, kind)).or_insert_with(|| Bundles::of(after, org, kind));
+            known.entry((&org.org.org, kind)).or_insert_with(|| Bundles::new(after, org, kind));
         if let Some((other, what)) = bundles.taken(&name, &id) {
             return Err(taken(kind, other, what, &name));
         }

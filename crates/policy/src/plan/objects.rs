@@ -1,7 +1,7 @@
 //! Replaces whole objects: to undo an entry of the audit log, and to apply the difference between a policy file and the org.
 //!
 //! The node can't tell whether the changes that a client sends really come from the audit log or from a file. So every
-//! object must still be as the changes say it was, and the result is checked like that of any other plan: by `law`, and by
+//! object must still be as the changes say it was, and the result is checked like that of any other plan: by `invariants`, and by
 //! the actor's rights.
 
 use std::collections::BTreeSet;
@@ -90,7 +90,7 @@ pub(super) fn check_unchanged(
 pub(super) fn warn_of_elapsed_bounds(draft: &mut Draft<'_>, changes: &[Delta]) {
     let limits = |object: &Option<Stored>| object.as_ref().map(bounds_of).unwrap_or_default();
     let (now, clock) = (draft.now(), draft.later(0));
-    let mut tell = |message: &str, is_meant: &dyn Fn(&Bounds) -> bool| {
+    let mut warn = |message: &str, is_meant: &dyn Fn(&Bounds) -> bool| {
         let is_new = |change: &&Delta| {
             let had = limits(&change.before);
             limits(&change.after).iter().any(|bounds| is_meant(bounds) && !had.contains(bounds))
@@ -99,23 +99,23 @@ pub(super) fn warn_of_elapsed_bounds(draft: &mut Draft<'_>, changes: &[Delta]) {
             changes.iter().filter(is_new).filter_map(Delta::id).map(|id| id.to_string()).collect();
         if !ids.is_empty() {
             let names: Vec<&str> = ids.iter().map(String::as_str).collect();
-            draft.warn(format!("{message} {}", few(&names)));
+            draft.warn(format!("{message} {}", list_names(&names)));
         }
     };
-    tell(
+    warn(
         "assignments that have already expired grant nothing; check `until` in",
         &|bounds: &Bounds| bounds.not_after.is_some_and(|until| until <= clock),
     );
     let is_early =
         |bounds: &Bounds| bounds.hold(clock) && bounds.not_before.is_some_and(|from| now < from);
-    tell(
+    warn(
         "assignments start immediately, because the cluster's clock is ahead; check `from` in",
         &is_early,
     );
 }
 
 /// Lists the first names, and the number of the others.
-pub(super) fn few(names: &[&str]) -> String {
+pub(super) fn list_names(names: &[&str]) -> String {
     const SHOWN: usize = 8;
     let shown =
         names.iter().take(SHOWN).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::places_rewritten;
+use super::invariants::places_rewritten;
 use super::{group_sets, issuer_options, labels};
 use crate::limits::PROPOSAL_PLACES_MAX;
 use crate::model::group_sets::stored_sets;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::names::Bundles;
-use super::objects::few;
+use super::objects::list_names;
 use super::routes::never_for_applications;
 use crate::catalogue::{self, check};
 use crate::model::ids::{EndpointId, GroupId};
@@ -51,7 +51,7 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
                 "organisation `{}` has endpoints that override new platform endpoints, whose \
                  privileges therefore have no effect there: {}",
                 org.org.org,
-                few(&replaced)
+                list_names(&replaced)
             );
             draft.warn(message);
         }
@@ -137,7 +137,7 @@ fn taken<'a>(
     let theirs: BTreeSet<&str> = theirs.filter(|id| org.entities.contains_key(*id)).collect();
     let entities = theirs.into_iter().map(|id| format!("an entity `{id}`"));
     let [own_controls, own_sets, own_roles, own_groups] =
-        [CONTROL, SET, ROLE, GROUP].map(|kind| Bundles::of(state, org, kind));
+        [CONTROL, SET, ROLE, GROUP].map(|kind| Bundles::new(state, org, kind));
     let controls = platform
         .controls
         .iter()

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::objects::{
-    check_unchanged, few, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
+    check_unchanged, list_names, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
 };
 use super::time;
 use crate::model::ids::*;
@@ -60,7 +60,7 @@ pub(super) fn apply(
         .into_iter()
         .for_each(|store| time::settle(draft, org, store));
     let shut_out = shut_out(draft.state, changes);
-    tell(draft, changes, &shut_out);
+    warn_of_credentials(draft, changes, &shut_out);
     warn_of_elapsed_bounds(draft, changes);
     shut_out.into_iter().for_each(|credential| draft.put(Stored::Credential(credential)));
     Ok(())
@@ -80,12 +80,12 @@ fn shut_out(state: &State, changes: &[Delta]) -> Vec<Arc<Credential>> {
 }
 
 /// Adds warnings about keys and credentials, which the file itself can't mention.
-fn tell(draft: &mut Draft<'_>, changes: &[Delta], shut_out: &[Arc<Credential>]) {
+fn warn_of_credentials(draft: &mut Draft<'_>, changes: &[Delta], shut_out: &[Arc<Credential>]) {
     if !shut_out.is_empty() {
         let names: Vec<&str> = shut_out.iter().map(|credential| credential.id.as_str()).collect();
         let message = "this change revokes the credentials of the users and applications that it \
                        removes, and an undo does not restore them";
-        draft.warn(format!("{message}; revoked: {}", few(&names)));
+        draft.warn(format!("{message}; revoked: {}", list_names(&names)));
     }
     let come = |change: &'_ Delta| match (&change.before, &change.after) {
         (None, Some(Stored::Application(application))) => Some(application.id.to_string()),
@@ -94,7 +94,10 @@ fn tell(draft: &mut Draft<'_>, changes: &[Delta], shut_out: &[Arc<Credential>]) 
     let come: Vec<String> = changes.iter().filter_map(come).collect();
     if !come.is_empty() {
         let names: Vec<&str> = come.iter().map(String::as_str).collect();
-        draft.warn(format!("policy files contain no keys: issue a new key for {}", few(&names)));
+        draft.warn(format!(
+            "policy files contain no keys: issue a new key for {}",
+            list_names(&names)
+        ));
     }
 }
 

@@ -115,7 +115,7 @@ impl<'a> Provisioner<'a> {
         attributes: &DirectoryUser,
     ) -> Result<(), Rejection> {
         let (user, link) = self.user(id)?;
-        if DirectoryUser::of(user, link) != *before {
+        if DirectoryUser::from_linked(user, link) != *before {
             let message = format!("`user:{id}` has changed since it was read: read it again");
             return Err(Rejection::new(RejectionCode::Conflict, message));
         }

@@ -179,7 +179,7 @@ impl<'a> Request<'a> {
         }
         let seen = by_user_id(undecided)?;
         let (stored_review, review) = self.open(id)?;
-        if let Some(rights) = self.viewer.powers(self.state).filter(|it| !it.is_owner())
+        if let Some(rights) = self.viewer.admin_rights(self.state).filter(|it| !it.is_owner())
             && !(stored_review.meta.created_by == draft.new_meta().updated_by
                 && rights.reaches(&review.place))
         {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::org as org_of;
 use crate::limits::HELD_MAX;
 use crate::model::command::{Assign, Reference, Verb};
@@ -85,7 +85,7 @@ pub(super) fn assigned(
             format!("no roles specified to {verb}"),
         ));
     }
-    few("roles", roles.len())?;
+    check_count("roles", roles.len())?;
     let platform = &draft.state.platform;
     let mut grants: Vec<RoleGrant> = match verb {
         Verb::Set => Vec::new(),
@@ -116,7 +116,7 @@ pub(super) fn assigned(
     Ok(grants)
 }
 
-pub(super) fn few(what: &str, count: usize) -> Result<(), Rejection> {
+pub(super) fn check_count(what: &str, count: usize) -> Result<(), Rejection> {
     if count <= HELD_MAX {
         Ok(())
     } else {
@@ -312,7 +312,7 @@ pub(super) fn validate(org: Transition<'_>, role: &Role) -> Result<(), Rejection
             format!("role `{}` is predefined and cannot be changed", role.id),
         ));
     }
-    few("rights", role.rights.len())
+    check_count("rights", role.rights.len())
 }
 
 /// Checks that neither an application nor a user has the role.

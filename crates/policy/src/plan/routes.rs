@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::law::Transition;
+use super::invariants::Transition;
 use crate::limits::ENDPOINT_ROUTES_MAX;
 use crate::model::command::{EndpointRow, Field, PutMode};
 use crate::model::ids::*;

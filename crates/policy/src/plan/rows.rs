@@ -1,7 +1,7 @@
 //! Checks the rows of a command, and finds every fault of every row at once. So a refused import names all of its faults.
 
+mod lookalikes;
 mod tree_row;
-mod twins;
 pub(super) mod users;
 
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use crate::limits::{IMPORT_ROWS_MAX, TREE_LEVELS_MAX};
 use crate::model::command::*;
 use crate::model::ids::*;
 use crate::model::mutation::Mutation;
-use crate::model::name::{Name, check_text, is_visible, shown};
+use crate::model::name::{Name, abbreviate, check_text, is_visible};
 use crate::model::outcome::{Code, Rejection, RejectionCode};
 use crate::model::path;
 use crate::model::state::{OrgState, State};
@@ -48,7 +48,7 @@ pub fn faults(state: &State, command: &Command) -> Vec<RowFault> {
         _ => refused(state, command),
     };
     if let Some(org) = command.org().and_then(|org| state.orgs.get(org)) {
-        twins::doubt(org, command, &mut faults);
+        lookalikes::add_faults(org, command, &mut faults);
     }
     faults
 }
@@ -594,7 +594,7 @@ pub(super) fn endpoint_id_in(
     if upper.is_empty() || upper.len() > 20 || !upper.bytes().all(token) {
         return Err((
             "method",
-            format!("invalid method `{}`: expected a word such as GET or POST", shown(method)),
+            format!("invalid method `{}`: expected a word such as GET or POST", abbreviate(method)),
         ));
     }
     let template = path::template(path).map_err(|why| ("path", why.to_owned()))?;

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::objects::few;
+use super::objects::list_names;
 use super::{Origin, Plan, org as org_of, planned};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{
@@ -19,7 +19,7 @@ use crate::model::command::Actor;
 use crate::model::ids::{CredentialId, OrgCode, Tick};
 use crate::model::moment::moment;
 use crate::model::mutation::{Deferred, Mutation, Nesting, Operation, Submission};
-use crate::model::name::{Name, shown};
+use crate::model::name::{Name, abbreviate};
 use crate::model::object::Credential;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
@@ -53,7 +53,7 @@ pub(super) fn warn_of_revocation(draft: &mut Draft<'_>, credential: &Credential)
         None => "the schedules of this credential will fail; cancel them, and schedule them again",
     };
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
-    draft.warn(format!("{effect}: {}", few(&ids)));
+    draft.warn(format!("{effect}: {}", list_names(&ids)));
 }
 
 pub(super) fn create(
@@ -232,7 +232,7 @@ fn check_schedulable(own: &OrgCode, scheduled: &Deferred) -> Result<(), Rejectio
 fn check_time(due: Tick, time_zone: Option<&Arc<str>>, now: Tick) -> Result<(), Rejection> {
     if let Some(zone) = time_zone.filter(|zone| zone.parse::<Name>().is_err()) {
         let message =
-            format!("invalid time zone `{}`: use a name such as `Europe/London`", shown(zone));
+            format!("invalid time zone `{}`: use a name such as `Europe/London`", abbreviate(zone));
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
     let latest = Tick(now.0.saturating_add(SCHEDULE_AHEAD_MS_MAX));

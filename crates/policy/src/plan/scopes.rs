@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::org as org_of;
 use crate::model::ids::*;
 use crate::model::name::Name;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::names::Bundles;
-use super::objects::few;
+use super::objects::list_names;
 use super::{group_sets, org as org_of, user_groups, users};
 use crate::authority::rights;
 use crate::limits::ALLOCATE_STORES_MAX;
@@ -33,7 +33,7 @@ pub(super) fn find(
     let unknown = || {
         Rejection::new(RejectionCode::SetUnknown, format!("permission set `{reference}` not found"))
     };
-    Bundles::of(state, org, SET)
+    Bundles::new(state, org, SET)
         .find(&reference.0)
         .and_then(|id| id.parse().ok())
         .ok_or_else(unknown)
@@ -87,7 +87,7 @@ pub(super) fn create(
     }
     let set = PermissionSet {
         org: org.clone(),
-        id: Bundles::of(draft.state, state, SET).id_for(name)?,
+        id: Bundles::new(draft.state, state, SET).id_for(name)?,
         name: name.clone(),
         description: description.clone(),
         grants: Arc::new(merged(&base, grants)),
@@ -368,7 +368,7 @@ fn warn_of_wider(
         let others = PlaceSet::new(org, others);
         let names: Vec<String> =
             places.iter().filter(|place| others.may_meet(place)).map(Place::to_string).collect();
-        few(&names.iter().map(String::as_str).collect::<Vec<_>>())
+        list_names(&names.iter().map(String::as_str).collect::<Vec<_>>())
     };
     let (there, here) = (meeting(left, taken), meeting(taken, left));
     if !here.is_empty() {
@@ -402,7 +402,7 @@ fn warn_of_no_effect(draft: &mut Draft<'_>, org: &OrgState, user: &User, assign:
         outside.partition(|place| sometimes.may_meet(place));
     let list = |places: &[&Place]| {
         let names: Vec<String> = places.iter().map(ToString::to_string).collect();
-        few(&names.iter().map(String::as_str).collect::<Vec<_>>())
+        list_names(&names.iter().map(String::as_str).collect::<Vec<_>>())
     };
     if !wholly.is_empty() {
         draft.warn(format!(

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
-use super::objects::few;
+use super::invariants::Transition;
+use super::objects::list_names;
 use super::users;
 use crate::limits::PLACES_REWRITTEN_MAX;
 use crate::model::codec::IdKind;
@@ -218,6 +218,6 @@ fn describe(user: &UserId, place: &Place) -> String {
 pub(super) fn warn(draft: &mut Draft<'_>, message: &str, items: &BTreeSet<String>) {
     if !items.is_empty() {
         let items: Vec<&str> = items.iter().map(String::as_str).collect();
-        draft.warn(format!("{message}: {}", few(&items)));
+        draft.warn(format!("{message}: {}", list_names(&items)));
     }
 }

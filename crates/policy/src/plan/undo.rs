@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::credentials::is_open_invitation;
 use super::draft::Draft;
 use super::objects::{
-    check_unchanged, few, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
+    check_unchanged, list_names, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
 };
 use super::time;
 use crate::model::command::Command;
@@ -179,7 +179,7 @@ fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, change
         draft.warn(format!(
             "removed users and applications are not restored, nor are their credentials: create \
              replacements for {}",
-            few(&lost)
+            list_names(&lost)
         ));
     }
 }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::names::Bundles;
-use super::objects::few;
+use super::objects::list_names;
 use super::{controls, org as org_of, users};
 use crate::limits::{
     ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
@@ -44,7 +44,7 @@ pub(super) fn create(
     let state = org_of(draft.state, org)?;
     let group = UserGroup {
         org: org.clone(),
-        id: Bundles::of(draft.state, state, USER_GROUP).id_for(name)?,
+        id: Bundles::new(draft.state, state, USER_GROUP).id_for(name)?,
         name: name.clone(),
         description: description.clone(),
         audience,
@@ -166,7 +166,7 @@ fn added_to(
         } else {
             had.places.iter().map(Place::to_string).collect()
         };
-        let places = few(&places.iter().map(String::as_str).collect::<Vec<_>>());
+        let places = list_names(&places.iter().map(String::as_str).collect::<Vec<_>>());
         let way_out = if grant.places.is_empty() { "" } else { "include these places too, or " };
         let message = format!(
             "the user group already has access control `{}` at {places} with different time \

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::law::Transition;
+use super::invariants::Transition;
 use super::{credentials, org as org_of, rows, temporary_places};
 use crate::limits::{INVITATION_MS_MAX, PLACES_MAX};
 use crate::model::command::{Actor, Command, Field, PutMode, UserRow};
@@ -243,10 +243,10 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
     }
     // Whoever has more already may go on with fewer.
     if more.roles.len() > had.roles.len() {
-        super::roles::few("roles", more.roles.len())?;
+        super::roles::check_count("roles", more.roles.len())?;
     }
     if more.groups.len() > had.groups.len() {
-        super::roles::few("user groups", more.groups.len())?;
+        super::roles::check_count("user groups", more.groups.len())?;
     }
     if !more.groups.is_sorted_by(|a, b| a.group < b.group) {
         return no(

@@ -116,7 +116,7 @@ pub fn abilities(state: &State, viewer: &Viewer) -> Abilities {
     if viewer.principal == Principal::Operator {
         return Abilities::default();
     }
-    let rights = viewer.powers(state);
+    let rights = viewer.admin_rights(state);
     let is_allowed = |ability: Ability| {
         rights.is_some_and(|rights| {
             sample_command(&rights, ability)

@@ -48,7 +48,7 @@ pub fn visible_attachments(
         [] => Box::new(org.attachments.iter()),
         _ => {
             let targets = BTreeSet::from_iter(targets).into_iter();
-            Box::new(targets.flat_map(|target| org.attachments.of(target)))
+            Box::new(targets.flat_map(|target| org.attachments.by_target(target)))
         }
     };
     let all = all.filter(|attachment| kind.is_none_or(|kind| kind == attachment.value.kind()));

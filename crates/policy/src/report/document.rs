@@ -60,7 +60,7 @@ fn bad(place: impl Into<String>, cause: impl ToString) -> BadDocument {
 
 impl Document {
     /// The document of an org.
-    pub fn of(org: &OrgState) -> Self {
+    pub fn from_org(org: &OrgState) -> Self {
         let is_ordinary =
             |it: &&Arc<Application>| org.attachments.directory(&it.org, &it.id).is_none();
         Self {
@@ -70,7 +70,7 @@ impl Document {
             resources: parts(org.resources.values(), |one| {
                 (one.id.clone(), one.description.clone())
             }),
-            endpoints: parts(org.endpoints.values(), |one| (shown(one), endpoint_part(one))),
+            endpoints: parts(org.endpoints.values(), |one| (endpoint_key(one), endpoint_part(one))),
             access_groups: parts(
                 org.groups.values().filter(|one| one.kind == GroupKind::Custom),
                 |one| (one.id.clone(), group_part(one)),
@@ -119,7 +119,7 @@ impl Document {
             let cause = "this is a directory, which a policy file cannot change: delete the entry";
             return Err(bad(format!("applications.{id}"), cause));
         }
-        let mut present = Self::of(org);
+        let mut present = Self::from_org(org);
         // `get /v2/orders/{x}` is the endpoint that is shown as `GET /v2/orders/{id}`.
         for key in file.endpoints.iter().flatten().flat_map(BTreeMap::keys) {
             if let Some(endpoint) =
@@ -157,7 +157,7 @@ impl Document {
         made.changes = changes;
         if prune {
             let mut there = Difference::new(state, &org.org.org);
-            Self { org: None, ..Self::of(org) }.put(org, &mut there)?;
+            Self { org: None, ..Self::from_org(org) }.put(org, &mut there)?;
             let lacking = there.named.into_iter().filter(|(id, _)| !made.named.contains_key(id));
             let mut gone: Vec<(usize, ObjectId)> = lacking.map(|(id, at)| (at, id)).collect();
             gone.sort();
@@ -235,7 +235,8 @@ impl Document {
             )?;
         }
         let there = org.endpoints.values().filter(|_| !self.endpoints.is_empty());
-        let there: BTreeMap<_, _> = there.map(|endpoint| (shown(endpoint), endpoint)).collect();
+        let there: BTreeMap<_, _> =
+            there.map(|endpoint| (endpoint_key(endpoint), endpoint)).collect();
         for (key, part) in &self.endpoints {
             to.put(
                 Stored::Endpoint,

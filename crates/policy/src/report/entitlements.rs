@@ -97,7 +97,7 @@ impl fmt::Display for Entitlement {
 
 /// Returns everything that a user or an application may do. Empty if every check of the subject is denied.
 pub fn entitlements(state: &State, org: &OrgState, subject: Subject<'_>) -> BTreeSet<Entitlement> {
-    let Some(held) = Held::of(state, org, subject) else { return BTreeSet::new() };
+    let Some(held) = Held::by_subject(state, org, subject) else { return BTreeSet::new() };
     if held.is_owner {
         return BTreeSet::from([Entitlement::everything()]);
     }
@@ -152,7 +152,7 @@ pub struct Held<'a> {
 
 impl<'a> Held<'a> {
     /// Returns what a subject holds; `None` if every check of it is denied.
-    pub fn of(state: &'a State, org: &'a OrgState, subject: Subject<'_>) -> Option<Self> {
+    pub fn by_subject(state: &'a State, org: &'a OrgState, subject: Subject<'_>) -> Option<Self> {
         let is_let_in = |holder: &Principal<'_>| {
             org.org.active && holder.check_active(state, org.tokens_name_applications()).is_ok()
         };
@@ -341,7 +341,10 @@ impl<'a> Held<'a> {
     /// Returns everything that is held, apart from endpoints.
     pub fn facts(&self) -> BTreeSet<Entitlement> {
         let of = |(what, extents): (&What, &Vec<Extent>)| {
-            self.told(what, extents.iter().map(|one| looking(one, is_look(what))).collect())
+            self.entitlements_for(
+                what,
+                extents.iter().map(|one| looking(one, is_look(what))).collect(),
+            )
         };
         self.extents.iter().flat_map(of).collect()
     }
@@ -434,7 +437,7 @@ impl<'a> Held<'a> {
         let by_type = self.is_application
             && matches!(called, MatchedEndpoint::Platform(endpoint) if endpoint.by_type);
         let instance = called.routes().is_some_and(|routes| routes.instance);
-        let mut told = self.told(&What::Endpoint(id.clone()), extents);
+        let mut told = self.entitlements_for(&What::Endpoint(id.clone()), extents);
         told.iter_mut().for_each(|one| {
             one.by_instance = by_type || instance && one.obligations.contains(Obligations::OWN_ONLY)
         });
@@ -443,7 +446,7 @@ impl<'a> Held<'a> {
 
     /// Returns the places that matter. Leaves out places that another one covers with no more obligations, and closed places,
     /// except for administration.
-    fn told(&self, what: &What, mut extents: Vec<Extent>) -> Vec<Entitlement> {
+    fn entitlements_for(&self, what: &What, mut extents: Vec<Extent>) -> Vec<Entitlement> {
         let looks = Obligations::PLACES;
         extents.sort();
         extents.dedup_by(|next, kept| {

@@ -370,7 +370,7 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
         });
         if let Some((endpoint, resource)) = trace.endpoint.and_then(|endpoint| endpoint.mapped(org))
         {
-            let Cell { held, needed, admitted } = Cell::of(group, (endpoint, resource));
+            let Cell { held, needed, admitted } = Cell::for_endpoint(group, (endpoint, resource));
             let narrow = group.cell(resource, endpoint.class).and_then(|cell| cell.narrow.clone());
             steps.push(Step::Cell {
                 resource: resource.clone(),

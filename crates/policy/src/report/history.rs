@@ -102,7 +102,7 @@ pub fn sees_denial(
     if viewer.sees_all(state, org) {
         return true;
     }
-    let (Some(rights), Ok(subject)) = (viewer.powers(state), Subject::parse(subject)) else {
+    let (Some(rights), Ok(subject)) = (viewer.admin_rights(state), Subject::parse(subject)) else {
         return false;
     };
     (rights.is_admin() || subject == Subject::User(rights.user.id.as_str()))
@@ -112,7 +112,7 @@ pub fn sees_denial(
 /// The part of an audit log entry that a viewer sees: what [`visible_part`] returns, and for an
 /// admin also the changes to their own users and stores. `None` if that is nothing.
 pub fn audit_part(viewer: &Viewer, state: &State, row: AuditRow) -> Option<AuditRow> {
-    let Some(rights) = viewer.powers(state).filter(AdminRights::is_admin) else {
+    let Some(rights) = viewer.admin_rights(state).filter(AdminRights::is_admin) else {
         return visible_part(viewer, state, row);
     };
     let audited = visible_part(viewer, state, row.clone());

@@ -181,7 +181,7 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
     if !visible(viewer, state, id) {
         return None;
     }
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let state = &*sight.state;
     let org = || id.org().and_then(|org| state.orgs.get(org));
     // The platform has predefined objects of these kinds, which aren't objects of the org.
@@ -201,7 +201,7 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
         Stored::Proposal(o) => Some(Item::Proposal { proposal: Arc::new(o.shown()) }),
         Stored::Platform(mut platform) => {
             if viewer.org().is_some() {
-                // These hosts tell whose tokens other orgs believe.
+                // These hosts tell whose tokens other orgs trust.
                 Arc::make_mut(&mut platform).issuer_hosts.clear();
             }
             Some(Item::Platform { platform })
@@ -228,7 +228,7 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
         return try_list(state, viewer, query).unwrap_or_default();
     }
     let whole = state;
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let state = &*sight.state;
     let limit = query.limit.clamp(1, PAGE_ROWS_MAX);
     let text = search_form(&query.text);

@@ -104,8 +104,8 @@ pub fn matrix(
     earlier: Option<Viewpoint<'_>>,
 ) -> Result<MatrixWindow, MatrixError> {
     validate(org, query, current, earlier)?;
-    let current_sight = Sight::of(current.state, current.viewer);
-    let earlier = earlier.map(|earlier| (earlier, Sight::of(earlier.state, earlier.viewer)));
+    let current_sight = Sight::new(current.state, current.viewer);
+    let earlier = earlier.map(|earlier| (earlier, Sight::new(earlier.state, earlier.viewer)));
     let stores = selected_stores(org, query, current)?;
     let stores = stores.as_deref();
     let current_scene = Scene::new(current, &current_sight, org, query, stores);

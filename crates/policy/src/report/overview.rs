@@ -126,7 +126,7 @@ pub fn overview(state: &State, viewer: &Viewer, code: &OrgCode, now: Tick) -> Op
     if !visible(viewer, state, &ObjectId::Org(code.clone())) {
         return None;
     }
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let names = Names::new(&sight, code)?;
     // `shown` lacks the hidden kinds of objects, but still has all stores and users.
     let (org, shown) = (state.orgs.get(code)?, names.org);

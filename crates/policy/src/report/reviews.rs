@@ -174,7 +174,7 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn new(state: &'a State, viewer: &Viewer, org: &'a OrgState, id: &ReviewId) -> Option<Self> {
         let (record, review) = org.records.review(id)?;
-        let rights = viewer.powers(state).filter(|_| viewer.sees_org(org.org.org.as_str()));
+        let rights = viewer.admin_rights(state).filter(|_| viewer.sees_org(org.org.org.as_str()));
         let is_visible = viewer.principal == Principal::Operator
             || rights.is_some_and(|rights| sees_review(&rights, id));
         if !is_visible {
@@ -231,12 +231,14 @@ impl<'a> Reader<'a> {
             &self.scope,
             self.org.records.reviewed_user(&self.review.id, id),
         ) {
-            (Some(scope), Some(_)) => Progress::of(&scope.items(id)),
+            (Some(scope), Some(_)) => Progress::from_rights(&scope.items(id)),
             // Without a record, all rights are undecided and need not be described.
             (Some(scope), None) => {
                 Progress::undecided(self.org.users.get(id).map_or(0, |it| scope.held(it).len()))
             }
-            (None, stored) => Progress::of(stored.map_or(&[][..], |stored| &stored.rights)),
+            (None, stored) => {
+                Progress::from_rights(stored.map_or(&[][..], |stored| &stored.rights))
+            }
         };
         self.users(None).map(|id| (id, count(id))).filter(|(_, it)| it.total() > 0).collect()
     }

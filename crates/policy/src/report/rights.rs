@@ -151,7 +151,7 @@ pub fn rights(
         return None;
     }
     let whole = state.orgs.get(org)?;
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let mut builder = Builder {
         state,
         org: whole,

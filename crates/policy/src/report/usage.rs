@@ -6,7 +6,7 @@
 //! those that an org has, and both use the same names.
 
 mod listed;
-mod of;
+mod used;
 
 use std::fmt;
 
@@ -18,7 +18,7 @@ use crate::model::state::State;
 
 pub use crate::decide::recent_uses::RecentUses;
 pub use listed::{Page, listed, unknown_kind};
-pub use of::{of, of_credential};
+pub use used::{of_credential, used_by};
 
 /// A grant that can be used, and taken away, by itself.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -118,7 +118,7 @@ pub fn who_can(
         ));
     }
     let there = place.filter(|place| *place != Place::Org).map(|place| stores_in(org, &place));
-    let search = Search { org, index, deed, classes: Classes::of(state, org, deed), there };
+    let search = Search { org, index, deed, classes: Classes::new(state, org, deed), there };
     let wanted = page.rows.clamp(1, PAGE_ROWS_MAX);
     let kinds =
         SubjectKind::ALL.into_iter().filter(|kind| page.kind.is_none_or(|only| only == *kind));
@@ -188,7 +188,7 @@ enum Classes<'a> {
 }
 
 impl<'a> Classes<'a> {
-    fn of(state: &State, org: &'a OrgState, deed: &SubjectlessRequest<'_>) -> Self {
+    fn new(state: &State, org: &'a OrgState, deed: &SubjectlessRequest<'_>) -> Self {
         // No store has this code, so the evaluation stops where it first needs the store.
         let (decision, trace) = evaluate(state, &deed.by(Subject::Store("")));
         let endpoint = match (decision.reason, trace.endpoint) {

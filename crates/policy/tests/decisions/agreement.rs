@@ -5,18 +5,20 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::compare::{Kind, compare};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Ask, Context, Decision, Obligations, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate::codes;
+use bailiwick_policy::decide::evaluate::people::places;
+use bailiwick_policy::decide::request::{
+    Ask, Context, Decision, Obligations, Request, Subject, Verdict,
+};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::{User, UserType};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::reference::codes;
-use bailiwick_policy::reference::people::places;
+use bailiwick_policy::report::what_can::what_can;
+use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest, who_can};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::whatcan::what_can;
 use bailiwick_policy::whoami::whoami;
-use bailiwick_policy::whocan::{PageOf, SubjectlessRequest, who_can};
 use bailiwick_policy::{reach::Reach, scopes};
 use proptest::prelude::*;
 use proptest::sample::select;

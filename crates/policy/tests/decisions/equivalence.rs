@@ -1,9 +1,9 @@
 //! The index gives the same answers as the reference evaluator, whether it was built at once or updated change by
 //! change.
 
+use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::{decide, decide_batch};
 use bailiwick_policy::index::Index;
-use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -38,7 +38,7 @@ fn same_answers(
     decide_batch(index, &requests, &mut batch);
     prop_assert_eq!(batch.len(), requests.len());
     for (request, batched) in requests.iter().zip(batch) {
-        let expected = reference::decide(state, request);
+        let expected = evaluate::decide(state, request);
         prop_assert_eq!(decide(index, request), expected, "{:?}", request);
         prop_assert_eq!(batched, expected, "in a batch: {:?}", request);
     }

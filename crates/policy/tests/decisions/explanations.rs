@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::command::{Actor, Command, Envelope};
-use bailiwick_policy::decision::{Decision, Obligations, Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate::{self, codes, nearness};
+use bailiwick_policy::decide::request::{Decision, Obligations, Reason, Request, Subject, Verdict};
 use bailiwick_policy::explain::{Explanation, Step, explain};
 use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_policy::object::{Cluster, Credential, CredentialKind, Meta, Secret};
 use bailiwick_policy::plan::plan;
-use bailiwick_policy::reference::{self, codes, nearness};
 use bailiwick_policy::state::Via;
 use bailiwick_policy::stored::Stored;
 use proptest::collection::vec;
@@ -182,7 +182,7 @@ proptest! {
     fn an_explanation_reproduces_the_decision(state in state(), questions in vec(question(), 1..20)) {
         for question in &questions {
             let explanation = explain(&state, &question.request());
-            prop_assert_eq!(explanation.decision(), reference::decide(&state, &question.request()));
+            prop_assert_eq!(explanation.decision(), evaluate::decide(&state, &question.request()));
             prop_assert_eq!(replay(&explanation), explanation.decision(), "{:#?}", explanation);
             prop_assert!(!explanation.sentence.is_empty());
             // A permit that is due to observing only is explained as the denial that it stands for.
@@ -198,7 +198,7 @@ proptest! {
         for inquiry in &inquiries {
             let request = inquiry.request();
             let explanation = explain(&state, &request);
-            prop_assert_eq!(explanation.decision(), reference::decide(&state, &request));
+            prop_assert_eq!(explanation.decision(), evaluate::decide(&state, &request));
             prop_assert_eq!(replay(&explanation), explanation.decision(), "{:#?}", explanation);
             prop_assert!(!explanation.sentence.is_empty(), "{:#?}", explanation);
             let limited = explanation.obligations.contains(Obligations::PLACES);
@@ -243,7 +243,7 @@ fn what_is_offered_to_people_can_be_commanded_and_permits() {
                     plan.changes.iter().for_each(|change| after.apply(change));
                 }
                 assert_eq!(
-                    reference::decide(&after, &request).verdict(),
+                    evaluate::decide(&after, &request).verdict(),
                     Verdict::Permit,
                     "{}",
                     remedy.text
@@ -281,7 +281,7 @@ fn what_an_explanation_offers_can_be_commanded_and_permits() {
                     plan.changes.iter().for_each(|change| after.apply(change));
                 }
                 assert_eq!(
-                    reference::decide(&after, &request).verdict(),
+                    evaluate::decide(&after, &request).verdict(),
                     Verdict::Permit,
                     "{}",
                     remedy.text

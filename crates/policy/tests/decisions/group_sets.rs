@@ -1,10 +1,10 @@
 //! Permission sets of user groups, checked with every question about a sub-module (UM-25).
 
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Ask, Context, Request, Subject};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Ask, Context, Request, Subject};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::permission::Action;
-use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -53,8 +53,8 @@ proptest! {
         let inherited = inheriting(direct.clone(), &USERS);
         let index = Index::build(&inherited);
         for request in requests(&direct) {
-            let expected = reference::decide(&direct, &request);
-            prop_assert_eq!(reference::decide(&inherited, &request), expected, "{:?}", request);
+            let expected = evaluate::decide(&direct, &request);
+            prop_assert_eq!(evaluate::decide(&inherited, &request), expected, "{:?}", request);
             prop_assert_eq!(decide(&index, &request), expected, "{:?}", request);
         }
     }
@@ -71,7 +71,7 @@ proptest! {
             let changes = play(&mut state, &[act]);
             index.apply(&state, &changes);
             for request in requests(&state) {
-                prop_assert_eq!(decide(&index, &request), reference::decide(&state, &request), "{:?}", request);
+                prop_assert_eq!(decide(&index, &request), evaluate::decide(&state, &request), "{:?}", request);
             }
         }
     }

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::decision::{Context, Decision, Reason, Request, Subject, Verdict};
+use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::decide::evaluate::{self, people::named_place};
+use bailiwick_policy::decide::request::{Context, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::reference::{self, people::named_place};
 use bailiwick_policy::report::holders::{Holder, holders};
+use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest, who_can};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::view::Viewer;
-use bailiwick_policy::whocan::{PageOf, SubjectKind, SubjectlessRequest, who_can};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -49,7 +49,7 @@ fn all_places(org: &OrgState) -> Vec<Place> {
 
 fn check(state: &State, query: &SubjectlessRequest<'_>, subject: &str, place: &str) -> Decision {
     let context = Context { place: Some(place), ..query.context };
-    reference::decide(state, &Request { context, ..query.by(Subject::parse(subject).unwrap()) })
+    evaluate::decide(state, &Request { context, ..query.by(Subject::parse(subject).unwrap()) })
 }
 
 /// The places within the requested one at which a check permits a user or an application.

@@ -7,11 +7,11 @@ mod windows;
 
 use std::str::FromStr;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::matrix::*;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use proptest::collection::vec;
 use proptest::prelude::*;
 

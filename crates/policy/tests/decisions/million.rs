@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::Verdict;
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::Verdict;
 use bailiwick_policy::index::Index;
-use bailiwick_policy::reference;
 use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
@@ -57,7 +57,7 @@ fn a_million_decisions_about_people_agree() {
         for _step in 0..8 {
             for (inquiry, before) in all.iter().zip(&mut before) {
                 let request = inquiry.request();
-                let decision = reference::decide(&state, &request);
+                let decision = evaluate::decide(&state, &request);
                 assert_eq!(
                     decide(&index, &request),
                     decision,

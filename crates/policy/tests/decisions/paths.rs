@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Reason, Request, Subject};
+use bailiwick_policy::decide::evaluate::{self, MatchedEndpoint};
+use bailiwick_policy::decide::request::{Reason, Request, Subject};
 use bailiwick_policy::index::Index;
-use bailiwick_policy::reference::{self, MatchedEndpoint};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
 use proptest::prelude::*;
@@ -39,7 +39,7 @@ fn answers(state: &State, method: &str, expected: &[(&str, Reason)]) {
     let index = Index::build(state);
     for (path, reason) in expected {
         let request = Request::call("acme", Subject::Till("north-7/t1"), method, path);
-        assert_eq!(reference::decide(state, &request).reason, *reason, "{method} {path}");
+        assert_eq!(evaluate::decide(state, &request).reason, *reason, "{method} {path}");
         assert_eq!(decide(&index, &request).reason, *reason, "by the index: {method} {path}");
     }
 }
@@ -355,7 +355,7 @@ proptest! {
         let with_parameters = parameters.starts_with([';', '%']);
         let path = format!("/v2/customers/{name}{end}{}", if with_parameters { parameters.trim_end_matches('/') } else { "" });
         let request = Request::call("acme", Subject::Till("north-7/t1"), "GET", &path);
-        let reason = reference::decide(&state, &request).reason;
+        let reason = evaluate::decide(&state, &request).reason;
         prop_assert!([Reason::PathMalformed, Reason::ResourceNone, Reason::EndpointUnknown].contains(&reason), "{}: {}", path, reason);
         prop_assert_eq!(decide(&Index::build(&state), &request).reason, reason, "{}", path);
     }

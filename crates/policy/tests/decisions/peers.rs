@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Reason, Verdict};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::platform::Platform;
-use bailiwick_policy::reference;
 
 #[path = "../../../../tests/peers/src/corpus/mod.rs"]
 mod corpus;
@@ -43,8 +43,8 @@ fn cedar_gave_these_answers() {
             .unwrap();
     let (mut asked, mut reasons, mut differing) = (0, BTreeSet::new(), Vec::new());
     for (name, scene) in scenes() {
-        let cluster =
-            Cluster::of(&scene, &catalogue).unwrap_or_else(|why| unreachable!("{name}: {why}"));
+        let cluster = Cluster::from_scene(&scene, &catalogue)
+            .unwrap_or_else(|why| unreachable!("{name}: {why}"));
         let index = Index::build(&cluster.state);
         for (question, permit) in
             scene.questions().unwrap_or_else(|why| unreachable!("{name}: {why}"))
@@ -52,7 +52,7 @@ fn cedar_gave_these_answers() {
             let request = question
                 .request(ORG)
                 .unwrap_or_else(|why| unreachable!("{name}: {question}: {why}"));
-            let by_rules = reference::decide(&cluster.state, &request);
+            let by_rules = evaluate::decide(&cluster.state, &request);
             let told = || {
                 format!(
                     "{name}: {question}: Cedar says {}, the rules {}",
@@ -99,8 +99,8 @@ fn a_scene_is_what_its_document_says() {
         serde_json::from_str(&std::fs::read_to_string(folder().join("catalogue.json")).unwrap())
             .unwrap();
     for (name, scene) in scenes() {
-        let cluster =
-            Cluster::of(&scene, &catalogue).unwrap_or_else(|why| unreachable!("{name}: {why}"));
+        let cluster = Cluster::from_scene(&scene, &catalogue)
+            .unwrap_or_else(|why| unreachable!("{name}: {why}"));
         let org = cluster.state.orgs.get(ORG).unwrap();
         assert_eq!(scene.document.changes(&cluster.state, org, true), Ok(Vec::new()), "{name}");
     }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject,
 };
 use bailiwick_policy::explain::explain;
@@ -14,10 +15,9 @@ use bailiwick_policy::path::template;
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::*;
-use bailiwick_policy::reference;
+use bailiwick_policy::report::what_can::what_can;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::whatcan::what_can;
 
 use crate::support::*;
 
@@ -168,7 +168,7 @@ impl Scene {
     fn decide(&self, subject: &str, ask: Ask<'_>, context: Context<'_>) -> Decision {
         let request =
             Request { org: "acme", subject: Subject::parse(subject).unwrap(), ask, context };
-        let decision = reference::decide(&self.0, &request);
+        let decision = evaluate::decide(&self.0, &request);
         assert_eq!(decide(&Index::build(&self.0), &request), decision, "{request:?}");
         decision
     }
@@ -400,7 +400,7 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
         ask: Ask::Scope { scope: "gift.gift_read" },
         context: Context::default(),
     };
-    let told = |scene: &Scene| reference::people::places(&scene.0, &asked);
+    let told = |scene: &Scene| evaluate::people::places(&scene.0, &asked);
     assert_eq!(told(&scene), [], "nowhere, and not everywhere");
     for number in 0..20_000 {
         let mut object =
@@ -443,7 +443,7 @@ fn ac_22_all_of_several_scopes_hold_where_each_does() {
             scene.call("user:ann", "GET", "/both"),
             (Reason::PermitScope, Obligations::PLACES)
         );
-        assert_eq!(reference::people::places(&scene.0, &request), ids::<Place>(expected), "{at:?}");
+        assert_eq!(evaluate::people::places(&scene.0, &request), ids::<Place>(expected), "{at:?}");
     }
     // One of them is held at a suspended place alone.
     scene.user("ann", &[], &[(&["gift.gift_read"], &[]), (&["sales.order_read"], &["zone:south"])]);
@@ -565,7 +565,7 @@ fn ag_37_suspended_places_are_closed_to_users() {
     let anywhere = |scene: &Scene| {
         (
             scene.decide("user:ann", ask, Context::default()).reason,
-            reference::people::places(&scene.0, &request),
+            evaluate::people::places(&scene.0, &request),
         )
     };
     assert_eq!(anywhere(&scene), (Reason::PermitSet, ids(&["zone:south", "store:north-1"])));

@@ -2,10 +2,10 @@
 
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Reason, Request, Subject, Verdict};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::index::Index;
-use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
@@ -72,7 +72,7 @@ fn check(rule: &str, org: &str, subject: &str, call: &str, expect: Reason) {
     let state = scene();
     let (method, path) = call.split_once(' ').expect("a method and a path");
     let request = Request::call(org, Subject::parse(subject).expect("a subject"), method, path);
-    assert_eq!(reference::decide(&state, &request).reason, expect, "{rule}: {subject} {call}");
+    assert_eq!(evaluate::decide(&state, &request).reason, expect, "{rule}: {subject} {call}");
     assert_eq!(
         decide(&Index::build(&state), &request).reason,
         expect,
@@ -129,7 +129,7 @@ fn the_rules_give_their_reasons() {
             EndpointUnknown,
         ),
         (
-            "AG-4 methods are upper-cased at the door",
+            "AG-4 methods are upper-cased on entry",
             "till:all/t1",
             "get /v2/customers",
             EndpointUnknown,
@@ -263,7 +263,7 @@ fn ag_25_a_till_moved_to_another_store_takes_that_stores_group() {
         let subject = Subject::parse(subject).expect("a subject");
         let request = Request::call("acme", subject, "POST", "/v2/customers");
         let reason = decide(index, &request).reason;
-        assert_eq!(reason, reference::decide(state, &request).reason);
+        assert_eq!(reason, evaluate::decide(state, &request).reason);
         reason
     };
     assert_eq!(ask(&state, &index, "till:inherits/t1"), Reason::NeedsWrite);
@@ -312,9 +312,9 @@ fn random_questions_reach_every_reason() {
         let state = state().new_tree(&mut runner).expect("a state").current();
         for _ in 0..20 {
             let inquiry = inquiry().new_tree(&mut runner).expect("a question").current();
-            seen.insert(reference::decide(&state, &inquiry.request()).reason);
+            seen.insert(evaluate::decide(&state, &inquiry.request()).reason);
             let question = question().new_tree(&mut runner).expect("a question").current();
-            seen.insert(reference::decide(&state, &question.request()).reason);
+            seen.insert(evaluate::decide(&state, &question.request()).reason);
         }
     }
     let missing: Vec<_> = Reason::ALL

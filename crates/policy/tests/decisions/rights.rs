@@ -1,16 +1,16 @@
 //! The rights report lists exactly what checks permit.
 
 use bailiwick_policy::access::Class;
-use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject, Verdict};
 use bailiwick_policy::index::Index;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
+use bailiwick_policy::decide::evaluate::{self, MatchedEndpoint};
 use bailiwick_policy::permission::{ADMINISTRATION, Action};
 use bailiwick_policy::place::{Place, cover};
-use bailiwick_policy::reference::{self, MatchedEndpoint};
 use bailiwick_policy::report::rights::{Rights, rights};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::view::Viewer;
 use proptest::prelude::*;
 
 use crate::support::*;
@@ -44,7 +44,7 @@ fn holds_at(rights: &Rights, source: usize, org: &OrgState, place: &Place) -> bo
 fn permits(state: &State, org: &str, rights: &Rights, ask: Ask<'_>, place: Option<&str>) -> bool {
     let subject = Subject::parse(&rights.subject).unwrap();
     let context = Context { place, body_type: Some("extension"), ..Context::default() };
-    reference::decide(state, &Request { org, subject, ask, context }).verdict() == Verdict::Permit
+    evaluate::decide(state, &Request { org, subject, ask, context }).verdict() == Verdict::Permit
 }
 
 proptest! {
@@ -100,7 +100,7 @@ proptest! {
             }
             for endpoint in org.endpoints.values().filter(|endpoint| endpoint.matchable) {
                 let Some((method, path)) = call_to(&state, org, &endpoint.id) else { continue };
-                let decision = reference::decide(&state, &Request::call(ORGS[0], subject, method, &path));
+                let decision = evaluate::decide(&state, &Request::call(ORGS[0], subject, method, &path));
                 let name = format!("{method} {}", endpoint.template);
                 let listed = rights.endpoints.iter().any(|right| right.name == name);
                 prop_assert_eq!(listed, decision.verdict() == Verdict::Permit, "{} {}", subject, name);

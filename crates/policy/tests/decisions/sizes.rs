@@ -4,8 +4,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level, Levels};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, decide_noting};
-use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject, Verdict};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::name::Name;
@@ -13,7 +14,6 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::{Module, Platform};
-use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::usage::RecentUses;
@@ -38,7 +38,7 @@ fn scene() -> State {
 fn same(state: &State, index: &Index, subject: Subject<'_>) -> Reason {
     let request = Request::call("acme", subject, "GET", "/v2/customers");
     let reason = decide(index, &request).reason;
-    assert_eq!(reason, reference::decide(state, &request).reason, "{subject}");
+    assert_eq!(reason, evaluate::decide(state, &request).reason, "{subject}");
     reason
 }
 
@@ -153,7 +153,7 @@ fn more_resources_and_groups_than_fit_in_a_row_or_a_block() {
         for at in (0..150).step_by(7).chain([of]) {
             let (code, path) = (format!("g{of}"), format!("/r/{at}"));
             let request = Request::call("acme", Subject::Store(&code), "GET", &path);
-            let expect = reference::decide(&state, &request);
+            let expect = evaluate::decide(&state, &request);
             assert_eq!(
                 (decide(&index, &request), decide(&built, &request)),
                 (expect, expect),
@@ -252,7 +252,7 @@ fn a_permission_may_be_held_at_very_many_places() {
                 context: Context { place: Some(&place), ..Context::default() },
             };
             let permitted = first.contains(&at) || second.contains(&at);
-            let expect = reference::decide(&state, &request);
+            let expect = evaluate::decide(&state, &request);
             assert_eq!(expect.verdict() == Verdict::Permit, permitted, "{place}");
             assert_eq!(decide(&index, &request), expect, "{place} of {first:?} and {second:?}");
             let noted = [(); 2].map(|()| decide_noting(&index, &request, &sieve));

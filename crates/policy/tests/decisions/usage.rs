@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level, Levels};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Ask, Context, Decision, Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, decide_noting};
-use bailiwick_policy::decision::{Ask, Context, Decision, Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::name::Name;
@@ -14,10 +15,9 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::{Module, Platform, PlatformEndpoint, Privilege, PrivilegeKind};
-use bailiwick_policy::reference;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
-use bailiwick_policy::usage::{RecentUses, Used, listed, of, unknown_kind};
+use bailiwick_policy::usage::{RecentUses, Used, listed, unknown_kind, used_by};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -39,8 +39,8 @@ proptest! {
     fn no_use_is_lost(state in state(), questions in vec(question(), 1..12), inquiries in vec(inquiry(), 1..12)) {
         let listed: BTreeSet<String> = ORGS.iter().flat_map(|org| all(&state, org)).map(|used| used.key()).collect();
         for request in questions.iter().map(Question::request).chain(inquiries.iter().map(Inquiry::request)) {
-            let used = of(&state, &request);
-            let permitted = reference::decide(&state, &request).verdict() == Verdict::Permit;
+            let used = used_by(&state, &request);
+            let permitted = evaluate::decide(&state, &request).verdict() == Verdict::Permit;
             prop_assert_eq!(!used.is_empty(), permitted, "{:?} {:?}", request, used);
             for grant in &used {
                 prop_assert!(listed.contains(&grant.key()), "{} is used by {:?}, and not listed", grant, request);
@@ -85,7 +85,7 @@ proptest! {
             if decision.verdict() != Verdict::Permit {
                 continue;
             }
-            let used = of(&state, &request).into_iter().map(|used| (request.org.to_owned(), used.key()));
+            let used = used_by(&state, &request).into_iter().map(|used| (request.org.to_owned(), used.key()));
             if new {
                 credited.extend(used);
             } else {
@@ -278,7 +278,7 @@ fn what_rests_on_one_grant_falls_with_it() {
                 (&direct, inquiry.request()),
                 (&inherited, inquiry.request()),
             ] {
-                let used = of(state, &request);
+                let used = used_by(state, &request);
                 for kind in used.iter().map(Used::kind).collect::<BTreeSet<_>>() {
                     let of_kind: Vec<&Used> =
                         used.iter().filter(|used| used.kind() == kind).collect();
@@ -287,13 +287,13 @@ fn what_rests_on_one_grant_falls_with_it() {
                     });
                     let Some(after) = revoked else { continue };
                     taken.insert(kind);
-                    let left = of(&after, &request);
+                    let left = used_by(&after, &request);
                     assert!(
                         of_kind.iter().all(|grant| !left.contains(*grant)),
                         "{request:?} still uses {kind}: {left:?}"
                     );
-                    let before: Decision = reference::decide(state, &request);
-                    let now = reference::decide(&after, &request);
+                    let before: Decision = evaluate::decide(state, &request);
+                    let now = evaluate::decide(&after, &request);
                     let observed = before.would_deny.is_some();
                     let observes = now.would_deny.is_some();
                     if falls(&used, kind, request.subject) && !observes && !observed {
@@ -357,7 +357,7 @@ fn acme() -> State {
 }
 
 fn keys(state: &State, subject: Subject<'_>, method: &str) -> Vec<String> {
-    of(state, &Request::call("acme", subject, method, "/v2/points/1"))
+    used_by(state, &Request::call("acme", subject, method, "/v2/points/1"))
         .iter()
         .map(ToString::to_string)
         .collect()
@@ -614,7 +614,7 @@ fn a_key_is_used_by_the_calls_that_need_one() {
         };
         let (decision, new) = decide_noting(&index, &request, &recent_uses);
         assert_eq!(decision.verdict(), Verdict::Permit);
-        (new, of(&state, &request).iter().any(|used| matches!(used, Used::Credential(_))))
+        (new, used_by(&state, &request).iter().any(|used| matches!(used, Used::Credential(_))))
     };
     assert_eq!(
         [ask(true), ask(true), ask(false), ask(false)],

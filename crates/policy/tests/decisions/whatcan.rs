@@ -1,6 +1,8 @@
 //! What-can lists exactly what checks permit.
 
-use bailiwick_policy::decision::{
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::evaluate::people::{Principal, named_place};
+use bailiwick_policy::decide::request::{
     Ask, Context, EntityAction, Obligations, Request, Subject, Verdict,
 };
 use bailiwick_policy::ids::{EndpointId, ModuleId};
@@ -8,10 +10,8 @@ use bailiwick_policy::index::Index;
 use bailiwick_policy::path::example;
 use bailiwick_policy::permission::{ADMINISTRATION, Action};
 use bailiwick_policy::place::{Place, cover};
-use bailiwick_policy::reference;
-use bailiwick_policy::reference::people::{Principal, named_place};
+use bailiwick_policy::report::what_can::what_can;
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::whatcan::what_can;
 use proptest::prelude::*;
 use proptest::sample::select;
 
@@ -22,7 +22,7 @@ use crate::support::*;
 pub fn call_to<'a>(state: &State, org: &OrgState, id: &'a EndpointId) -> Option<(&'a str, String)> {
     let (method, template) = id.as_str().split_once(' ').unwrap();
     let reaches = |path: &String| {
-        let found = reference::MatchedEndpoint::find(&state.platform, org, method, path);
+        let found = evaluate::MatchedEndpoint::find(&state.platform, org, method, path);
         !template.contains("{+}") || found.is_ok_and(|found| found.id() == id)
     };
     let path =
@@ -47,7 +47,7 @@ fn endpoints(state: &State, of: &str, subject: Subject<'_>, context: Context<'_>
             let Some((method, path)) = call_to(state, org, id) else { return false };
             let request =
                 Request { org: of, subject, ask: Ask::Endpoint { method, path: &path }, context };
-            reference::decide(state, &request).verdict() == Verdict::Permit
+            evaluate::decide(state, &request).verdict() == Verdict::Permit
         })
         .map(ToString::to_string)
         .collect();
@@ -89,7 +89,7 @@ proptest! {
                     let at = place.to_string();
                     let ask = Ask::Module { module: module.as_str(), action };
                     let request = Request { org: of, subject, ask, context: Context { place: Some(&at), ..Context::default() } };
-                    let permitted = reference::decide(&state, &request).verdict() == Verdict::Permit;
+                    let permitted = evaluate::decide(&state, &request).verdict() == Verdict::Permit;
                     let listed = can_anywhere.permissions.iter().any(|can| can.module == *module && can.actions.has(action) && cover(&can.places, org, &place));
                     prop_assert_eq!(listed, permitted, "{} {:?} at {}", module, action, place);
                 }
@@ -103,7 +103,7 @@ proptest! {
         // Nodes, full or empty.
         for node in ["gift", "order", "stock", "sales", "stores", "nowhere"] {
             let request = Request { org: of, subject, ask: Ask::Entity { entity: node, action: EntityAction::View }, context };
-            let decision = reference::decide(&state, &request);
+            let decision = evaluate::decide(&state, &request);
             let listed = can.nodes.iter().find(|can| *can.node == *node);
             prop_assert_eq!(listed.is_some(), decision.verdict() == Verdict::Permit, "{}", node);
             if let Some(listed) = listed {

@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::decision::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate::{self, codes, people::named_place};
+use bailiwick_policy::decide::request::{
+    Ask, Context, Decision, Reason, Request, Subject, Verdict,
+};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::reference::{self, codes, people::named_place};
+use bailiwick_policy::report::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 use bailiwick_policy::state::State;
-use bailiwick_policy::whocan::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -55,7 +57,7 @@ fn brute_force(
                 ask: deed.ask,
                 context: deed.context,
             };
-            let decision: Decision = reference::decide(state, &request);
+            let decision: Decision = evaluate::decide(state, &request);
             (decision.verdict() == Verdict::Permit)
                 .then(|| (kind, Able { subject: subject.as_str().into(), decision }))
         })

@@ -7,14 +7,14 @@ use bailiwick_policy::report::abilities::{Abilities, Ability, abilities};
 use crate::people::*;
 use crate::world::*;
 
-fn of(world: &World, credential: &str) -> Abilities {
+fn abilities_of(world: &World, credential: &str) -> Abilities {
     abilities(&world.state, &world.viewer(credential))
 }
 
 /// The credentials of all users of `acme` who can sign in.
 fn user_credentials(world: &World) -> Vec<String> {
     let viewers = world.state.credentials.keys().filter_map(|credential| {
-        bailiwick_policy::view::Viewer::of_credential(&world.state, credential)
+        bailiwick_policy::authority::visibility::Viewer::of_credential(&world.state, credential)
     });
     viewers
         .filter(|viewer| viewer.user().is_some() && viewer.org() == Some(&id("acme")))
@@ -29,8 +29,9 @@ fn succeeds(credential: &str, command: Command) -> bool {
 #[test]
 fn an_operator_has_every_ability_and_an_owner_all_but_operating_the_platform() {
     let world = people();
-    assert_eq!(of(&world, "operator-1"), Abilities::default());
-    let owners = user_credentials(&world).into_iter().map(|credential| of(&world, &credential));
+    assert_eq!(abilities_of(&world, "operator-1"), Abilities::default());
+    let owners =
+        user_credentials(&world).into_iter().map(|credential| abilities_of(&world, &credential));
     let owner = owners.into_iter().find(|found| found.assignable.is_none()).expect("an owner");
     assert_eq!(Vec::from_iter(owner.refused), ["operate_platform"]);
 }
@@ -51,7 +52,7 @@ fn an_ability_is_reported_exactly_if_its_command_is_authorized() {
         (Ability::EditSet, create_set("Empty", &[])),
     ];
     for credential in user_credentials(&world) {
-        let found = of(&world, &credential);
+        let found = abilities_of(&world, &credential);
         for (ability, command) in &commands {
             let expected = succeeds(&credential, command.clone());
             assert_eq!(found.has(*ability), expected, "{credential}: {ability:?}");
@@ -62,7 +63,7 @@ fn an_ability_is_reported_exactly_if_its_command_is_authorized() {
 #[test]
 fn um_4_an_admin_is_offered_exactly_the_sets_that_they_can_assign() {
     let world = people();
-    let found = of(&world, "acme-nor").assignable.expect("an admin has limits");
+    let found = abilities_of(&world, "acme-nor").assignable.expect("an admin has limits");
     assert_eq!(found.places, places(&["zone:North"]));
     assert!(found.sets.contains("care"), "{:?}", found.sets);
     let standard = world.state.platform.sets.iter().map(|set| &set.id);
@@ -81,9 +82,13 @@ fn the_report_names_no_set_that_the_viewer_cannot_see() {
     world.ok(create_set("Empty", &[]));
     let mut hidden = 0;
     for credential in user_credentials(&world) {
-        let Some(found) = of(&world, &credential).assignable else { continue };
+        let Some(found) = abilities_of(&world, &credential).assignable else { continue };
         let viewer = world.viewer(&credential);
-        let sees = bailiwick_policy::view::visible(&viewer, &world.state, &set_id("empty"));
+        let sees = bailiwick_policy::authority::visibility::visible(
+            &viewer,
+            &world.state,
+            &set_id("empty"),
+        );
         assert_eq!(found.sets.contains("empty"), sees, "{credential}");
         hidden += usize::from(!sees);
     }

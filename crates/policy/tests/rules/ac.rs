@@ -3,7 +3,9 @@
 
 use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Ask, Context, Decision, EntityAction, Reason, Request, Subject};
+use bailiwick_policy::decide::request::{
+    Ask, Context, Decision, EntityAction, Reason, Request, Subject,
+};
 use bailiwick_policy::entitlements::entitlements;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
@@ -13,7 +15,7 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::ScopeLevel;
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::{reference, scopes};
+use bailiwick_policy::{decide::evaluate, scopes};
 
 use crate::people::{put_users, user_row};
 use crate::world::*;
@@ -188,7 +190,7 @@ pub fn acme_people() -> World {
 pub fn answer(world: &World, subject: &str, ask: Ask<'_>, context: Context<'_>) -> Decision {
     let subject = Subject::parse(subject).expect("a subject");
     let request = Request { org: "acme", subject, ask, context };
-    let decision = reference::decide(&world.state, &request);
+    let decision = evaluate::decide(&world.state, &request);
     assert_eq!(
         decide(&Index::build(&world.state), &request),
         decision,

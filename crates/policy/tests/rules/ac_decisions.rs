@@ -3,7 +3,8 @@
 
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::{EndpointRow, Field, PutMode, Verb};
-use bailiwick_policy::decision::{
+use bailiwick_policy::decide::evaluate::people::places;
+use bailiwick_policy::decide::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject,
 };
 use bailiwick_policy::entitlements::entitlements;
@@ -11,7 +12,6 @@ use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{Audience, User};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::reference::people::places;
 use bailiwick_policy::scopes::{self, HeldScope};
 use bailiwick_policy::stored::Stored;
 
@@ -34,7 +34,7 @@ fn call(world: &World, method: &str, path: &str, context: Context<'_>) -> Decisi
     answer(world, "user:eve", Ask::Endpoint { method, path }, context)
 }
 
-fn of(created_by: &'static str, assigned_to: &'static str) -> Context<'static> {
+fn instance(created_by: &'static str, assigned_to: &'static str) -> Context<'static> {
     let named = |name: &'static str| (!name.is_empty()).then_some(name);
     Context {
         instance: true,
@@ -48,7 +48,7 @@ fn at(place: &'static str) -> Context<'static> {
     Context { place: Some(place), ..Context::default() }
 }
 
-fn told(decision: Decision) -> (Reason, Vec<&'static str>) {
+fn summarize(decision: Decision) -> (Reason, Vec<&'static str>) {
     (decision.reason, decision.obligations.names().collect())
 }
 
@@ -92,8 +92,8 @@ fn ac_4_default_scopes_are_not_bound_to_the_places_of_a_control() {
     world.ok(zones(&[("de", "")]));
     hold(&mut world, "eve", "Orders", &["order.order_manage"], &["zone:de"]);
     let scope = |scope| answer(&world, "user:eve", Ask::Scope { scope }, Context::default());
-    assert_eq!(told(scope("country.country_read")), (Reason::PermitScope, vec![]));
-    assert_eq!(told(scope("order.order_read")), (Reason::PermitScope, vec!["places"]));
+    assert_eq!(summarize(scope("country.country_read")), (Reason::PermitScope, vec![]));
+    assert_eq!(summarize(scope("order.order_read")), (Reason::PermitScope, vec!["places"]));
 }
 
 #[test]
@@ -214,7 +214,7 @@ fn ac_14_a_node_opens_empty_until_the_scope_is_included() {
     let mut world = acme_people();
     world.ok(create_entity("boat"));
     let view = |world: &World, node: &str| {
-        told(entity(world, node, EntityAction::View, Context::default()))
+        summarize(entity(world, node, EntityAction::View, Context::default()))
     };
     assert_eq!(
         view(&world, "boat"),
@@ -253,9 +253,11 @@ fn ac_14_a_node_opens_empty_until_the_scope_is_included() {
 fn ac_15_a_global_scope_reaches_whoever_made_it() {
     let mut world = acme_people();
     hold(&mut world, "eve", "Orders", &["order.order_manage"], &[]);
-    for context in [of("eve", ""), of("sam", ""), of("", ""), of("bob", "sam")] {
+    for context in
+        [instance("eve", ""), instance("sam", ""), instance("", ""), instance("bob", "sam")]
+    {
         assert_eq!(
-            told(entity(&world, "order", EntityAction::Manage, context)),
+            summarize(entity(&world, "order", EntityAction::Manage, context)),
             (Reason::PermitScope, vec![])
         );
     }
@@ -266,13 +268,13 @@ fn ac_16_an_own_scope_reaches_what_one_made_or_is_assigned() {
     let mut world = acme_people();
     hold(&mut world, "eve", "Orders", &["order.order_manageOwn"], &[]);
     for (context, reason) in [
-        (of("eve", ""), Reason::PermitOwn),
-        (of("user:eve", "sam"), Reason::PermitOwn),
-        (of("sam", "eve"), Reason::PermitOwn),
-        (of("sam", "bob"), Reason::NotOwner),
-        (of("application:eve", ""), Reason::NotOwner),
-        (of("Eve", ""), Reason::NotOwner),
-        (of("", ""), Reason::NotOwner),
+        (instance("eve", ""), Reason::PermitOwn),
+        (instance("user:eve", "sam"), Reason::PermitOwn),
+        (instance("sam", "eve"), Reason::PermitOwn),
+        (instance("sam", "bob"), Reason::NotOwner),
+        (instance("application:eve", ""), Reason::NotOwner),
+        (instance("Eve", ""), Reason::NotOwner),
+        (instance("", ""), Reason::NotOwner),
     ] {
         assert_eq!(
             entity(&world, "order", EntityAction::Manage, context).reason,
@@ -292,16 +294,16 @@ fn ac_17_the_global_scope_decides() {
     let mut world = acme_people();
     hold(&mut world, "eve", "Own", &["order.order_readOwn"], &[]);
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Read, Context::default())),
+        summarize(entity(&world, "order", EntityAction::Read, Context::default())),
         (Reason::PermitOwn, vec!["own_only"])
     );
     hold(&mut world, "eve", "All", &["order.order_read"], &[]);
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Read, Context::default())),
+        summarize(entity(&world, "order", EntityAction::Read, Context::default())),
         (Reason::PermitScope, vec![])
     );
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Read, of("sam", ""))),
+        summarize(entity(&world, "order", EntityAction::Read, instance("sam", ""))),
         (Reason::PermitScope, vec![])
     );
 }
@@ -329,25 +331,33 @@ fn ac_17_an_endpoint_that_asks_for_the_own_scope_is_open_to_the_global_one() {
         scoped("GET", "/orders", &["order.order_readOwn"]),
     ]));
     assert_eq!(
-        told(call(&world, "GET", "/orders/7", of("sam", ""))),
+        summarize(call(&world, "GET", "/orders/7", instance("sam", ""))),
         (Reason::PermitScope, vec![])
     );
     assert_eq!(
-        told(call(&world, "GET", "/orders", Context::default())),
+        summarize(call(&world, "GET", "/orders", Context::default())),
         (Reason::PermitScope, vec![])
     );
     assert_eq!(
-        answer(&world, "user:eve", Ask::Scope { scope: "boat.boat_read_own" }, of("sam", ""))
+        answer(&world, "user:eve", Ask::Scope { scope: "boat.boat_read_own" }, instance("sam", ""))
             .reason,
         Reason::PermitScope
     );
     assert_eq!(
-        answer(&world, "user:eve", Ask::Scope { scope: "boat.boat_manageOwn" }, of("sam", ""))
-            .reason,
+        answer(
+            &world,
+            "user:eve",
+            Ask::Scope { scope: "boat.boat_manageOwn" },
+            instance("sam", "")
+        )
+        .reason,
         Reason::ScopeMissing
     );
     world.ok(edit_control("All", Verb::Set, &["order.order_manageOwn"]));
-    assert_eq!(told(call(&world, "GET", "/orders/7", of("sam", ""))), (Reason::NotOwner, vec![]));
+    assert_eq!(
+        summarize(call(&world, "GET", "/orders/7", instance("sam", ""))),
+        (Reason::NotOwner, vec![])
+    );
 }
 
 #[test]
@@ -371,52 +381,52 @@ fn ac_18_creating_listing_and_anothers_instance() {
     hold(&mut world, "eve", "Orders", &["order.order_manageOwn"], &[]);
     let list = Context::default();
     assert_eq!(
-        told(call(&world, "GET", "/acme/orders", list)),
+        summarize(call(&world, "GET", "/acme/orders", list)),
         (Reason::PermitOwn, vec!["own_only"])
     );
     assert_eq!(
-        told(call(&world, "POST", "/acme/orders", list)),
+        summarize(call(&world, "POST", "/acme/orders", list)),
         (Reason::PermitOwn, vec![]),
         "a new one is one's own"
     );
     assert_eq!(
-        told(call(&world, "POST", "/acme/orders/search", list)),
+        summarize(call(&world, "POST", "/acme/orders/search", list)),
         (Reason::PermitOwn, vec!["own_only"]),
         "a search makes nothing"
     );
     assert_eq!(
-        told(call(&world, "POST", "/acme/orders/count", list)),
+        summarize(call(&world, "POST", "/acme/orders/count", list)),
         (Reason::PermitOwn, vec!["own_only"]),
         "nor does what a scope for reading is enough for"
     );
     assert_eq!(
-        told(call(&world, "GET", "/acme/orders/7", list)),
+        summarize(call(&world, "GET", "/acme/orders/7", list)),
         (Reason::NotOwner, vec![]),
         "whose it is isn't known"
     );
     assert_eq!(
-        told(call(&world, "GET", "/acme/orders/7", of("eve", ""))),
+        summarize(call(&world, "GET", "/acme/orders/7", instance("eve", ""))),
         (Reason::PermitOwn, vec![])
     );
     assert_eq!(
-        told(call(&world, "PUT", "/acme/orders/7", of("sam", ""))),
+        summarize(call(&world, "PUT", "/acme/orders/7", instance("sam", ""))),
         (Reason::NotOwner, vec![])
     );
     assert_eq!(
-        told(call(&world, "PUT", "/acme/orders/7", of("sam", "eve"))),
+        summarize(call(&world, "PUT", "/acme/orders/7", instance("sam", "eve"))),
         (Reason::PermitOwn, vec![])
     );
     assert_eq!(
-        told(call(&world, "DELETE", "/acme/orders", list)),
+        summarize(call(&world, "DELETE", "/acme/orders", list)),
         (Reason::NotOwner, vec![]),
         "it is about one instance, whatever its template"
     );
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Create, of("sam", ""))),
+        summarize(entity(&world, "order", EntityAction::Create, instance("sam", ""))),
         (Reason::PermitOwn, vec![])
     );
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Read, list)),
+        summarize(entity(&world, "order", EntityAction::Read, list)),
         (Reason::PermitOwn, vec!["own_only"])
     );
 }
@@ -427,8 +437,8 @@ fn ac_18_an_orgs_own_scope_may_be_for_ones_own_too() {
     world.ok(create_own_scope("wish.list"));
     world.ok(import(vec![scoped("GET", "/wishes/{id}", &["wish.list"])]));
     hold(&mut world, "eve", "Wishes", &["wish.list"], &[]);
-    assert_eq!(call(&world, "GET", "/wishes/7", of("eve", "")).reason, Reason::PermitOwn);
-    assert_eq!(call(&world, "GET", "/wishes/7", of("sam", "")).reason, Reason::NotOwner);
+    assert_eq!(call(&world, "GET", "/wishes/7", instance("eve", "")).reason, Reason::PermitOwn);
+    assert_eq!(call(&world, "GET", "/wishes/7", instance("sam", "")).reason, Reason::NotOwner);
 }
 
 fn two_countries() -> World {
@@ -468,7 +478,7 @@ fn ac_22_places_limit_what_a_groups_controls_reach() {
     world.ok(suspend(store_id("north-1")));
     assert_eq!(manage(&world, "store:north-1"), Reason::StoreInactive);
     // Without a place, reading and viewing are limited to the user's places, and everything else is denied.
-    let unsaid = |action| told(entity(&world, "order", action, Context::default()));
+    let unsaid = |action| summarize(entity(&world, "order", action, Context::default()));
     assert_eq!(unsaid(EntityAction::Read), (Reason::PermitScope, vec!["places"]));
     assert_eq!(unsaid(EntityAction::View), (Reason::PermitScope, vec!["places"]));
     assert_eq!(unsaid(EntityAction::Manage), (Reason::OutOfScope, vec![]));
@@ -479,7 +489,7 @@ fn ac_22_places_limit_what_a_groups_controls_reach() {
     );
     world.ok(give("Orders", &["Orders"]));
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Manage, Context::default())),
+        summarize(entity(&world, "order", EntityAction::Manage, Context::default())),
         (Reason::PermitScope, vec![]),
         "without places they reach the whole org"
     );
@@ -512,24 +522,24 @@ fn ac_22_what_each_permit_leaves_out_is_never_permitted() {
     hold(&mut world, "eve", "Own", &["order.order_readOwn"], &["zone:fr"]);
     let read = Ask::Entity { entity: "order", action: EntityAction::Read };
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Read, Context::default())),
+        summarize(entity(&world, "order", EntityAction::Read, Context::default())),
         (Reason::PermitScope, vec!["places"]),
         "`own_only` goes for a global route"
     );
     assert_eq!(where_to(&world, read), ["zone:de"], "not France, where only one's own are seen");
     world.ok(give("Own", &["Own"]));
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Read, Context::default())),
+        summarize(entity(&world, "order", EntityAction::Read, Context::default())),
         (Reason::PermitScope, vec!["places"])
     );
     assert_eq!(where_to(&world, read), ["zone:de"]);
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Read, at("zone:fr"))),
+        summarize(entity(&world, "order", EntityAction::Read, at("zone:fr"))),
         (Reason::PermitOwn, vec!["own_only"])
     );
     world.ok(give("All", &["All"]));
     assert_eq!(
-        told(entity(&world, "order", EntityAction::Read, Context::default())),
+        summarize(entity(&world, "order", EntityAction::Read, Context::default())),
         (Reason::PermitScope, vec![]),
         "a free route frees"
     );

@@ -1,7 +1,7 @@
 //! Undo of scopes, entities, access controls and user groups: their creation, editing, removal and assignment.
 
 use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, Verb};
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{Audience, Control, ControlGrant, Membership, Scope, UserGroup};
 use bailiwick_policy::outcome::RejectionCode;

@@ -3,13 +3,13 @@
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Context, Decision, Obligations, Reason, Request, Subject};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Context, Decision, Obligations, Reason, Request, Subject};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::platform::{Platform, PrivilegeKind};
-use bailiwick_policy::reference;
 use bailiwick_policy::whoami::{Who, WhoAmI, whoami};
 
 use crate::world::*;
@@ -109,7 +109,7 @@ fn decision(world: &World, subject: &str, call: &str, body_type: Option<&str>) -
         context: Context { body_type, ..Context::default() },
         ..Request::call("acme", subject, method, path)
     };
-    reference::decide(&world.state, &request)
+    evaluate::decide(&world.state, &request)
 }
 
 #[track_caller]
@@ -164,11 +164,11 @@ fn app_1_app_13_without_roles_an_application_has_the_default_role_and_inert_ones
 
 #[test]
 fn an_application_uses_its_last_key_also_if_it_is_known_otherwise() {
-    use bailiwick_policy::usage::{Used, of};
+    use bailiwick_policy::usage::{Used, used_by};
     let mut world = World::acme();
     world.ok(register("crm", None));
     let used = |world: &World| {
-        of(
+        used_by(
             &world.state,
             &Request::call("acme", Subject::Application("crm"), "GET", "/ccadmin/v1/orders"),
         )
@@ -681,7 +681,8 @@ fn app_19_rotating_a_key_revokes_the_older_or_lets_them_overlap() {
     assert_eq!(key(&world, "key-62").bounds.not_after, None);
     let keys = |world: &World| {
         ["key-60", "key-61", "key-62"].map(|name| {
-            bailiwick_policy::view::Viewer::of_credential(&world.state, &id(name)).is_some()
+            bailiwick_policy::authority::visibility::Viewer::of_credential(&world.state, &id(name))
+                .is_some()
         })
     };
     assert_eq!(keys(&world), [false, true, true]);
@@ -730,7 +731,10 @@ fn a_removed_application_lets_nobody_in_and_its_id_never_comes_back() {
     world.ok(rotate("crm", 60, None, None));
     world.viewer("key-60");
     world.ok(remove(ObjectId::Application(id("acme"), id("crm"))));
-    assert!(bailiwick_policy::view::Viewer::of_credential(&world.state, &id("key-60")).is_none());
+    assert!(
+        bailiwick_policy::authority::visibility::Viewer::of_credential(&world.state, &id("key-60"))
+            .is_none()
+    );
     assert!(world.state.credentials.get("key-60").is_some_and(|key| key.revoked));
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/orders"), Reason::SubjectUnknown);
     assert_eq!(world.no(register("crm", None)), RejectionCode::IdRetired);
@@ -773,7 +777,7 @@ fn ag_36_an_application_has_a_group_of_its_own_that_is_not_the_stores() {
     let at = |name: &'static str, call: &str, place: &'static str| {
         let (method, path) = call.split_once(' ').expect("METHOD PATH");
         let context = Context { place: Some(place), ..Context::default() };
-        reference::decide(
+        evaluate::decide(
             &world.state,
             &Request { context, ..Request::call("acme", Subject::Application(name), method, path) },
         )

@@ -1,4 +1,4 @@
-//! Laws of applications, roles and time, for random sequences of their commands.
+//! Invariants of applications, roles and time, for random sequences of their commands.
 
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;

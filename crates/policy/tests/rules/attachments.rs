@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bailiwick_policy::action_table::{ActionRow, ActionTable, Condition, PropertySource, Scalar};
+use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::codec;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
@@ -16,7 +17,6 @@ use bailiwick_policy::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored, Tombstone,
 };
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::visible;
 
 use crate::maker::{approval, approve, decline, two_owners};
 use crate::people::*;

@@ -18,7 +18,7 @@ use bailiwick_policy::{catalogue, codec};
 use crate::people::*;
 use crate::world::*;
 
-/// Every command, with objects of acme, lawful for an operator in `people()`. Some commands occur several times, with
+/// Every command, with objects of acme, valid for an operator in `people()`. Some commands occur several times, with
 /// different kinds of objects.
 fn commands() -> Vec<(&'static str, Command)> {
     let org = || id::<OrgCode>("acme");

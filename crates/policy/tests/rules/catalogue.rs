@@ -2,7 +2,7 @@
 
 use bailiwick_policy::access::{Class, Level};
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::faults;

@@ -1,13 +1,13 @@
 //! Credential lifetimes, platform roles and certificate names.
 
+use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::credential::{CertificateName, PLATFORM_ORG, PlatformRole};
-use bailiwick_policy::decision::Subject;
+use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::{Viewer, visible};
 
 use crate::maker::{approve, two_owners};
 use crate::world::*;

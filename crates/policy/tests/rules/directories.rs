@@ -1,16 +1,16 @@
 //! Directories: what they may change, and what they keep others from changing.
 
+use bailiwick_policy::authority::rights::AdminModule;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::*;
 use bailiwick_policy::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::*;
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::powers::AdminModule;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta};
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::Viewer;
 
 use crate::attachments::compound;
 use crate::maker::{approval, approve};
@@ -80,7 +80,7 @@ pub fn hire(user: &str, attributes: DirectoryUser) -> Command {
 /// The attributes of a user, if they are linked.
 pub fn read(state: &State, user: &str) -> Option<DirectoryUser> {
     let org = &state.orgs["acme"];
-    Some(DirectoryUser::of(org.users.get(user)?, org.attachments.link(&user_id(user))?))
+    Some(DirectoryUser::from_linked(org.users.get(user)?, org.attachments.link(&user_id(user))?))
 }
 
 pub fn edit(world: &World, user: &str, change: impl FnOnce(&mut DirectoryUser)) -> Command {

@@ -3,7 +3,7 @@
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
@@ -61,7 +61,7 @@ proptest! {
         for step in &steps {
             play(&mut lived, step);
         }
-        let document = Document::of(acme(&lived.state));
+        let document = Document::from_org(acme(&lived.state));
         let mut fresh = bare(&lived.state);
         let command = difference(&fresh.state, &document, true);
         if let Command::Apply { changes, .. } = &command && !changes.is_empty() {
@@ -69,14 +69,14 @@ proptest! {
             prop_assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
         }
         prop_assert_eq!(content(&fresh.state), content(&lived.state));
-        prop_assert_eq!(Document::of(acme(&fresh.state)), document);
+        prop_assert_eq!(Document::from_org(acme(&fresh.state)), document);
     }
 }
 
 #[test]
 fn people_and_bundles_are_in_it_and_what_lets_in_is_not() {
     let lived = people();
-    let document = Document::of(acme(&lived.state));
+    let document = Document::from_org(acme(&lived.state));
     assert!(
         document.users.len() > 3
             && !document.permission_sets.is_empty()
@@ -102,7 +102,7 @@ fn people_and_bundles_are_in_it_and_what_lets_in_is_not() {
 #[test]
 fn what_a_document_leaves_out_stays_unless_it_is_to_go() {
     let mut world = World::acme();
-    let mut document = Document::of(acme(&world.state));
+    let mut document = Document::from_org(acme(&world.state));
     let north = document.stores.remove("north-1").expect("a store");
     assert!(document.changes(&world.state, acme(&world.state), false).expect("good").is_empty());
     let command = difference(&world.state, &document, true);
@@ -120,7 +120,7 @@ fn applying_is_judged_as_a_command_is() {
     let world = zoned();
     let refused = |change: &dyn Fn(&mut Document)| {
         let mut world = world.clone();
-        let mut document = Document::of(acme(&world.state));
+        let mut document = Document::from_org(acme(&world.state));
         change(&mut document);
         let command = difference(&world.state, &document, false);
         world.rejection_as(operator(), command).code
@@ -150,7 +150,7 @@ fn applying_is_judged_as_a_command_is() {
     );
     // The objects have changed since the difference was computed.
     let mut late = world.clone();
-    let mut document = Document::of(acme(&late.state));
+    let mut document = Document::from_org(acme(&late.state));
     document.stores.get_mut("north-1").expect("a store").name = id("First");
     let command = difference(&late.state, &document, false);
     late.ok(suspend(store_id("north-1")));
@@ -168,7 +168,7 @@ fn applying_is_judged_as_a_command_is() {
 #[track_caller]
 fn made_anew(lived: &State) -> World {
     let mut fresh = bare(lived);
-    let command = difference(&fresh.state, &Document::of(acme(lived)), true);
+    let command = difference(&fresh.state, &Document::from_org(acme(lived)), true);
     fresh.ok(command);
     assert_eq!(content(&fresh.state), content(lived));
     fresh
@@ -189,7 +189,7 @@ fn ac_18_an_endpoint_that_is_about_no_instance_stays_so_though_its_template_has_
             about("/v2/tiers/{id}", true),
         ],
     ));
-    let document = Document::of(acme(&world.state));
+    let document = Document::from_org(acme(&world.state));
     let said = |endpoint: &str| document.endpoints[endpoint].instance;
     assert_eq!(
         [said("GET /v2/points/{id}"), said("GET /v2/points"), said("GET /v2/tiers/{id}")],
@@ -211,7 +211,7 @@ fn switches_that_are_all_as_they_come_are_no_record_however_they_got_there() {
     let row = world.ok_row(edit(Field::To("desk@acme.example".into()), Some(true)));
     made_anew(&world.state);
     // By a file without these settings.
-    let mut document = Document::of(acme(&world.state));
+    let mut document = Document::from_org(acme(&world.state));
     document
         .org
         .iter_mut()
@@ -251,7 +251,7 @@ fn a_document_that_says_nothing_of_the_org_leaves_its_default_and_its_switches()
     });
     let before = content(&world.state);
     for prune in [false, true] {
-        let document = Document { org: None, ..Document::of(acme(&world.state)) };
+        let document = Document { org: None, ..Document::from_org(acme(&world.state)) };
         assert!(
             document
                 .changes(&world.state, acme(&world.state), prune)
@@ -272,12 +272,12 @@ fn a_document_that_says_nothing_of_the_org_leaves_its_default_and_its_switches()
 fn a_till_that_a_file_moves_can_move_back() {
     let mut world = people();
     world.ok(tills(&[("north-1", "t9")]));
-    let before = Document::of(acme(&world.state));
+    let before = Document::from_org(acme(&world.state));
     world.ok(move_till("north-1", "t9", "south-1"));
-    let moved = Document::of(acme(&world.state));
+    let moved = Document::from_org(acme(&world.state));
     for document in [&before, &moved, &before] {
         let command = difference(&world.state, document, true);
         world.ok(command);
-        assert_eq!(Document::of(acme(&world.state)), *document);
+        assert_eq!(Document::from_org(acme(&world.state)), *document);
     }
 }

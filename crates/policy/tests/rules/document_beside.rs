@@ -1,12 +1,12 @@
 //! Objects that aren't in a document: break-glass, keys and credentials. No file contains them, and applying a file doesn't
 //! lose them.
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::{ObjectId, StoreCode, Tick};
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
-use bailiwick_policy::view::Viewer;
 
 use crate::app::*;
 use crate::document::{acme, bare, content, difference};
@@ -67,14 +67,18 @@ fn an_undo_ends_break_glass_as_an_allocation_does() {
 #[test]
 fn a_document_has_what_lies_beneath_break_glass() {
     let world = burning();
-    let document = Document::of(acme(&world.state));
+    let document = Document::from_org(acme(&world.state));
     assert_eq!(
         (document.stores["north-1"].group.as_ref(), document.stores["north-1"].observe),
         (Some(&id("kiosk")), true)
     );
     assert_eq!(document.stores["south-1"].group, None);
     let ended = later(&world);
-    assert_eq!(Document::of(acme(&ended.state)), document, "while it runs and when it has ended");
+    assert_eq!(
+        Document::from_org(acme(&ended.state)),
+        document,
+        "while it runs and when it has ended"
+    );
     let mut fresh = bare(&world.state);
     let command = difference(&fresh.state, &document, true);
     fresh.ok(command);
@@ -86,7 +90,7 @@ fn a_document_of_before_break_glass_leaves_it_running_and_another_group_ends_it(
     let world = burning();
     let said = |change: &dyn Fn(&mut Document)| {
         let mut world = world.clone();
-        let mut document = Document::of(acme(&world.state));
+        let mut document = Document::from_org(acme(&world.state));
         change(&mut document);
         for _again in 0..2 {
             let Command::Apply { org, changes } = difference(&world.state, &document, true) else {
@@ -96,7 +100,7 @@ fn a_document_of_before_break_glass_leaves_it_running_and_another_group_ends_it(
                 world.ok(Command::Apply { org, changes });
             }
         }
-        assert_eq!(Document::of(acme(&world.state)), document);
+        assert_eq!(Document::from_org(acme(&world.state)), document);
         world
     };
     let left = said(&|_| {});
@@ -144,7 +148,7 @@ fn app_12_keys_of_applications_that_stay_let_in_after_a_file_and_those_of_others
         world.ok(register(application, None));
         world.ok(rotate(application, byte, None, None));
     }
-    let mut document = Document::of(acme(&world.state));
+    let mut document = Document::from_org(acme(&world.state));
     document.applications.remove("erp");
     document.applications.get_mut("crm").expect("an application").name = id("Renamed");
     // Without pruning, an application that the file lacks stays, and so does its key.
@@ -175,7 +179,7 @@ fn app_12_keys_of_applications_that_stay_let_in_after_a_file_and_those_of_others
 #[test]
 fn users_that_a_file_prunes_are_let_in_no_longer_and_whoever_applies_it_stays() {
     let mut world = people();
-    let mut document = Document::of(acme(&world.state));
+    let mut document = Document::from_org(acme(&world.state));
     document.users.remove("sid");
     let command = difference(&world.state, &document, true);
     assert!(lets_in(&world, "acme-sid"));
@@ -200,7 +204,7 @@ fn users_that_a_file_prunes_are_let_in_no_longer_and_whoever_applies_it_stays() 
 fn ag_37_a_store_that_a_file_prunes_together_with_a_user_comes_back_by_an_undo_without_them() {
     let mut world = people();
     world.ok(stores(&["north-9"]));
-    let mut document = Document::of(acme(&world.state));
+    let mut document = Document::from_org(acme(&world.state));
     document.stores.remove("north-9");
     document.users.remove("sid");
     document.applications.remove("erp");
@@ -287,7 +291,7 @@ fn ag_37_the_creation_of_a_place_that_somebody_is_assigned_at_is_not_undone() {
         assert_eq!((rejection.code, &*rejection.examples[0]), (code.into(), "user:sid"));
     }
     // A file can't remove such a place either, unless it also removes the assignment.
-    let mut document = Document::of(acme(&world.state));
+    let mut document = Document::from_org(acme(&world.state));
     document.zones.remove("West");
     let command = difference(&world.state, &document, true);
     assert_eq!(world.no(command), RejectionCode::ZoneInUse);

@@ -58,9 +58,9 @@ fn an_org_with_a_name_and_no_more_gets_a_new_name_and_nothing_else() {
         least_privilege_registration: Some(true),
         approval_required: None,
     });
-    let before = Document::of(acme(&world.state));
+    let before = Document::from_org(acme(&world.state));
     assert_eq!(apply(&mut world, json!({"org": {"name": "Harbour and Field"}})), ["org:acme"]);
-    let mut after = Document::of(acme(&world.state));
+    let mut after = Document::from_org(acme(&world.state));
     let renamed = after.org.as_mut().expect("the org");
     assert_eq!(renamed.name.replace(id("acme")), Some(id("Harbour and Field")));
     assert_eq!(after, before);
@@ -115,7 +115,7 @@ fn an_export_of_before_switches_nothing_back() {
         let kind = CredentialKind::User { org: id("acme"), user: id(user) };
         world.ok(credential(&format!("{user}-key"), kind, if user == "ann" { 81 } else { 82 }));
     }
-    let file = serde_json::to_value(Document::of(acme(&world.state))).expect("JSON");
+    let file = serde_json::to_value(Document::from_org(acme(&world.state))).expect("JSON");
     let org = || id("acme");
     for target in [
         ObjectId::Zone(org(), id("North")),
@@ -179,7 +179,7 @@ fn pruning_removes_what_a_section_lacks_and_no_section_that_a_file_lacks() {
         let changes = read_pruning(&world, &file, true).expect("a good file");
         changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect()
     };
-    let export = serde_json::to_value(Document::of(acme(&world.state))).expect("JSON");
+    let export = serde_json::to_value(Document::from_org(acme(&world.state))).expect("JSON");
     assert_eq!(changed(export.clone()), [""; 0]);
     for section in export.as_object().expect("sections").keys() {
         let mut cut = export.clone();
@@ -326,7 +326,7 @@ fn ag_16_a_group_may_be_called_by_its_name_as_in_a_command() {
     assert_eq!(org.applications.get("desk").expect("an application").group, Some(id("kiosk")));
     assert_eq!(
         world.check("till:north-1/t1 GET /v2/customers"),
-        bailiwick_policy::decision::Reason::PermitGroup
+        bailiwick_policy::decide::request::Reason::PermitGroup
     );
 }
 
@@ -479,7 +479,7 @@ fn ac_22_a_control_keeps_its_places_unless_a_file_names_others() {
     // An export of a control that holds everywhere brings that back.
     apply(&mut world, controls(json!({"id": "orders", "at": ["org"]})));
     assert_eq!(held(&world), (Vec::new(), None));
-    let exported = serde_json::to_value(Document::of(acme(&world.state))).expect("JSON");
+    let exported = serde_json::to_value(Document::from_org(acme(&world.state))).expect("JSON");
     assert_eq!(
         exported["user-groups"]["pickers"]["controls"],
         json!([{"id": "orders", "at": ["org"]}])

@@ -1,7 +1,7 @@
 //! Permission sets of user groups: what members inherit, and what makes the sets valid.
 
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
-use bailiwick_policy::decision::{Reason, Subject};
+use bailiwick_policy::decide::request::{Reason, Subject};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::limits::GROUP_SETS_MAX;

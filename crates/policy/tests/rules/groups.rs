@@ -3,7 +3,7 @@
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::catalogue::VENDOR;
 use bailiwick_policy::command::{Command, GroupRef};
-use bailiwick_policy::decision::{Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::request::{Reason, Request, Subject, Verdict};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::GroupKind;
@@ -516,7 +516,7 @@ fn a_remedy_takes_nothing_away_if_a_group_grants_as_much_and_goes_on_observing()
 
 #[test]
 fn what_can_judges_a_wildcard_endpoint_by_its_own_resource() {
-    use bailiwick_policy::{index::Index, whatcan::what_can};
+    use bailiwick_policy::{index::Index, report::what_can::what_can};
 
     for (granted, expected) in [("Customer", "GET /files/{id}"), ("Points", "GET /files/{rest+}")] {
         let mut world = World::acme();

@@ -7,10 +7,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use bailiwick_policy::authority::rights::{AdminModule, AdminRights};
 use bailiwick_policy::codec;
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decision::{Ask, Context, Request, Subject, Verdict};
+use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
@@ -18,7 +19,6 @@ use bailiwick_policy::outcome::{AuditRow, Outcome};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::plan::RULES;
-use bailiwick_policy::powers::{AdminModule, AdminRights};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::temporary_places::settled;
@@ -223,11 +223,11 @@ const STORE_PLACES: [&str; 4] =
 const QUESTIONS: usize = SCOPES.len() + PERMISSIONS.len() + CALLS.len();
 
 /// Whether somebody administers anything at a store.
-fn administers(powers: &AdminRights<'_>, place: &Place) -> bool {
-    powers.is_admin() && powers.reaches(place)
+fn administers(rights: &AdminRights<'_>, place: &Place) -> bool {
+    rights.is_admin() && rights.reaches(place)
         || AdminModule::ALL
             .iter()
-            .any(|sub| Action::ALL.iter().any(|action| powers.holds(*sub, *action, place)))
+            .any(|sub| Action::ALL.iter().any(|action| rights.holds(*sub, *action, place)))
 }
 
 /// The zones and concepts that stores, zones and concepts are moved to.
@@ -264,8 +264,8 @@ fn with_stores_open(state: &State) -> State {
 pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> Option<String> {
     let moments = moments(before, after);
     let (had, has) = (access(before, &moments, changes), access(after, &moments, changes));
-    let powers = AdminRights::of(before, "acme", actor)?;
-    let of_actor = Delta { before: None, after: Some(Stored::User(powers.user.clone().into())) };
+    let rights = AdminRights::for_user(before, "acme", actor)?;
+    let of_actor = Delta { before: None, after: Some(Stored::User(rights.user.clone().into())) };
     let own = access(&with_stores_open(before), &moments, &[of_actor]);
     let own = |moment: u64, at: usize| {
         own.get(&(format!("user:{actor}"), moment)).is_some_and(|answers| answers[at])
@@ -275,10 +275,10 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
         matches!(change.after, Some(Stored::Store(_) | Stored::Zone(_) | Stored::Concept(_)))
     };
     let moves = changes.iter().any(is_place)
-        && entered(changes).iter().all(|place| administers(&powers, place));
+        && entered(changes).iter().all(|place| administers(&rights, place));
     let owns = |subject: &str| {
-        AdminRights::of(before, "acme", subject.trim_start_matches("user:"))
-            .is_some_and(|powers| powers.is_owner())
+        AdminRights::for_user(before, "acme", subject.trim_start_matches("user:"))
+            .is_some_and(|rights| rights.is_owner())
     };
     // An owner holds everything, whatever becomes of an endpoint.
     for ((subject, moment), now) in has.iter().filter(|((subject, _), _)| !owns(subject)) {
@@ -291,14 +291,14 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
             // An application may act by privileges and access groups, which users don't hold in that form.
             let by_other_means = subject.starts_with("application:") && question >= SCOPES.len();
             let given =
-                own(*moment, at) || by_other_means || (moves && administers(&powers, &place));
+                own(*moment, at) || by_other_means || (moves && administers(&rights, &place));
             // A call that is open to everybody is permitted without regard to the place, even if its store was removed.
             // Nobody gains anything at such a place.
             let is_there = place.is_known(&after.orgs["acme"]);
             if now[at] && !old[at] && !given && is_there {
                 return Some(format!("{} gains what `{actor}` doesn't hold", what()));
             }
-            if old[at] && !now[at] && !administers(&powers, &place) {
+            if old[at] && !now[at] && !administers(&rights, &place) {
                 return Some(format!("{} loses it by `{actor}`, who has no right there", what()));
             }
         }
@@ -307,7 +307,7 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
 }
 
 pub fn some<'a>(dice: &mut Dice, all: &[&'a str]) -> &'a str {
-    dice.of(all).copied().unwrap_or_default()
+    dice.choose(all).copied().unwrap_or_default()
 }
 
 fn bounds(dice: &mut Dice, now: u64) -> Bounds {
@@ -405,8 +405,8 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
             ];
             let concept = [Field::Keep, Field::Clear, Field::To(id("Outlet"))];
             let row = StoreRow {
-                zone: dice.of(&zone).cloned().unwrap_or_default(),
-                concept: dice.of(&concept).cloned().unwrap_or_default(),
+                zone: dice.choose(&zone).cloned().unwrap_or_default(),
+                concept: dice.choose(&concept).cloned().unwrap_or_default(),
                 ..StoreRow::new(id(some(dice, &STORES)))
             };
             put_stores(PutMode::Edit, vec![row])
@@ -416,7 +416,7 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
             some(dice, &["North", "South", ""]),
         )]),
         12 => {
-            let (method, path) = dice.of(&ENDPOINTS).copied().unwrap_or_default();
+            let (method, path) = dice.choose(&ENDPOINTS).copied().unwrap_or_default();
             let scopes = (0..dice.below(3)).map(|_| scope(dice)).collect();
             let row = EndpointRow {
                 open: dice.one_in(4).then(|| dice.one_in(2)),
@@ -432,7 +432,7 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
             put_endpoints(PutMode::Import, vec![row])
         }
         13 => {
-            let (method, path) = dice.of(&ENDPOINTS).copied().unwrap_or_default();
+            let (method, path) = dice.choose(&ENDPOINTS).copied().unwrap_or_default();
             remove(ObjectId::Endpoint(
                 org(),
                 id(&format!("{method} {}", path.replace("{id}", "{}"))),
@@ -528,7 +528,7 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
         }
         let Some(row) = executed.row else { continue };
         let is_owner =
-            AdminRights::of(&before, "acme", actor).is_none_or(|powers| powers.is_owner());
+            AdminRights::for_user(&before, "acme", actor).is_none_or(|rights| rights.is_owner());
         if !is_owner
             && !matches!(row.changes.as_slice(), [Delta { after: Some(Stored::Proposal(_)), .. }])
         {
@@ -599,7 +599,9 @@ fn um_4_delayed_approvals_change_only_what_was_proposed() {
             };
             approved += 1;
             merged += usize::from(warnings.iter().any(|text| text.contains("proposed difference")));
-            if AdminRights::of(&before, "acme", actor).is_some_and(|rights| !rights.is_owner()) {
+            if AdminRights::for_user(&before, "acme", actor)
+                .is_some_and(|rights| !rights.is_owner())
+            {
                 let fault = fault(&before, &world.state, actor, &row.changes);
                 assert_eq!(fault, None, "seed {seed}, step {step}");
             }

@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::command::{Command, PutMode};
-use bailiwick_policy::decision::{Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::{Impact, impact};
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 use proptest::prelude::*;
@@ -40,7 +40,7 @@ fn brute_force(before: &State, after: &State) -> Flips {
             let (mut gained, mut lost) = (0, 0);
             for (endpoints, (method, path)) in &calls {
                 let may = |state| {
-                    reference::decide(state, &Request::call(org.as_str(), subject, method, path))
+                    evaluate::decide(state, &Request::call(org.as_str(), subject, method, path))
                         .verdict()
                         == Verdict::Permit
                 };
@@ -137,7 +137,7 @@ proptest! {
         for step in &steps {
             play(&mut world, step);
         }
-        let lawful: Vec<Command> = batch
+        let valid: Vec<Command> = batch
             .iter()
             .scan(world.clone(), |world, step| {
                 let executed = world.try_as(operator(), step.command.clone());
@@ -145,7 +145,7 @@ proptest! {
             })
             .flatten()
             .collect();
-        let previewed = preview(&world.state, &operator(), &lawful, Tick(world.now + 60_000), true);
+        let previewed = preview(&world.state, &operator(), &valid, Tick(world.now + 60_000), true);
         prop_assert_eq!(&previewed.rejected, &None);
         let mut after = world.state.clone();
         for change in &previewed.changes {

@@ -213,7 +213,8 @@ fn a_file_sets_and_clears_options() {
 fn an_export_gives_another_cluster_the_same_options() {
     let mut source = upgraded();
     source.ok(put_with(issuer("login"), client("cli")));
-    let exported = serde_json::to_value(Document::of(source.acme_state())).expect("a document");
+    let exported =
+        serde_json::to_value(Document::from_org(source.acme_state())).expect("a document");
     let mut target = world();
     apply(&mut target, &exported["org"], false);
     for name in ["old", "login"] {

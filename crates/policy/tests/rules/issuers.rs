@@ -2,7 +2,7 @@
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command};
-use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject};
+use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject};
 use bailiwick_policy::document::{Document, PolicyFile};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::{ObjectId, Tick};
@@ -11,8 +11,8 @@ use bailiwick_policy::issuer::*;
 use bailiwick_policy::lint::{applications, issuers as lint};
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::whatcan::what_can;
-use bailiwick_policy::whocan::{PageOf, SubjectKind, SubjectlessRequest, who_can};
+use bailiwick_policy::report::what_can::what_can;
+use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest, who_can};
 use serde_json::json;
 
 use crate::app::{register, rotate, set_platform};
@@ -273,7 +273,8 @@ fn nodes_call_only_hosts_that_an_operator_has_allowed() {
 fn a_policy_file_has_the_issuers() {
     let mut world = World::acme();
     world.ok(put(issuer("login")));
-    let document = serde_json::to_value(Document::of(acme(&world.state))).expect("a document");
+    let document =
+        serde_json::to_value(Document::from_org(acme(&world.state))).expect("a document");
     assert_eq!(document["org"]["issuers"][0]["subject"], json!({"user": "email"}));
     let said = |issuers: serde_json::Value| -> PolicyFile {
         serde_json::from_value(json!({"org": {"issuers": issuers}})).expect("a file")

@@ -123,7 +123,7 @@ fn a_policy_file_replaces_the_labels_that_it_has_and_keeps_the_others() {
     let labels = ["north-1", "north-2", "south-1", "new"].map(|store| labels_of(&world, store));
     assert_eq!(labels, ["zip=02134", "old=1", "", "a=b"]);
     let org = world.acme_state();
-    let unchanged = Document::of(org).changes(&world.state, org, true).unwrap();
+    let unchanged = Document::from_org(org).changes(&world.state, org, true).unwrap();
     assert!(unchanged.iter().all(|change| change.attachment_key().is_none()));
 }
 

@@ -2,11 +2,11 @@
 
 use bailiwick_policy::access::{Class, Narrow};
 use bailiwick_policy::command::{AllocationRow, Command};
-use bailiwick_policy::decision::{Decision, Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::index::{Index, decide};
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::reference;
 
 use crate::world::*;
 
@@ -24,7 +24,7 @@ fn decided(world: &World, line: &str) -> Decision {
     let words: Vec<&str> = line.split(' ').collect();
     let subject = Subject::parse(words[0]).expect("a subject");
     let request = Request::call("acme", subject, words[1], words[2]);
-    let decision = reference::decide(&world.state, &request);
+    let decision = evaluate::decide(&world.state, &request);
     assert_eq!(decide(&Index::build(&world.state), &request), decision, "{line}");
     decision
 }

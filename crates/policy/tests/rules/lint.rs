@@ -2,7 +2,7 @@
 
 use bailiwick_policy::access::{Class, Level, Narrow};
 use bailiwick_policy::command::PutMode;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::lint::{CatalogueRow, org, repeats_in, rows};
 use bailiwick_policy::stored::Stored;

@@ -1,4 +1,4 @@
-//! Tests of administration: the rules by name, by way of `execute`, and the laws that hold for every sequence of
+//! Tests of administration: the rules by name, by way of `execute`, and the invariants that hold for every sequence of
 //! commands.
 
 #![expect(
@@ -38,10 +38,10 @@ mod group_sets_delegation;
 mod groups;
 mod histories;
 mod impact;
+mod invariants;
 mod issuer_options;
 mod issuers;
 mod labels;
-mod laws;
 mod life;
 mod lint;
 mod maker;

@@ -1,5 +1,6 @@
 //! Proposals, which need the approval of a second person: what must wait, who may approve it, and how a proposal ends.
 
+use bailiwick_policy::authority::visibility::{reduced, visible};
 use bailiwick_policy::command::*;
 use bailiwick_policy::execute::Executed;
 use bailiwick_policy::ids::*;
@@ -8,9 +9,8 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::{is_undoable, plan};
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::query::{Anchor, Item, List, ListQuery, list};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::view::{reduced, visible};
 use proptest::prelude::*;
 
 use crate::people::*;
@@ -259,9 +259,9 @@ fn who_is_no_owner_keeps_nobody_from_proposing() {
 #[test]
 fn a_denial_is_explained_with_what_would_help_once_it_is_approved() {
     let world = checked();
-    let request = bailiwick_policy::decision::Request::call(
+    let request = bailiwick_policy::decide::request::Request::call(
         "acme",
-        bailiwick_policy::decision::Subject::Till("north-1/t1"),
+        bailiwick_policy::decide::request::Subject::Till("north-1/t1"),
         "GET",
         "/v2/webhooks",
     );
@@ -574,7 +574,7 @@ fn no_hash_of_a_secret_is_shown_and_the_secret_works_once_approved() {
     let mut world = checked();
     let kind = CredentialKind::User { org: id("acme"), user: id("sam") };
     let proposal = world.proposed("acme-ann", credential("sam-desk", kind, 66));
-    let item = bailiwick_policy::query::item(
+    let item = bailiwick_policy::report::list::item(
         &world.state,
         &world.viewer("acme-bob"),
         &ObjectId::Proposal(id("acme"), proposal),

@@ -1,16 +1,16 @@
-//! Compares a million decisions in one run. Random histories have lawful and unlawful commands, and after each step
+//! Compares a million decisions in one run. Random histories have valid and invalid commands, and after each step
 //! every possible question is asked. `DECISIONS` sets another number and `SEED` another history; both are printed.
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::decision::{Decision, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Decision, Request, Subject, Verdict};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::{Index, decide};
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::path::example;
 use bailiwick_policy::preview::preview;
-use bailiwick_policy::reference;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
 use proptest::strategy::{Strategy, ValueTree};
@@ -104,7 +104,7 @@ fn a_million_decisions_agree() {
             for (number, question) in questions([&before.state, &world.state]).iter().enumerate() {
                 let request = request(question);
                 let decided = |state: &State, index: &Index| -> Decision {
-                    let decision = reference::decide(state, &request);
+                    let decision = evaluate::decide(state, &request);
                     assert_eq!(
                         decide(index, &request),
                         decision,

@@ -259,7 +259,7 @@ fn ag_9_what_has_a_name_of_old_goes_on_working_until_it_is_renamed() {
     assert_eq!(
         world.no(rename_group("kiosk", "KIOSK")),
         RejectionCode::NameTaken,
-        "a new name is judged anew"
+        "a new name is judged again"
     );
     let renamed = world.ok_row(rename_group("kiosk-2", "Kiosk north"));
     assert_eq!(world.group("Kiosk\u{200b}").id.as_str(), "kiosk", "the one that is left");

@@ -1,14 +1,14 @@
 //! What an admin sees of the audit log and of denials, and who is listed at crossing places.
 
+use bailiwick_policy::authority::visibility::visible_part;
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::{Ask, Context};
+use bailiwick_policy::decide::request::{Ask, Context};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::history::{audit_part, sees_denial};
 use bailiwick_policy::report::holders::holders;
+use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest};
 use bailiwick_policy::stored::Delta;
-use bailiwick_policy::view::visible_part;
-use bailiwick_policy::whocan::{PageOf, SubjectlessRequest};
 
 use crate::people::*;
 use crate::world::*;

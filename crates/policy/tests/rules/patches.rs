@@ -9,10 +9,10 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Change, RejectionCode};
 use bailiwick_policy::place::Bounds;
 
+use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::preview::{effective_command, preview};
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::visible;
 
 use crate::issuers::issuer;
 use crate::maker::{approve, propose, two_owners};

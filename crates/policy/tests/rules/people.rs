@@ -5,12 +5,12 @@
 use std::sync::Arc;
 
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::{Ask, Context, Decision, Request, Subject};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Ask, Context, Decision, Request, Subject};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::reference;
 use bailiwick_policy::stored::Stored;
 
 use crate::world::*;
@@ -126,7 +126,7 @@ pub fn may(world: &World, user: &str, permission: &str, place: &str) -> Decision
         ask: Ask::Module { module, action },
         context,
     };
-    reference::decide(&world.state, &request)
+    evaluate::decide(&world.state, &request)
 }
 
 /// Acme in two zones, with stores north-1 and north-2 in the North and south-1 in the South.

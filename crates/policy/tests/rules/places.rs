@@ -2,7 +2,7 @@
 
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb, ZoneRow};
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_policy::outcome::RejectionCode;

@@ -3,7 +3,7 @@
 
 use bailiwick_policy::access::{Class, Narrow};
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::stored::Stored;
@@ -93,9 +93,12 @@ fn um_10_what_the_catalogue_drops_stays_inert_until_it_is_edited() {
         Reason::PermitEndpointPrivilege
     );
     // It is still visible in whoami.
-    let told =
-        whoami(&world.state, &id("acme"), bailiwick_policy::decision::Subject::Application("crm"))
-            .expect("crm");
+    let told = whoami(
+        &world.state,
+        &id("acme"),
+        bailiwick_policy::decide::request::Subject::Application("crm"),
+    )
+    .expect("crm");
     let rights: Vec<(&str, bool)> =
         told.roles[0].rights.iter().map(|right| (right.right.as_str(), right.in_force)).collect();
     assert_eq!(rights, [("endpoint.ccadmin.getSite", true), ("endpoint.ccadmin.getSites", false)]);

@@ -265,7 +265,7 @@ fn play(wishes: &[Wish], first: usize) -> Result<(u64, u64), TestCaseError> {
             Wish::Undoes(which) if !rows.is_empty() => undo(&rows[which % rows.len()]),
             Wish::Applies(which, prune) => difference(
                 &world.state,
-                &Document::of(&states[which % states.len()].orgs["acme"]),
+                &Document::from_org(&states[which % states.len()].orgs["acme"]),
                 *prune,
             ),
             Wish::Waits(ms) => {

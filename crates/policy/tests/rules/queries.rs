@@ -1,16 +1,18 @@
 //! Lists: each window is a part of the complete list, and nobody sees what they may not.
 
 use bailiwick_policy::access::{Class, Level};
+use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::credential::Principal;
-use bailiwick_policy::decision::Subject;
+use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::name::{fold, search_form};
 use bailiwick_policy::object::*;
 use bailiwick_policy::platform::StandardSet;
-use bailiwick_policy::query::{Anchor, GroupFilter, Item, List, ListQuery, Window, item, list};
+use bailiwick_policy::report::list::{
+    Anchor, GroupFilter, Item, List, ListQuery, Window, item, list,
+};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::view::{Viewer, visible};
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;

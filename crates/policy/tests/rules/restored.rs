@@ -1,9 +1,9 @@
 //! A cluster that was restored from a backup.
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::view::Viewer;
 
 use crate::world::*;
 

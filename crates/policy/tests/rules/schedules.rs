@@ -1,5 +1,6 @@
 //! Scheduled changes.
 
+use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::codec;
 use bailiwick_policy::command::*;
 use bailiwick_policy::execute::Executed;
@@ -18,7 +19,6 @@ use bailiwick_policy::schedule::{
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, RecordId};
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::visible;
 
 use crate::attachments::{compound, world};
 use crate::maker::{approval, approve, propose};

@@ -1,7 +1,7 @@
 //! Selectors of stores: their syntax, their errors, and the lists that they narrow.
 
 use bailiwick_policy::command::{PutMode, StoreRow};
-use bailiwick_policy::query::{Anchor, Item, List, ListQuery, list, try_list};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list, try_list};
 use bailiwick_policy::report::matrix::{MatrixQuery, Span, Viewpoint, matrix};
 use bailiwick_policy::selector::{Selector, select_stores};
 

@@ -1,4 +1,4 @@
-//! Random commands on a small cluster, lawful and unlawful. Codes come from short lists, so that commands often concern
+//! Random commands on a small cluster, valid and invalid. Codes come from short lists, so that commands often concern
 //! the same objects.
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels, Narrow};
@@ -129,7 +129,7 @@ fn store_rows() -> impl Strategy<Value = Vec<StoreRow>> {
             latitude_e7,
             ..StoreRow::new(code)
         });
-    // Rows with few fields are lawful more often.
+    // Rows with few fields are valid more often.
     let bare =
         (parsed(&STORES), name()).prop_map(|(code, name)| StoreRow { name, ..StoreRow::new(code) });
     vec(prop_oneof![bare, row], 0..4)

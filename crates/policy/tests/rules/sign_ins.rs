@@ -1,5 +1,6 @@
 //! Sign-ins through an identity provider.
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::issuer::{Issuer, IssuerOptionsEdit, SignIn};
@@ -10,7 +11,6 @@ use bailiwick_policy::outcome::{NewerCode, RejectionCode};
 use bailiwick_policy::sign_in::{SignInCommand, VerifiedToken};
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::Viewer;
 
 use crate::attachments::compound;
 use crate::issuers::issuer;

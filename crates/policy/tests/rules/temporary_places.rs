@@ -1,7 +1,7 @@
 //! Assignments that widen a user's own places while they last.
 
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::TICK_EXPIRIES_MAX;
@@ -291,14 +291,14 @@ fn um_31_a_user_keeps_a_permanent_place() {
 fn um_31_a_policy_file_neither_lists_nor_changes_temporary_places() {
     let mut world = world();
     world.ok(promotion(hours(1, 2)));
-    let exported = Document::of(world.acme_state());
+    let exported = Document::from_org(world.acme_state());
     let mut listing = exported.clone();
     listing.users.get_mut("sid").unwrap().places.extend(places(&[NORTH_1]));
     for hour in 0..=2 {
         if hour > 0 {
             advance(&mut world, hour);
         }
-        assert!(Document::of(world.acme_state()) == exported, "hour {hour}");
+        assert!(Document::from_org(world.acme_state()) == exported, "hour {hour}");
         assert_eq!(exported.changes(&world.state, world.acme_state(), true).unwrap(), []);
 
         let mut applied = world.clone();

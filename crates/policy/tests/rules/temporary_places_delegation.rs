@@ -1,11 +1,11 @@
 //! Temporary places are no way around the delegation rules (UM-32).
 
+use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::outcome::Code;
 use bailiwick_policy::outcome::RejectionCode::*;
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::powers::AdminRights;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::temporary_places::{attachment_id, settled};
@@ -134,7 +134,9 @@ fn um_32_no_history_with_temporary_places_gives_more_than_its_actor_may() {
             let executed = world.try_as(by(&format!("acme-{actor}")), command);
             assert_settled(&world.state);
             let Some(row) = executed.row else { continue };
-            if AdminRights::of(&before, "acme", actor).is_some_and(|rights| !rights.is_owner()) {
+            if AdminRights::for_user(&before, "acme", actor)
+                .is_some_and(|rights| !rights.is_owner())
+            {
                 judged += 1;
                 widened += usize::from(row.changes.iter().any(|it| it.attachment_key().is_some()));
                 let fault = fault(&before, &world.state, actor, &row.changes);

@@ -1,7 +1,7 @@
 //! Replicated time: which changes a tick causes, and at which revision; and break-glass, which ends by itself.
 
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::execute::Executed;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::TICK_EXPIRIES_MAX;
@@ -146,15 +146,15 @@ fn edit_bob(world: &mut World, change: impl FnOnce(&mut UserMore)) {
     world.state.put(&Stored::User(std::sync::Arc::new(bob.with_more(more))));
 }
 
-fn asks_for(world: &World, ask: bailiwick_policy::decision::Ask<'_>) -> Reason {
-    use bailiwick_policy::decision::{Context, Request, Subject};
+fn asks_for(world: &World, ask: bailiwick_policy::decide::request::Ask<'_>) -> Reason {
+    use bailiwick_policy::decide::request::{Context, Request, Subject};
     let request = Request {
         org: "acme",
         subject: Subject::User("bob"),
         ask,
         context: Context { place: Some("org"), ..Context::default() },
     };
-    bailiwick_policy::reference::decide(&world.state, &request).reason
+    bailiwick_policy::decide::evaluate::decide(&world.state, &request).reason
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn permission_sets_flip_at_the_ticks_revision() {
     edit_bob(&mut world, |more| {
         more.sets = vec![SetGrant { set: id("engage-explore"), places: vec![Place::Org], bounds }]
     });
-    let module = bailiwick_policy::decision::Ask::Module {
+    let module = bailiwick_policy::decide::request::Ask::Module {
         module: "Campaign/Workflow",
         action: bailiwick_policy::permission::Action::View,
     };
@@ -173,7 +173,7 @@ fn permission_sets_flip_at_the_ticks_revision() {
 
 #[test]
 fn memberships_and_controls_of_groups_flip_at_the_ticks_revision() {
-    let scope = bailiwick_policy::decision::Ask::Scope { scope: "brand.brand_read" };
+    let scope = bailiwick_policy::decide::request::Ask::Scope { scope: "brand.brand_read" };
     let group = |control: Bounds| {
         Stored::UserGroup(std::sync::Arc::new(UserGroup {
             org: id("acme"),
@@ -215,19 +215,20 @@ fn app_19_a_key_expires_at_the_ticks_revision() {
     tick(&mut world, end + 1);
     assert_eq!(asks(&world), Reason::KeyExpired);
     assert!(
-        bailiwick_policy::view::Viewer::of_credential(&world.state, &id("key-60")).is_none(),
+        bailiwick_policy::authority::visibility::Viewer::of_credential(&world.state, &id("key-60"))
+            .is_none(),
         "nor does it let in"
     );
-    let call = bailiwick_policy::decision::Request::call(
+    let call = bailiwick_policy::decide::request::Request::call(
         "acme",
-        bailiwick_policy::decision::Subject::Application("crm"),
+        bailiwick_policy::decide::request::Subject::Application("crm"),
         "GET",
         "/ccadmin/v1/orders",
     );
-    let context = bailiwick_policy::decision::Context { by_token: true, ..call.context };
-    let by_token = bailiwick_policy::reference::decide(
+    let context = bailiwick_policy::decide::request::Context { by_token: true, ..call.context };
+    let by_token = bailiwick_policy::decide::evaluate::decide(
         &world.state,
-        &bailiwick_policy::decision::Request { context, ..call },
+        &bailiwick_policy::decide::request::Request { context, ..call },
     );
     assert_eq!(
         by_token.reason,

@@ -1,13 +1,13 @@
 //! Trees of zones and concepts: removals, moves, and how they close a store (AG-25, AG-37).
 
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
-use bailiwick_policy::decision::{Reason, Request, Subject};
+use bailiwick_policy::decide::request::{Reason, Request, Subject};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::query::{Anchor, Item, List, ListQuery, list};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
 
 use crate::people::{create_set, give, put_users, user_row, zone_id as zone};
 use crate::world::*;

@@ -1,13 +1,13 @@
 //! Users and permission sets, rule by rule (UM-1, UM-5 to UM-18, UM-22 to UM-24).
 
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, PlaceLevel};
 use bailiwick_policy::platform::{Platform, StandardSet};
-use bailiwick_policy::query::{Anchor, Item, List, ListQuery, list};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
 use bailiwick_policy::stored::Stored;
 
 use crate::people::*;
@@ -965,8 +965,9 @@ fn um_23_people_learn_of_every_credential_that_signs_in_as_them() {
     let mut world = people();
     world.ok_as(by("acme-adm"), invite("sid", "code", 70, 60_000));
     world.ok_as(by("code"), redeem("anothers", 71));
-    let held = whoami(&world.state, &id("acme"), bailiwick_policy::decision::Subject::User("sid"))
-        .expect("a user");
+    let held =
+        whoami(&world.state, &id("acme"), bailiwick_policy::decide::request::Subject::User("sid"))
+            .expect("a user");
     let Who::User { credentials, .. } = held.who else { unreachable!("{:?}", held.who) };
     assert_eq!(credentials, [id::<CredentialId>("acme-sid"), id("anothers")]);
     world.ok_as(by("acme-sid"), revoke("anothers"));

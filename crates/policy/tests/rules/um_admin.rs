@@ -1,13 +1,13 @@
 //! Admins, delegation, and what people can't do to themselves (UM-3, UM-4).
 
+use bailiwick_policy::authority::rights::{AdminModule, AdminRights};
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Code, RejectionCode};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::powers::{AdminModule, AdminRights};
 use bailiwick_policy::stored::{Delta, Stored};
 
 use crate::people::*;
@@ -491,7 +491,7 @@ fn powers_agree_with_decisions() {
     texts.extend(org.zones.keys().map(|zone| format!("zone:{zone}")));
     texts.extend(org.stores.keys().map(|store| format!("store:{store}")));
     for user in ["ann", "adm", "nor", "sam", "sid", "cus"] {
-        let powers = AdminRights::of(&world.state, "acme", user).expect("they are there");
+        let rights = AdminRights::for_user(&world.state, "acme", user).expect("they are there");
         for (sub, action) in AdminModule::ALL
             .iter()
             .flat_map(|sub| Action::ALL.iter().map(move |action| (*sub, *action)))
@@ -499,9 +499,10 @@ fn powers_agree_with_decisions() {
             for text in &texts {
                 let place: Place = text.parse().expect("a place");
                 let decided = may(&world, user, &format!("{}:{action}", sub.module()), text);
-                let permitted = decided.verdict() == bailiwick_policy::decision::Verdict::Permit;
+                let permitted =
+                    decided.verdict() == bailiwick_policy::decide::request::Verdict::Permit;
                 assert_eq!(
-                    powers.holds(sub, action, &place),
+                    rights.holds(sub, action, &place),
                     permitted,
                     "{user} {sub:?} {action} {text}"
                 );

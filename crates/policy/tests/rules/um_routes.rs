@@ -3,13 +3,13 @@
 
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::{Ask, Context, Reason, Request, Subject};
+use bailiwick_policy::decide::request::{Ask, Context, Reason, Request, Subject};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Code, RejectionCode};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::{codec, reference};
+use bailiwick_policy::{codec, decide::evaluate};
 
 use crate::app::break_glass;
 use crate::people::*;
@@ -45,7 +45,7 @@ fn no(world: &mut World, actor: &str, command: Command) -> Code {
 
 fn scope(world: &World, user: &str, scope: &str, place: &str) -> Reason {
     let context = Context { place: Some(place), ..Context::default() };
-    reference::decide(
+    evaluate::decide(
         &world.state,
         &Request { org: "acme", subject: Subject::User(user), ask: Ask::Scope { scope }, context },
     )

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use bailiwick_policy::authority::visibility::{Viewer, reduced, visible, visible_part};
 use bailiwick_policy::command::*;
 use bailiwick_policy::credential::Principal;
-use bailiwick_policy::decision::Subject;
+use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::query::{Anchor, Item, List, ListQuery, Window, item, list};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, Window, item, list};
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::view::{Viewer, reduced, visible, visible_part};
 use proptest::prelude::*;
 
 use crate::app::set_platform;
@@ -360,7 +360,7 @@ fn the_audit_is_seen_by_owners_and_where_it_is_held() {
     assert_eq!(CredentialKind::Operator.org(), None);
 }
 
-/// The hosts tell whose tokens other orgs believe.
+/// The hosts tell whose tokens other orgs trust.
 #[test]
 fn only_operators_see_the_hosts_of_identity_providers() {
     let mut world = people();

@@ -2,7 +2,7 @@
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, Command};
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{CredentialKind, Group, Store};
@@ -114,7 +114,7 @@ fn ag_9_a_name_that_another_has_by_now_is_neither_given_back_nor_taken_by_a_file
     assert!(rejection.message.contains("`second` already has the name"), "{rejection}");
     // The same by a file that leaves the other group as it is. It is accepted if the other group is renamed in the same
     // file.
-    let mut document = Document::of(world.acme_state());
+    let mut document = Document::from_org(world.acme_state());
     document.access_groups.get_mut("first").expect("a group").name = id("other");
     let file = |world: &World, document: &Document| {
         let changes =
@@ -133,12 +133,12 @@ fn ag_9_a_name_that_another_has_by_now_is_neither_given_back_nor_taken_by_a_file
     // The same for applications, whose ids don't derive from their names.
     for (application, name) in [("a1", "One"), ("a2", "Two")] {
         world.ok(crate::app::register(application, None));
-        let mut document = Document::of(world.acme_state());
+        let mut document = Document::from_org(world.acme_state());
         document.applications.get_mut(application).expect("an application").name = id(name);
         let command = file(&world, &document);
         world.ok(command);
     }
-    let mut document = Document::of(world.acme_state());
+    let mut document = Document::from_org(world.acme_state());
     document.applications.get_mut("a2").expect("an application").name = id("ONE");
     let command = file(&world, &document);
     assert_eq!(world.no(command), RejectionCode::NameTaken);

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels};
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::*;
-use bailiwick_policy::decision::{Reason, Request, Subject};
+use bailiwick_policy::decide::request::{Reason, Request, Subject};
 use bailiwick_policy::execute::{Executed, execute};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::mutation::Mutation;
@@ -12,8 +13,7 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Code, Outcome, Rejection};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::view::Viewer;
-use bailiwick_policy::{codec, reference};
+use bailiwick_policy::{codec, decide::evaluate};
 
 /// A moment in 2025, in milliseconds since 1970.
 pub const START: u64 = 1_750_000_000_000;
@@ -245,7 +245,7 @@ pub fn check_in(state: &State, org: &str, line: &str) -> Reason {
         unreachable!("`{line}` is not SUBJECT METHOD PATH")
     };
     let subject = Subject::parse(subject).expect("a subject");
-    reference::decide(state, &Request::call(org, subject, method, path)).reason
+    evaluate::decide(state, &Request::call(org, subject, method, path)).reason
 }
 
 pub fn init() -> Command {

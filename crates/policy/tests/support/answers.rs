@@ -3,7 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_policy::decision::{
+use bailiwick_policy::authority::rights::AdminRights;
+use bailiwick_policy::decide::evaluate::people::places;
+use bailiwick_policy::decide::evaluate::{MatchedEndpoint, decide};
+use bailiwick_policy::decide::request::{
     Ask, Context, EntityAction, Obligations, Request, Subject, Verdict,
 };
 use bailiwick_policy::entitlements::{Entitlement, What};
@@ -13,9 +16,6 @@ use bailiwick_policy::path::{Part, canonical_segments, example};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::platform::ScopeLevel;
-use bailiwick_policy::powers::AdminRights;
-use bailiwick_policy::reference::people::places;
-use bailiwick_policy::reference::{MatchedEndpoint, decide};
 use bailiwick_policy::scopes::generated;
 use bailiwick_policy::state::{OrgState, State};
 use proptest::prelude::*;
@@ -318,7 +318,7 @@ impl<'a> Answers<'a> {
     fn managed(&self, state: &State, subject: &str) -> BTreeSet<&str> {
         let user = subject.strip_prefix("user:").filter(|_| state.orgs[self.org].org.active);
         let admin = user
-            .and_then(|user| AdminRights::of(state, self.org, user))
+            .and_then(|user| AdminRights::for_user(state, self.org, user))
             .filter(AdminRights::is_admin);
         let reaches = |place: &&str| {
             place

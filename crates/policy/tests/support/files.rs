@@ -18,7 +18,7 @@ const NEEDED: [&str; 2] = ["name", "type"];
 
 /// The document that an export of the org writes.
 pub fn exported(org: &OrgState) -> Value {
-    serde_json::to_value(Document::of(org)).expect("a document is JSON")
+    serde_json::to_value(Document::from_org(org)).expect("a document is JSON")
 }
 
 /// The changes that a file would make in an org.

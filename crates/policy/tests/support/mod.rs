@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels, Narrow};
-use bailiwick_policy::decision::{Request, Subject};
+use bailiwick_policy::decide::request::{Request, Subject};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;
 use bailiwick_policy::path::template;

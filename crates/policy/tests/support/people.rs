@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Level};
-use bailiwick_policy::decision::{Ask, Context, EntityAction, Request, Subject};
+use bailiwick_policy::decide::request::{Ask, Context, EntityAction, Request, Subject};
 use bailiwick_policy::group_sets::normalise;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::*;

@@ -1,4 +1,4 @@
-//! A year of a retailer in memory. After any lawful changes, an export creates the same org again. Undoing the changes
+//! A year of a retailer in memory. After any valid changes, an export creates the same org again. Undoing the changes
 //! in reverse order restores the first state.
 
 #![expect(
@@ -58,7 +58,7 @@ fn lived(seed: u64) -> (Year, Mirror, BTreeMap<String, usize>) {
 
 /// Applies an org's exported file to a new org that has only its first owner.
 fn made_anew(of: &Mirror) -> Mirror {
-    let document = Document::of(&of.state.orgs[ORG]);
+    let document = Document::from_org(&of.state.orgs[ORG]);
     let mut fresh = Mirror::new("year", of.now);
     fresh.operate(Command::CreateOrg {
         org: org(),
@@ -112,7 +112,7 @@ fn a_year(seed: u64) -> BTreeMap<String, usize> {
         *excused.entry(excuse).or_default() += 1;
     }
     same(&year.mirror, &before);
-    assert!(year.refused < 20 * CHANGES, "seed {seed}: {} draws were unlawful", year.refused);
+    assert!(year.refused < 20 * CHANGES, "seed {seed}: {} draws were invalid", year.refused);
     assert!(excused.values().sum::<usize>() < CHANGES / 10, "seed {seed}: {excused:?}");
     kinds
 }

@@ -5,14 +5,14 @@ use std::collections::btree_map::Entry;
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadError;
-use bailiwick_policy::decision::Reason;
+use bailiwick_policy::authority::visibility::without_issuer_hosts;
+use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::impact;
 use bailiwick_policy::object::Meta;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::view::without_issuer_hosts;
 use bailiwick_rpc::api::DiffReply;
 use bailiwick_rpc::call::DiffRequest;
 

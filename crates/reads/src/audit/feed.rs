@@ -1,9 +1,9 @@
 //! The audit log as a resumable feed: complete entries, oldest first, addressed by receipt.
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{
     At, AuditEntry, AuditFeedReply, AuditQuery, FeedEntry, FeedStart, HistoryReply, Receipt,
 };

@@ -1,10 +1,10 @@
 //! The history of an object: its own changes, and those of its relations.
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::report::relations::ObjectHistory;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{AuditQuery, HistoryEvent, HistoryReply};
 use bailiwick_rpc::call::HistoryRequest;
 

@@ -2,6 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::audit::credentials_of;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::codec;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::PolicyView;
@@ -13,7 +14,6 @@ use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::report::relations::ObjectHistory;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::*;
 
 use super::entry::find_undo;

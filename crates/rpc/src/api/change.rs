@@ -44,7 +44,7 @@ pub enum SubmitReply {
         revision: Revision,
         /// Whether anything changed.
         changed: bool,
-        /// What the asker should know all the same.
+        /// What the caller should know all the same.
         #[serde(default)]
         warnings: Vec<String>,
     },
@@ -124,7 +124,7 @@ pub struct PreviewReply {
     /// To be given to `submit` as `reads`.
     #[serde(default)]
     pub reads: Vec<(ObjectId, Revision)>,
-    /// What the asker should know all the same.
+    /// What the caller should know all the same.
     #[serde(default)]
     pub warnings: Vec<String>,
 }

@@ -1,6 +1,6 @@
 //! Questions and answers of the check service.
 
-use bailiwick_policy::decision::Context;
+use bailiwick_policy::decide::request::Context;
 use bailiwick_policy::explain::Explanation;
 use bailiwick_policy::ids::Revision;
 use serde::{Deserialize, Serialize};
@@ -26,10 +26,10 @@ pub struct CheckRequest {
     /// Which state.
     #[serde(default)]
     pub at: At,
-    /// What the asker knows beside.
+    /// What the caller knows beside.
     #[serde(default, skip_serializing_if = "CheckContext::is_blank")]
     pub context: CheckContext,
-    /// Commands, encoded, that are taken as done by the asker: the answer is the one that there would be then. Only an
+    /// Commands, encoded, that are taken as done by the caller: the answer is the one that there would be then. Only an
     /// explanation takes them.
     #[serde(
         default,
@@ -42,7 +42,7 @@ pub struct CheckRequest {
     pub is_test: bool,
 }
 
-/// What the asker of a check knows beside.
+/// What the caller of a check knows beside.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CheckContext {
@@ -130,7 +130,7 @@ pub struct CheckManyRequest {
     /// Which state.
     #[serde(default)]
     pub at: At,
-    /// What the asker knows beside: nothing at all, or of each check in their order.
+    /// What the caller knows beside: nothing at all, or of each check in their order.
     #[serde(
         default,
         skip_serializing_if = "Vec::is_empty",

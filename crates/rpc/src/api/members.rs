@@ -41,7 +41,7 @@ pub struct NodeStatus {
     /// The term.
     #[serde(default)]
     pub term: u64,
-    /// Who it believes to lead.
+    /// Who it considers the leader.
     #[serde(default)]
     pub leader: Option<u64>,
     /// Index of the last entry of its log.

@@ -1,11 +1,11 @@
 //! The messages of `Reports::schedules`.
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::report::overview::{ScheduleSummary, schedules};
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
-use bailiwick_policy::view::Viewer;
 use serde::{Deserialize, Serialize};
 
 use super::At;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// Rows of one page at most.
 pub const USAGE_PAGE_MAX: usize = 1_000;
-/// Days for which a grant wasn't used that is called unused, unless the asker says otherwise.
+/// Days for which a grant wasn't used that is called unused, unless the caller says otherwise.
 pub const UNUSED_DAYS: u32 = 30;
 
 /// Which grants.

@@ -1,7 +1,7 @@
 //! Request types for the reads whose methods in the older services take plain arguments.
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::query::ListQuery;
+use bailiwick_policy::report::list::ListQuery;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 

@@ -20,7 +20,7 @@ pub enum Database {
     Raft,
     /// State, written behind: a batch is on the disk after `flush`, all key spaces of it at once.
     State,
-    /// When grants were last used, as this node saw it: outside the state, small, and begun anew if it is lost.
+    /// When grants were last used, as this node saw it: outside the state, small, and started again if it is lost.
     Usage,
 }
 

@@ -26,7 +26,7 @@ const STATE_MEMTABLE_BYTES: usize = 4 << 20;
 const LOG_MEMTABLE_BYTES: usize = 8 << 20;
 /// Bytes of write-ahead logs: the marks are few, and would keep every old file alive that one of them is in.
 const WAL_BYTES_MAX: u64 = 4 * LOG_MEMTABLE_BYTES as u64;
-/// Threads for flushes and compactions of one database: a node shares its machine with its own doors.
+/// Threads for flushes and compactions of one database: a node shares its machine with its listeners.
 const BACKGROUND_JOBS: i32 = 2;
 /// Files of RocksDB's own log that are kept, and the bytes of each.
 const INFO_LOGS_KEPT: usize = 4;

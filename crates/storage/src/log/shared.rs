@@ -21,7 +21,7 @@ pub(crate) struct LogShared {
     synced: watch::Sender<u64>,
     /// The last entry that is gone from disk.
     purged_on_disk: watch::Sender<Option<LogId>>,
-    /// Counts the beginnings and the ends of writes: odd while one is under way.
+    /// Counts the beginnings and the ends of writes: odd while one is in progress.
     writes: AtomicU64,
     /// How many writes were synced.
     syncs: AtomicU64,
@@ -111,7 +111,7 @@ impl LogShared {
         (self.syncs.load(Ordering::Relaxed), self.sync_us.load(Ordering::Relaxed))
     }
 
-    /// The number of the write that is under way.
+    /// The number of the write that is in progress.
     pub(crate) fn write_under_way(&self) -> Option<u64> {
         Some(self.writes.load(Ordering::Relaxed)).filter(|count| count % 2 == 1)
     }

@@ -1,5 +1,5 @@
 //! A damaged disk makes a node refuse to serve; it never gives a wrong answer and never repairs by guessing. Only a snapshot of what
-//! the state has is made anew.
+//! the state has is made again.
 
 use super::*;
 use crate::engine::{Batch, Space};

@@ -197,9 +197,9 @@ async fn readers_see_the_same_before_and_after_the_rows_are_rewritten() {
     let read = |history: &History| {
         let audit = &history.store.audit;
         let page = AuditPage { from: Revision(1), order: Order::Up, max: 100 };
-        let of_user = audit.of(&AuditSubject::Object(user("erased-10")), page).unwrap();
+        let of_user = audit.page_about(&AuditSubject::Object(user("erased-10")), page).unwrap();
         let actor = AuditSubject::Actor(Actor::Credential(id("erased-10-1")));
-        assert_eq!((of_user.len(), audit.of(&actor, page).unwrap().len()), (3, 1));
+        assert_eq!((of_user.len(), audit.page_about(&actor, page).unwrap().len()), (3, 1));
         let is_redacted = |at: &u64| audit.redacted_by(Revision(*at)).unwrap() == Some(ERASURE);
         assert_eq!(Vec::from_iter((1..=ERASURE.0).filter(is_redacted)), REDACTED);
         let past = audit.state_at(Revision(6)).unwrap().unwrap();

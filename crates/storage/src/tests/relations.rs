@@ -29,7 +29,7 @@ fn zoned(index: u64) -> Entry {
 fn listed(store: &Opened<MemoryEngine>) -> Vec<u64> {
     let subject = AuditSubject::Relations(ObjectId::Zone(id("acme"), id("north")));
     let page = AuditPage { from: Revision(0), order: Order::Up, max: 100 };
-    store.audit.of(&subject, page).unwrap().iter().map(|row| row.revision.0).collect()
+    store.audit.page_about(&subject, page).unwrap().iter().map(|row| row.revision.0).collect()
 }
 
 /// A stopped store with 13 rows, of which the older release wrote those after `indexed`.

@@ -329,7 +329,7 @@ async fn a_snapshot_that_cannot_be_written_is_told_and_written_later() {
     tokio::time::timeout(BOUND, told).await.expect("the trouble is told");
     assert_eq!(store.storage.health().fault(), None);
     commit_range(&mut store, 5..9).await;
-    // The attempt under way may have begun in the middle of these changes; the one after it hasn't.
+    // The attempt in progress may have begun in the middle of these changes; the one after it hasn't.
     for _attempt in 0..2 {
         let noted = crate::Fault::new(FaultKind::Io, "state", "noted by the test");
         store.storage.note_snapshot_trouble(&noted);

@@ -18,7 +18,7 @@ use bailiwick_pdp::admission::{Permit, Tenant};
 use bailiwick_pdp::http::{Connection, body, echo_request_id};
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::identity::CallerIdentity;
 use bytes::Bytes;
@@ -155,7 +155,7 @@ pub fn refusals() -> Router {
 }
 
 async fn unknown_route(uri: Uri, headers: HeaderMap) -> Response {
-    let detail = format!("no route matches `{}`: see /openapi.json", shown(uri.path()));
+    let detail = format!("no route matches `{}`: see /openapi.json", abbreviate(uri.path()));
     let problem = Problem::new(StatusCode::NOT_FOUND, code::ROUTE_UNKNOWN, detail);
     echo_request_id(&headers, problem.into_response())
 }

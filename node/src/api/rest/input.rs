@@ -4,8 +4,8 @@ use axum::http::StatusCode;
 use bailiwick_pdp::http::authzen::consistency;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::name::shown;
-use bailiwick_policy::query::{Anchor, List, ListQuery};
+use bailiwick_policy::name::abbreviate;
+use bailiwick_policy::report::list::{Anchor, List, ListQuery};
 use bailiwick_rpc::api::At;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -264,13 +264,13 @@ pub fn query_parameters(operation: &Operation, query: &str) -> Result<Map<String
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
         let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
         let (Ok(name), Ok(text)) = (decode(name), decode(text)) else {
-            return Err(Problem::invalid(&shown(name), "is not percent-encoded UTF-8"));
+            return Err(Problem::invalid(&abbreviate(name), "is not percent-encoded UTF-8"));
         };
         let Some(parameter) = known().find(|known| known.name == name) else {
             let names: Vec<&str> = known().map(|known| known.name.as_str()).collect();
             let expected = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
             let cause = format!("unknown query parameter; this operation takes {expected}");
-            return Err(Problem::invalid(&shown(&name), cause));
+            return Err(Problem::invalid(&abbreviate(&name), cause));
         };
         if let Some(schema) = parameter.schema.get("items") {
             let values = parameters.entry(name).or_insert_with(|| Value::Array(Vec::new()));

@@ -6,7 +6,7 @@ use std::marker::PhantomData;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use schemars::JsonSchema;

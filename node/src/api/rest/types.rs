@@ -10,7 +10,7 @@ use bailiwick_policy::limits::{
     CODE_CHARS_MAX, LABEL_VALUE_CHARS_MAX, NAME_CHARS_MAX, SELECTOR_CHARS_MAX, TEXT_CHARS_MAX,
 };
 use bailiwick_policy::moment::{Moment, moment, parse_past};
-use bailiwick_policy::name::{Name, check_text, shown};
+use bailiwick_policy::name::{Name, abbreviate, check_text};
 use bailiwick_policy::object::Meta;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::selector::Selector;
@@ -186,7 +186,7 @@ impl<'de> Deserialize<'de> for Time {
             Ok(Moment::At(tick)) if has_offset && tick < END => Ok(Self(tick)),
             _ => Err(D::Error::custom(format!(
                 "invalid time `{}`: expected RFC 3339 from 1970 on, such as 2026-05-01T08:30:00Z",
-                shown(&text)
+                abbreviate(&text)
             ))),
         }
     }

@@ -8,7 +8,7 @@ use std::pin::pin;
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::query::ListQuery;
+use bailiwick_policy::report::list::ListQuery;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 use bailiwick_rpc::identity::CallerIdentity;

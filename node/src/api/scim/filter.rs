@@ -1,6 +1,6 @@
 //! Converts a filter to the conditions of a search.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::ScimError;
 use super::path::{Path, parse_filter};
@@ -34,7 +34,10 @@ pub fn conditions(filter: &str, scope: Scope) -> Result<Vec<Condition>, ScimErro
             let found = condition(&attribute, sub_attribute.as_deref(), value, scope);
             conditions.push(found.ok_or_else(|| {
                 let suffix = sub_attribute.map(|name| format!(".{name}")).unwrap_or_default();
-                invalid(format!("cannot search by `{}`", shown(&format!("{attribute}{suffix}"))))
+                invalid(format!(
+                    "cannot search by `{}`",
+                    abbreviate(&format!("{attribute}{suffix}"))
+                ))
             })?);
         }
     }

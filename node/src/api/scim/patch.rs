@@ -1,6 +1,6 @@
 //! Converts the body of a PATCH, PUT or POST request to operations on one attribute each.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use serde_json::Value;
 
 use super::body::{Object, attribute, elements};
@@ -87,7 +87,10 @@ fn parse(at: &str, operation: &Value, operations: &mut Operations) -> Result<(),
     let value = attribute(operation, "value").cloned().unwrap_or_default();
     if !path.is_empty() && !is_core_schema(path) {
         let path = Path::parse(path).map_err(|cause| {
-            ScimError::invalid_path(format!("`{at}.path`: invalid path `{}`: {cause}", shown(path)))
+            ScimError::invalid_path(format!(
+                "`{at}.path`: invalid path `{}`: {cause}",
+                abbreviate(path)
+            ))
         })?;
         operations.push(Ok(Operation { verb, path, value }));
         return Ok(());

@@ -1,6 +1,6 @@
 //! Parses attribute paths and filters, as far as they use only `eq` and `and`.
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::{GROUP_SCHEMA, USER_SCHEMA};
 
@@ -144,7 +144,7 @@ impl<'a> Parser<'a> {
     fn expected(&self, what: &str) -> String {
         match self.0.trim() {
             "" => format!("expected {what} at the end"),
-            rest => format!("expected {what} at `{}`", shown(rest)),
+            rest => format!("expected {what} at `{}`", abbreviate(rest)),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::num::IntErrorKind;
 
 use axum::extract::Query;
 use axum::http::Uri;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use serde_json::Value;
 
 use super::ScimError;
@@ -127,7 +127,7 @@ fn number(parameters: &Object, name: &str) -> Result<Option<usize>, ScimError> {
         Err(error) if *error.kind() == IntErrorKind::PosOverflow => Ok(Some(i32::MAX as usize)),
         Err(_) => Err(ScimError::invalid_value(format!(
             "`{name}`: expected an integer, not `{}`",
-            shown(&digits)
+            abbreviate(&digits)
         ))),
     }
 }

@@ -5,7 +5,7 @@ use axum::http::header::LOCATION;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bailiwick_policy::directory::DirectoryUser;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use percent_encoding::percent_decode_str;
 
 use super::body::{self, GROUP_BODY_BYTES_MAX, Object, USER_BODY_BYTES_MAX};
@@ -22,7 +22,8 @@ type Reply = Result<Response, ScimError>;
 pub async fn dispatch(call: &Call, body: Body) -> Reply {
     let path = call.head.uri.path();
     let not_found = || {
-        let detail = format!("no endpoint matches `{}`: see {ROOT}/ResourceTypes", shown(path));
+        let detail =
+            format!("no endpoint matches `{}`: see {ROOT}/ResourceTypes", abbreviate(path));
         ScimError::new(StatusCode::NOT_FOUND, detail)
     };
     let rest = path.strip_prefix(ROOT).filter(|rest| rest.is_empty() || rest.starts_with('/'));

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId};
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::connect::{ConnectError, connect};

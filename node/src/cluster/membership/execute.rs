@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{CredentialId, RequestId};
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{ApiError, MemberChange, MemberChangeReply, MemberChangeRequest};
 use bailiwick_storage::{LogId, PeerNode};
 use openraft::{ChangeMembers, Instant as _};

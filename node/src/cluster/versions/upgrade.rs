@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::view::Viewer;
 use bailiwick_rpc::api::{ApiError, UpgradeReply, UpgradeRequest};
 use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
 use bailiwick_storage::{PeerNode, Views};

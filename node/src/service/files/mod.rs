@@ -21,7 +21,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, StoreCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
-use bailiwick_policy::query::{GroupFilter, Item};
+use bailiwick_policy::report::list::{GroupFilter, Item};
 use bailiwick_policy::selector::{Selector, SelectorError, select_stores};
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::identity::CallerIdentity;

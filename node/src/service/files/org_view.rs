@@ -5,16 +5,16 @@ use std::sync::Arc;
 
 use bailiwick_admin::backend::{CallError, Reader};
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::{Viewer, reduced};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::query::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::report::attachments::visible_attachments;
+use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Attachment;
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::{Viewer, reduced};
 use bailiwick_reads::browse;
 use bailiwick_reads::preview::row_faults;
 use bailiwick_rpc::api::{ApiError, RowFault};
@@ -38,7 +38,7 @@ impl OrgView {
     }
 
     pub fn item(&self, id: &ObjectId) -> Option<Item> {
-        query::item(&self.view.state, &self.viewer, id)
+        list::item(&self.view.state, &self.viewer, id)
     }
 
     /// The attachments of all objects that the caller may see.

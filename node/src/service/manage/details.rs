@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{IssuerId, ObjectId, OrgCode, PrivilegeId, Tick};
 use bailiwick_policy::issuer::IssuerOptions;
 use bailiwick_policy::object::{Meta, Settings};
 use bailiwick_policy::platform::Privilege;
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::{Viewer, visible};
 
 use super::{Applied, Entry, Snapshot};
 use crate::service::credential_expiry;

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::query::{self, Item, ListQuery};
+use bailiwick_policy::report::list::{self, Item, ListQuery};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
-use bailiwick_policy::view::{Viewer, visible};
 use bailiwick_reads::browse;
 use bailiwick_reads::outcome::rejection_body;
 use bailiwick_rpc::api::RejectionBody;
@@ -71,7 +71,7 @@ impl Snapshot {
         if self.org.is_some() && id != &ObjectId::Platform && self.org_of(id) != self.org.as_ref() {
             return None;
         }
-        query::item(&self.state, &self.viewer, id).map(|item| self.with_attachments(item))
+        list::item(&self.state, &self.viewer, id).map(|item| self.with_attachments(item))
     }
 
     /// Like [`Self::entry`], and adds the expiry that the nodes have seen for a certificate.
@@ -136,7 +136,12 @@ impl Snapshot {
         };
         let attachments = target.and_then(|target| {
             let org = self.state.orgs.get(self.org_of(&target)?)?;
-            Some(org.attachments.of(&target).map(|attachment| attachment.value.clone()).collect())
+            Some(
+                org.attachments
+                    .by_target(&target)
+                    .map(|attachment| attachment.value.clone())
+                    .collect(),
+            )
         });
         Entry { item, attachments: attachments.unwrap_or_default() }
     }

@@ -1,7 +1,7 @@
 //! Why a directory's request failed. No message names an object that is not linked to it.
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_rpc::api::RejectionBody;
 
 /// Why a directory's request failed.
@@ -34,7 +34,7 @@ impl ProvisionError {
     pub(super) fn not_found(kind: &str, id: &str) -> Self {
         Self::NotFound(format!(
             "{kind} `{}` not found: it does not exist, or is not linked to this directory",
-            shown(id)
+            abbreviate(id)
         ))
     }
 

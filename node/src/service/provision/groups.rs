@@ -8,7 +8,7 @@ use bailiwick_pdp::admission::QUEUE_WAIT_MAX;
 use bailiwick_policy::directory::{DirectoryGroup, Provision};
 use bailiwick_policy::ids::{ExternalId, UserGroupId, UserId};
 use bailiwick_policy::limits::MEMBERS_MAX;
-use bailiwick_policy::name::{Name, shown};
+use bailiwick_policy::name::{Name, abbreviate};
 use bailiwick_rpc::api::ApiError;
 
 use super::{Condition, DirectorySession, DirectoryView, LinkedGroup, ProvisionError};
@@ -81,7 +81,7 @@ impl GroupEdit {
                 ProvisionError::Invalid(format!(
                     "member `{}` is not a user of this directory: provision the user first; \
                      groups cannot be members",
-                    shown(id)
+                    abbreviate(id)
                 ))
             })?;
             if group.is_none_or(|group| !view.is_member(group, user)) {

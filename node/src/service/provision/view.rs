@@ -65,7 +65,8 @@ impl DirectoryView {
             let user = self.org.users.get(id)?;
             let target = ObjectId::User(user.org.clone(), user.id.clone());
             let (link, modified) = self.link(&target, &user.meta)?;
-            let (attributes, created) = (DirectoryUser::of(user, link), user.meta.created_at);
+            let (attributes, created) =
+                (DirectoryUser::from_linked(user, link), user.meta.created_at);
             Some(LinkedUser { id: user.id.clone(), attributes, created, modified })
         };
         find().ok_or_else(|| ProvisionError::not_found("user", id))

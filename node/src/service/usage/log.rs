@@ -149,7 +149,7 @@ fn collect(
     for (index, (minute, used)) in uses.by_ref().enumerate() {
         let (org, grants) = match &used {
             Use::Request(revision, request) => match request.request() {
-                Some(request) => (request.org, usage::of(&state_at(*revision), &request)),
+                Some(request) => (request.org, usage::used_by(&state_at(*revision), &request)),
                 None => continue,
             },
             Use::Credential(revision, org, id) => {
@@ -172,10 +172,10 @@ fn collect(
 #[cfg(test)]
 mod tests {
     use bailiwick_pdp::usage::OwnedRequest;
-    use bailiwick_policy::decision::{Ask, Context, Request, Subject};
+    use bailiwick_policy::authority::visibility::Viewer;
+    use bailiwick_policy::decide::request::{Ask, Context, Request, Subject};
     use bailiwick_policy::object::{CredentialKind, Meta, Org, Scope, User, UserType};
     use bailiwick_policy::stored::Stored;
-    use bailiwick_policy::view::Viewer;
 
     use super::*;
 

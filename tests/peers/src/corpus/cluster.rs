@@ -53,7 +53,7 @@ impl Cluster {
     }
 
     /// The state of a scene: its document applied, its keys made, its moment come.
-    pub fn of(scene: &Scene, catalogue: &Platform) -> Result<Self, String> {
+    pub fn from_scene(scene: &Scene, catalogue: &Platform) -> Result<Self, String> {
         let mut cluster = Self::new(catalogue)?;
         let org = cluster.state.orgs.get(ORG).ok_or("the org is not there")?;
         let changes =

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use bailiwick_policy::decision::{Ask, Context, Request, Subject};
+use bailiwick_policy::decide::request::{Ask, Context, Request, Subject};
 
 /// What is asked of a scene, owning its text.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -90,14 +90,14 @@ impl fmt::Display for Answer {
 
 impl Translation {
     /// Translates a scene; `catalogue` is the one in force. A plant makes the translation wrong in one way.
-    pub fn of(scene: &Scene, catalogue: &Platform, plant: Option<Plant>) -> Result<Self, String> {
+    pub fn from_scene(scene: &Scene, catalogue: &Platform, plant: Option<Plant>) -> Result<Self, String> {
         let source = Source { scene, document: &scene.document, catalogue, plant };
         let mut world = World::default();
-        let routes = Routes::of(&source);
+        let routes = Routes::from_source(&source);
         gates::translate(&source, &mut world);
         places::translate(&source, &mut world);
         groups::translate(&source, &mut world);
-        let scopes = Scopes::of(&source);
+        let scopes = Scopes::from_source(&source);
         scopes::translate(&source, &scopes, &mut world);
         people::translate(&source, &mut world);
         let names = Names { routes, looking: scopes.looking().collect(), now: scene.clock.0 };

@@ -1,4 +1,4 @@
-//! Which endpoint a call reaches. Cedar has no notion of paths, so this is ours on both sides; it is written anew here,
+//! Which endpoint a call reaches. Cedar has no notion of paths, so this is ours on both sides; it is written again here,
 //! from the rules, as a filter over all templates.
 
 use bailiwick_policy::document::EndpointPart;
@@ -137,7 +137,7 @@ pub fn routes<'a>(source: &Source<'a>) -> Vec<Route<'a>> {
 
 impl Routes {
     /// The routes of a scene.
-    pub fn of(source: &Source<'_>) -> Self {
+    pub fn from_source(source: &Source<'_>) -> Self {
         let usable = routes(source).into_iter().filter(|route| !route.broken);
         let all = usable
             .map(|route| Owned {

@@ -42,7 +42,7 @@ const LEVELS: [(&str, &str, &[&str], &[&str]); 4] = [
 
 impl<'a> Scopes<'a> {
     /// Those of a scene, of all tiers.
-    pub fn of(source: &'a Source<'a>) -> Self {
+    pub fn from_source(source: &'a Source<'a>) -> Self {
         let mut known = BTreeMap::new();
         for scope in &source.catalogue.scopes {
             let named = serde_json::to_value(scope.level).ok();

@@ -93,7 +93,7 @@ impl Run {
         }
     }
 
-    /// Starts the writers of a stage, and waits until the load is under way.
+    /// Starts the writers of a stage, and waits until the load is in progress.
     pub async fn begin(&mut self, name: &'static str) -> Stage {
         let stores: Vec<String> = self.stores.drain(..STORES_PER_STAGE).collect();
         let route = Route::Client(self.cluster.client());

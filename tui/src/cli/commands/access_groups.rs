@@ -4,7 +4,7 @@ use bailiwick_admin::results::item::DefaultGroup;
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::command::{Command, GroupRef};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 
 use super::bundle;
 use crate::api::Api;

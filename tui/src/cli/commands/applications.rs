@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{ApplicationId, ObjectId};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 use bailiwick_policy::whoami::Who;
 use bailiwick_rpc::api::{At, HoldingsRequest, WhatCanRequest};
 use bailiwick_rpc::token::Token;

@@ -2,7 +2,7 @@
 
 use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode};
 use bailiwick_policy::name::fold;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_rpc::call::GetRequest;
 

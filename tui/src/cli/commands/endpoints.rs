@@ -4,7 +4,7 @@ use bailiwick_admin::results::item::{ItemRecord, ItemView, Related};
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::{ObjectId, ResourceId};
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 
 use crate::api::Api;
 use crate::cli::action::Action;

@@ -6,7 +6,7 @@ use bailiwick_policy::command::{Command, Reference, Verb};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 
 use super::bundle::{self, Kind};
 use super::{assignments, nothing_to_change, optional_description, remove_bundle, require_names};

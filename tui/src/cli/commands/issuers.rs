@@ -10,7 +10,7 @@ use bailiwick_policy::issuer::{
     EmailVerification, Issuer, IssuerOptions, IssuerOptionsEdit, KeySet, KeySource, PublicKey,
     SignIn, TokenSubject,
 };
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest};
 use serde::Serialize;

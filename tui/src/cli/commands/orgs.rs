@@ -2,7 +2,7 @@
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 
 use super::platform;
 use crate::api::Api;

@@ -3,7 +3,7 @@
 use bailiwick_admin::locale::normalize_store;
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::query::{GroupFilter, List};
+use bailiwick_policy::report::list::{GroupFilter, List};
 
 use super::bundle;
 use crate::api::Api;

@@ -7,7 +7,7 @@ use bailiwick_admin::results::item::ItemView;
 use bailiwick_policy::command::{Command, GroupRef};
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::object::Platform;
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{ApiError, At};
 use serde::Serialize;
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! The `role` and `endpoint-privilege` commands (APP-6, APP-10, APP-11).
 
 use bailiwick_policy::command::{Command, Reference};
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 
 use super::bundle::Kind;
 use super::{

@@ -3,7 +3,7 @@
 use bailiwick_admin::results::item::{HoldingGroup, ItemView, Related};
 use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 use bailiwick_rpc::api::At;
 
 use super::bundle::{self, Kind};

@@ -8,7 +8,7 @@ use bailiwick_policy::command::{Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::{ObjectId, UserId};
 use bailiwick_policy::object::Profile;
 use bailiwick_policy::permission::Permission;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::token::Token;
 

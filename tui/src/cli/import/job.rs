@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::cli::exit::CliError;
 use crate::cli::new_file::NewFile;
 
-/// An import under way.
+/// An import in progress.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Job {
     /// Its id.

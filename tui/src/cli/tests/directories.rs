@@ -1,10 +1,10 @@
 //! Directories on the command line: their life, their links, policy files, lint and sentences.
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::directory::{DirectoryGroup, DirectoryUser, Provision};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::report::overview::summarize_change;
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_policy::view::Viewer;
 use serde_json::json;
 
 use super::in_acme::{done, run};
@@ -38,7 +38,7 @@ fn deactivate(fake: &Fake, id: &str) {
     let org = fake.org("acme");
     let user = &org.users[id];
     let link = org.attachments.link(&ObjectId::User(user.org.clone(), user.id.clone()));
-    let before = Box::new(DirectoryUser::of(user, link.expect("a link")));
+    let before = Box::new(DirectoryUser::from_linked(user, link.expect("a link")));
     let after = Box::new(DirectoryUser { active: false, ..(*before).clone() });
     let edit = Provision::EditUser { id: user.id.clone(), before, user: after };
     fake.provision("acme", "okta", edit);

@@ -18,7 +18,7 @@ fn path(fake: &Fake, name: &str) -> String {
 }
 
 fn document(fake: &Fake) -> Document {
-    Document::of(fake.state.borrow().orgs.get("acme").expect("acme"))
+    Document::from_org(fake.state.borrow().orgs.get("acme").expect("acme"))
 }
 
 fn furnished() -> Fake {

@@ -1,12 +1,12 @@
 //! The `matrix` command.
 
 use bailiwick_admin::results::matrix::MatrixReader;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::object::{SetGrant, UserMore};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::matrix::{MatrixKind, MatrixQuery, Viewpoint, matrix};
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::view::Viewer;
 use serde_json::json;
 
 use super::{Seen, bailiwick, done};

@@ -7,7 +7,7 @@ use bailiwick_policy::command::GroupRef;
 use bailiwick_policy::ids::ResourceId;
 use bailiwick_policy::name::{has_words, search_form};
 use bailiwick_policy::object::{Group, GroupKind, Meta};
-use bailiwick_policy::query::GroupFilter;
+use bailiwick_policy::report::list::GroupFilter;
 use bailiwick_policy::stored::Stored;
 
 use super::allocate::group_cells;

@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{OrgCode, StoreCode};
 use bailiwick_policy::limits::{ALLOCATE_STORES_MAX, PAGE_ROWS_MAX};
 use bailiwick_policy::name::search_form;
 use bailiwick_policy::object::GroupKind;
-use bailiwick_policy::query::ListQuery;
+use bailiwick_policy::report::list::ListQuery;
 use bailiwick_policy::state::Via;
 
 use super::access_groups::{MAKE_DEFAULT, OBSERVE, default_word};

@@ -244,7 +244,7 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
         );
         reply.next = reply.next.min(loaded.next);
     } else {
-        // A page that is under way would continue the entries before.
+        // A page that is in progress would continue the entries before.
         model.requests.forget(OLDER);
     }
     let place = here.and_then(|here| reply.entries.iter().position(|entry| entry.revision == here));

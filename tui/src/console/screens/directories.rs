@@ -2,7 +2,7 @@
 //! a report, which only owners and operators can read, adds the other columns.
 
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::query::{Anchor, ListQuery};
+use bailiwick_policy::report::list::{Anchor, ListQuery};
 use bailiwick_rpc::api::{DirectoriesReply, DirectoriesRequest, DirectoryRow};
 
 use super::prelude::*;

@@ -4,7 +4,7 @@
 
 mod draw;
 
-use bailiwick_policy::decision::Subject;
+use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::explain::Remedy;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::permission::Action;

@@ -40,7 +40,7 @@ mod prelude {
     pub use bailiwick_policy::command::Command;
     pub use bailiwick_policy::ids::ObjectId;
     pub use bailiwick_policy::impact::counted;
-    pub use bailiwick_policy::query::{Item, List};
+    pub use bailiwick_policy::report::list::{Item, List};
     pub use ratatui::layout::{Constraint, Layout, Rect};
 
     pub use crate::api::CallError;

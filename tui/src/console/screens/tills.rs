@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::ids::{Revision, StoreCode};
-use bailiwick_policy::query::Anchor;
+use bailiwick_policy::report::list::Anchor;
 
 use super::allocate::group_cells;
 use super::prelude::*;

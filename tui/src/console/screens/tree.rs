@@ -7,7 +7,7 @@ use std::iter::successors;
 
 use bailiwick_policy::limits::TREE_LEVELS_MAX;
 use bailiwick_policy::name::{has_words, search_form};
-use bailiwick_policy::query::GroupFilter;
+use bailiwick_policy::report::list::GroupFilter;
 use bailiwick_policy::state::Via;
 
 use super::access_groups::default_word;

@@ -2,7 +2,7 @@
 
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::object::Audience;
-use bailiwick_policy::query::{Anchor, ListQuery};
+use bailiwick_policy::report::list::{Anchor, ListQuery};
 
 use super::prelude::*;
 use super::records::group_sets;

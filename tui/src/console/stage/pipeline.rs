@@ -117,7 +117,7 @@ pub fn queries(model: &Model) -> Vec<Query> {
         .collect()
 }
 
-/// Has the edit under the cursor previewed anew. It becomes a proposal again if the org still wants that.
+/// Has the edit under the cursor previewed again. It becomes a proposal again if the org still wants that.
 pub fn preview_again(model: &mut Model) {
     let is_shown = model.view == View::Pending;
     if let Some(staged) =
@@ -213,7 +213,7 @@ pub fn on_preview(
             Phase::Staged
         }
         Some((_, body)) => Phase::Refused(body.clone()),
-        // The command may set all that the bundle grants: it is made anew from what others have left there.
+        // The command may set all that the bundle grants: it is made again from what others have left there.
         None if is_behind => Phase::Staged,
         None => Phase::Previewed(Box::new(Previewed { id, command: command.clone(), reply })),
     };

@@ -4,7 +4,7 @@ use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 
 use super::driver::Driver;
 use super::records::{id, staffed};

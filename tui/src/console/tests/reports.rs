@@ -391,7 +391,7 @@ fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
         .press("enter enter");
     assert_eq!(driver.model.view, View::Endpoints);
     // The resource has endpoints of both classes; Data's first is marked.
-    let data = driver.model.rows(ENDPOINTS).iter().position(|row| matches!(row, bailiwick_policy::query::Item::Endpoint { endpoint } if endpoint.class == Class::Data));
+    let data = driver.model.rows(ENDPOINTS).iter().position(|row| matches!(row, bailiwick_policy::report::list::Item::Endpoint { endpoint } if endpoint.class == Class::Data));
     for _ in 0..data.expect("an endpoint of Data") {
         driver.press("down");
     }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Debug, Display};
 use std::sync::Arc;
 
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 
 use super::form::Form;
 use super::form::fields::REVOKE_NOW;

@@ -8,7 +8,7 @@ pub mod fields;
 mod resolve;
 pub mod suggest;
 
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use crossterm::event::{KeyCode, KeyEvent};
 
 pub(super) use self::draw::draw;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::layout::Rect;
 

@@ -1,6 +1,6 @@
 //! The picker: a dialog that selects one record from a searchable list.
 
-use bailiwick_policy::query::{Item, List, Window};
+use bailiwick_policy::report::list::{Item, List, Window};
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::layout::Rect;
 

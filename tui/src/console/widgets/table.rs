@@ -1,7 +1,7 @@
 //! The table that all screens use: headings, columns that are hidden by priority, the visible rows, and the cursor. Also the
 //! message that is shown if there are no rows, or if they couldn't be loaded.
 
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::ApiError;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

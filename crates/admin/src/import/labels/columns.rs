@@ -3,7 +3,7 @@
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::labels::{LABEL_PREFIX, LabelKey};
 use bailiwick_policy::limits::LABELS_MAX;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::selector::FIELD_KEYS;
 
 use crate::import::header::Header;
@@ -49,8 +49,8 @@ pub(super) fn find(header: &Header, layout: &Layout) -> Result<Vec<LabelColumn>,
             return Err(format!(
                 "`{}` and `{}` would both become the label `{}`: rename one of the columns, or \
                  give it another key with {}",
-                shown(&other.header),
-                shown(&one.header),
+                abbreviate(&other.header),
+                abbreviate(&one.header),
                 one.key,
                 layout.syntax.option("label", &format!("KEY={}", one.header))
             ));
@@ -119,7 +119,7 @@ fn named(header: &Header, option: &str, syntax: OptionSyntax) -> Result<LabelCol
         }
         (None, _) => {
             let listed: Vec<String> =
-                names().take(20).map(|it| format!("`{}`", shown(it))).collect();
+                names().take(20).map(|it| format!("`{}`", abbreviate(it))).collect();
             let (listed, guess) = (listed.join(", "), did_you_mean(wanted, names()));
             return Err(invalid(format!("column not found; the header contains {listed}{guess}")));
         }
@@ -135,7 +135,7 @@ fn key_of(name: &str, syntax: OptionSyntax) -> Result<LabelKey, String> {
     LabelKey::meant_by(name.strip_prefix(LABEL_PREFIX).unwrap_or(name)).ok_or_else(|| {
         format!(
             "cannot derive a label's key from the header `{}`: add {} or {}",
-            shown(name),
+            abbreviate(name),
             syntax.option("label", &format!("KEY={name}")),
             syntax.option("ignore", name)
         )
@@ -165,7 +165,7 @@ fn lost_zeros(table: &Table, column: &LabelColumn) -> Option<String> {
     Some(format!(
         "`{}` has {} of fewer than five digits, such as `{example}` on line {line}: if a \
          spreadsheet removed leading zeros, format the column as Text and restore them",
-        shown(&column.header),
+        abbreviate(&column.header),
         counted(short.len() as u64, "code")
     ))
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::{EndpointRow, Field};
 use bailiwick_policy::ids::ResourceId;
-use bailiwick_policy::name::{Name, shown};
+use bailiwick_policy::name::{Name, abbreviate};
 use bailiwick_policy::path;
 
 use super::document::{Document, Object, RefError};
@@ -148,7 +148,7 @@ impl<'a> Converter<'a> {
                 self.note(
                     node.line,
                     field,
-                    vec![(NoteCode::Skipped, format!("`{}`", shown(name)))],
+                    vec![(NoteCode::Skipped, format!("`{}`", abbreviate(name)))],
                 );
             }
         }
@@ -160,7 +160,7 @@ impl<'a> Converter<'a> {
             return;
         }
         if let Err(why) = check_path(path) {
-            self.file.errors.push(Problem::new(node.line, why).at(&shown(path)));
+            self.file.errors.push(Problem::new(node.line, why).at(&abbreviate(path)));
         } else if let Err(problem) = self.add_operations(path, node) {
             self.file.errors.push(problem.at(path));
         }
@@ -182,7 +182,7 @@ impl<'a> Converter<'a> {
             } else if field == "additionalOperations" {
                 operations.extend(value.entries("`additionalOperations`")?);
             } else if field == ANY_METHOD || is_unknown(field, &PATH_FIELDS) {
-                remarks.push((NoteCode::Skipped, format!("field `{}`", shown(field))));
+                remarks.push((NoteCode::Skipped, format!("field `{}`", abbreviate(field))));
             }
         }
         self.note(node.line, path, remarks);
@@ -195,7 +195,7 @@ impl<'a> Converter<'a> {
                 break;
             }
             let method = method.to_ascii_uppercase();
-            let place = format!("{} {path}", shown(&method));
+            let place = format!("{} {path}", abbreviate(&method));
             if let Err(problem) = self.add_operation(&item, &method, operation, &place) {
                 self.file.errors.push(problem.at(&place));
             }
@@ -224,7 +224,7 @@ impl<'a> Converter<'a> {
         // A misspelt `security` would otherwise go unnoticed.
         for (field, _) in operation.fields() {
             if is_unknown(field, &OPERATION_FIELDS) {
-                remarks.push((NoteCode::Skipped, format!("field `{}`", shown(field))));
+                remarks.push((NoteCode::Skipped, format!("field `{}`", abbreviate(field))));
             }
         }
         let mut row = EndpointRow::new(method, template.shown.as_str());
@@ -393,7 +393,7 @@ impl<'a> Converter<'a> {
                 let message = format!(
                     "no POST operation is at or below `{}`: give whole segments of a path as the \
                      document writes it, without the base path",
-                    shown(prefix)
+                    abbreviate(prefix)
                 );
                 file.errors.push(Problem::new(1, message).at(&file.syntax.name("read-prefix")));
             }

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use percent_encoding::percent_decode_str;
 
 use super::Problem;
@@ -48,7 +48,7 @@ impl Document {
         if version.split('.').next() != Some(major) {
             let message = format!(
                 "unsupported version `{field}: {}`: expected `openapi: 3.x` or `swagger: 2.0`",
-                shown(version)
+                abbreviate(version)
             );
             return Err(Problem::new(node.line, message));
         }
@@ -122,7 +122,7 @@ impl Document {
 }
 
 fn ref_problem(reference: &Node, why: &str) -> Problem {
-    let target = shown(reference.as_text().unwrap_or_default());
+    let target = abbreviate(reference.as_text().unwrap_or_default());
     Problem::new(reference.line, format!("`$ref: {target}` {why}"))
 }
 

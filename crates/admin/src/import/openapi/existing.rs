@@ -11,7 +11,7 @@ use bailiwick_policy::command::{EndpointRow, Field};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::object::Endpoint;
 use bailiwick_policy::path;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 
 use super::notes::{Note, NoteCode, Remarks};
 use super::security::describe_scopes;

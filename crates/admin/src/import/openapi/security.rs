@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::ids::ScopeId;
 use bailiwick_policy::limits::ENDPOINT_ROUTES_MAX;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::Problem;
 use super::document::Document;
@@ -36,7 +36,7 @@ pub(super) fn read(document: &Document, field: &Node) -> Result<Security, Proble
         let schemes = requirement.entries("a security requirement")?;
         let (mut scopes, mut unscoped) = (BTreeSet::new(), None);
         for (scheme, list) in schemes {
-            let items = list.items(&format!("the scopes of `{}`", shown(scheme)))?;
+            let items = list.items(&format!("the scopes of `{}`", abbreviate(scheme)))?;
             for item in items {
                 scopes.insert(read_scope(item)?);
             }
@@ -71,7 +71,7 @@ pub(super) fn read(document: &Document, field: &Node) -> Result<Security, Proble
     for (code, scheme) in
         [(NoteCode::SchemeNotChecked, unchecked), (NoteCode::SchemeUndeclared, undeclared)]
     {
-        remarks.extend(scheme.map(|scheme| (code, format!("`{}`", shown(scheme)))));
+        remarks.extend(scheme.map(|scheme| (code, format!("`{}`", abbreviate(scheme)))));
     }
     Ok(Security { anonymous: Some(anonymous), scopes, all_scopes, remarks })
 }

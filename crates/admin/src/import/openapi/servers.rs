@@ -1,7 +1,7 @@
 //! Finds the base path that precedes the paths of a document.
 
 use bailiwick_policy::limits::PATH_BYTES_MAX;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::Problem;
 use super::tree::Node;
@@ -50,7 +50,7 @@ fn server_path(server: &Node, syntax: OptionSyntax) -> Result<String, Problem> {
     let unknown = |why: &str| {
         let message = format!(
             "cannot determine the base path, because the server URL `{}` {why}: pass {}",
-            shown(template),
+            abbreviate(template),
             syntax.name("base-path")
         );
         Problem::new(server.get("url").unwrap_or(server).line, message)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::path::{self, Part, Template};
 
 use super::notes::{NoteCode, Remarks};
@@ -34,7 +34,7 @@ pub(super) fn build(
     }
     let names = template.parameters.iter().map(String::as_str);
     for name in names.filter(|name| multi_segment.contains(name)) {
-        remarks.push((NoteCode::SingleSegment, format!("`{}`", shown(name))));
+        remarks.push((NoteCode::SingleSegment, format!("`{}`", abbreviate(name))));
     }
     // OpenAPI has only `{name}`, but templates also give a meaning to `*`, `:name` and others.
     if path::canonical_segments(&template.canonical).any(|part| part == Part::Tail)

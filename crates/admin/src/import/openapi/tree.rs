@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::fmt;
 
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use encoding_rs::{Encoding, UTF_8};
 use serde::Deserialize;
 use serde::de::{self, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
@@ -317,7 +317,7 @@ impl<'de> Visitor<'de> for Seed<'_, '_> {
         if let Some(((key, first), (_, second))) = pairs.find(|(one, other)| one.0 == other.0) {
             return Err(de::Error::custom(format!(
                 "duplicate key `{}` on lines {} and {}, in the object that ends",
-                shown(key),
+                abbreviate(key),
                 first.line,
                 second.line
             )));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::command::Field;
 use bailiwick_policy::limits::NAME_CHARS_MAX;
-use bailiwick_policy::name::{Name, check_text, shown};
+use bailiwick_policy::name::{Name, abbreviate, check_text};
 
 use crate::import::{Layout, Record, RowError, RowErrorCode, Table, names};
 
@@ -28,7 +28,7 @@ impl<'a> Cells<'a> {
         if actual < expected {
             let mut message = format!("the row has only {actual} of {expected} columns");
             if let (1, Some(text)) = (actual, record.cells.get(0)) {
-                message.push_str(&format!(": complete it, or remove `{}`", shown(text)));
+                message.push_str(&format!(": complete it, or remove `{}`", abbreviate(text)));
             }
             cells.report(&table.column_name(actual), RowErrorCode::WrongCellCount, message);
         } else if record.cells.iter().skip(expected).any(|cell| !cell.is_empty()) {
@@ -139,10 +139,10 @@ impl<'a> Cells<'a> {
         // Some parsers quote the value or the offending part of it, and others don't.
         let text = self.text(column).unwrap_or_default();
         let mut quoted = message.split('`').skip(1).step_by(2);
-        let is_named = message.contains(&shown(text))
+        let is_named = message.contains(&abbreviate(text))
             || quoted.any(|part| part.len() > 1 && text.contains(part.trim_end_matches('…')));
         if !is_named {
-            message = format!("`{}`: {message}", shown(text));
+            message = format!("`{}`: {message}", abbreviate(text));
         }
         self.report(column, RowErrorCode::InvalidValue, message);
         None
@@ -152,7 +152,7 @@ impl<'a> Cells<'a> {
 pub(super) fn check_short(text: &str) -> Result<(), String> {
     check_text(text).map_err(|error| names::describe_invalid(text, &error))?;
     if text.chars().count() > NAME_CHARS_MAX {
-        return Err(format!("`{}` is longer than {NAME_CHARS_MAX} characters", shown(text)));
+        return Err(format!("`{}` is longer than {NAME_CHARS_MAX} characters", abbreviate(text)));
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bailiwick_policy::command::{Field, UserRow};
 use bailiwick_policy::ids::{ExternalId, UserId};
 use bailiwick_policy::limits::CODE_CHARS_MAX;
-use bailiwick_policy::name::{Name, fold, shown};
+use bailiwick_policy::name::{Name, abbreviate, fold};
 use bailiwick_policy::object::{Designation, Profile, UserType};
 use bailiwick_policy::place::Place;
 use sha2::{Digest, Sha256};
@@ -185,7 +185,7 @@ impl Row for UserImport {
                     RowErrorCode::InvalidValue,
                     format!(
                         "cannot derive a user ID from `{}`: set one in an `id` column",
-                        shown(address)
+                        abbreviate(address)
                     ),
                 ),
                 None => (
@@ -297,7 +297,10 @@ impl std::str::FromStr for EmailAddress {
             .split_once('@')
             .is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty());
         if !is_complete || text.contains(char::is_whitespace) {
-            return Err(format!("invalid email address `{}`: expected NAME@DOMAIN", shown(text)));
+            return Err(format!(
+                "invalid email address `{}`: expected NAME@DOMAIN",
+                abbreviate(text)
+            ));
         }
         Ok(Self(text.into()))
     }

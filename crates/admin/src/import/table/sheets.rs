@@ -1,7 +1,7 @@
 //! Reads a table from a workbook: chooses the sheet, and judges its cells by their types.
 
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::name::{fold, shown};
+use bailiwick_policy::name::{abbreviate, fold};
 use csv::StringRecord;
 
 use super::search::{Candidate, HeaderSearch};
@@ -36,7 +36,7 @@ impl Origin {
         for error in errors {
             let column = self.columns.iter().find(|(name, _)| *name == error.column);
             let cell = column.map(|(_, index)| format!(", cell {}", cell_name(error.line, *index)));
-            let (sheet, cell) = (shown(&self.sheet), cell.unwrap_or_default());
+            let (sheet, cell) = (abbreviate(&self.sheet), cell.unwrap_or_default());
             error.message.push_str(&format!(" (sheet `{sheet}`{cell})"));
         }
     }
@@ -74,7 +74,7 @@ pub(super) fn read(
     origin.columns = indexes.map(|index| (table.column_name(index), index)).collect();
     if sheets.len() > 1 {
         let others = list(sheets.iter().filter(|other| other.name != sheet.name));
-        table.assumed.insert(0, format!("read sheet `{}`, not {others}", shown(&sheet.name)));
+        table.assumed.insert(0, format!("read sheet `{}`, not {others}", abbreviate(&sheet.name)));
     }
     Ok(Table { origin: Some(origin), ..table })
 }
@@ -119,9 +119,9 @@ fn choose<'a>(
         let all = list(sheets);
         error(match layout.sheet.as_deref() {
             Some(name) if sheets.iter().any(|sheet| fold(&sheet.name) == fold(name)) => {
-                format!("sheet `{}` is empty: the sheets are {all}", shown(name))
+                format!("sheet `{}` is empty: the sheets are {all}", abbreviate(name))
             }
-            Some(name) => format!("sheet `{}` not found: the sheets are {all}", shown(name)),
+            Some(name) => format!("sheet `{}` not found: the sheets are {all}", abbreviate(name)),
             None if sheets.iter().any(|sheet| sheet.is_hidden) => format!(
                 "every visible sheet is empty: to read a hidden one, name it with `{option}`; the \
                  sheets are {all}"
@@ -133,7 +133,7 @@ fn choose<'a>(
 
 fn list<'a>(sheets: impl IntoIterator<Item = &'a Sheet>) -> String {
     let name = |sheet: &Sheet| {
-        format!("`{}`{}", shown(&sheet.name), if sheet.is_hidden { " (hidden)" } else { "" })
+        format!("`{}`{}", abbreviate(&sheet.name), if sheet.is_hidden { " (hidden)" } else { "" })
     };
     let mut sheets = sheets.into_iter();
     let mut names: Vec<String> = sheets.by_ref().take(SHEETS_LISTED).map(name).collect();
@@ -248,7 +248,7 @@ fn judge(
         CellType::Error => Damage::FormulaError,
         CellType::Uncalculated => Damage::Uncalculated,
     };
-    Some(DamagedCell { text: shown(text), damage })
+    Some(DamagedCell { text: abbreviate(text), damage })
 }
 
 /// Counts cells for a note, and remembers the first.

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use bailiwick_policy::command::Field;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::{Existing, Findings};
@@ -31,7 +31,7 @@ pub(super) fn compare(rows: &mut [UserImport], existing: &Existing, findings: &m
                     let message = format!(
                         "`{}` already identifies {other}: correct the row, or clear that user's \
                          external ID first",
-                        shown(id.as_str())
+                        abbreviate(id.as_str())
                     );
                     findings.reject(row.line, EXTERNAL_ID, "external_id_taken", message);
                 }

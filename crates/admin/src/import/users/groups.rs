@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bailiwick_policy::command::{Command, Reference, Verb};
 use bailiwick_policy::ids::{OrgCode, UserGroupId, UserId};
 use bailiwick_policy::limits::{IMPORT_ROWS_MAX, NAME_CHARS_MAX};
-use bailiwick_policy::name::{fold, shown};
+use bailiwick_policy::name::{abbreviate, fold};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::list::Item;
@@ -57,7 +57,7 @@ pub(super) fn resolve(
                         "directory `{}` manages the members of `{}`: add the user there, and \
                          remove the group from this row",
                         link.directory,
-                        shown(name)
+                        abbreviate(name)
                     );
                     findings.reject(*line, GROUPS, DIRECTORY_OWNED, message);
                 }
@@ -126,7 +126,7 @@ impl<'a> Groups<'a> {
             [only] => Ok(only.clone()),
             [one, other, ..] => Err(vec![format!(
                 "`{}` can name different user groups: write either `{}` or `{}`",
-                shown(text),
+                abbreviate(text),
                 cell::join(one, GROUP_SEPARATORS),
                 cell::join(other, GROUP_SEPARATORS)
             )]),
@@ -183,12 +183,14 @@ impl<'a> Groups<'a> {
 
     fn not_found(&self, name: &str) -> String {
         let remedy = match (closest(name, self.names.iter().copied()), self.syntax) {
-            (Some(known), _) => format!("write `{}` if you meant that, or create it", shown(known)),
+            (Some(known), _) => {
+                format!("write `{}` if you meant that, or create it", abbreviate(known))
+            }
             (None, OptionSyntax::Flags) => {
                 "create it with `bailiwick user-group create`".to_owned()
             }
             (None, OptionSyntax::QueryParameters) => "create it first".to_owned(),
         };
-        format!("user group `{}` not found: {remedy}", shown(name))
+        format!("user group `{}` not found: {remedy}", abbreviate(name))
     }
 }

@@ -6,7 +6,7 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, UserId};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 
 use super::{Existing, Findings};
 use crate::import::layout::OptionSyntax;
@@ -66,7 +66,7 @@ pub fn parse(text: &str, header: Option<&str>, syntax: OptionSyntax) -> Result<S
     if header.is_some_and(|it| is_named(it, "[accountEnabled]")) && is_one_of(&["true", "false"]) {
         return Err(format!(
             "ambiguous status `{}`: write `Yes` to block the user's sign-in, or `No`",
-            shown(text)
+            abbreviate(text)
         ));
     }
     // Without punctuation, `-1` and `0.1` would look like one of the digits.
@@ -88,7 +88,7 @@ pub fn parse(text: &str, header: Option<&str>, syntax: OptionSyntax) -> Result<S
         };
         Err(format!(
             "invalid status `{}`: expected `true`, `false`, `active` or `suspended`; {remedy}",
-            shown(text)
+            abbreviate(text)
         ))
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_policy::issuer::{KeySet, PublicKey, host_of};
-use bailiwick_policy::name::shown;
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::platform::Platform;
 use bailiwick_rpc::tls::read_certificates;
 use reqwest::header::ACCEPT;
@@ -91,7 +91,7 @@ impl Discovery {
     /// Fails unless nodes may contact the host of the key set.
     pub fn check_host(&self, platform: &Platform) -> Result<(), Problem> {
         let host = host_of(&self.jwks_uri).map_err(|why| {
-            let url = shown(&self.jwks_uri);
+            let url = abbreviate(&self.jwks_uri);
             Cause::Content.problem(format!("invalid `jwks_uri` `{url}`: {why}"))
         })?;
         if platform.allows_host(host) {
@@ -99,7 +99,7 @@ impl Discovery {
         }
         Err(Cause::HostNotAllowed.problem(format!(
             "ask a platform operator to run `bailiwick catalogue allow-host {}`",
-            shown(host)
+            abbreviate(host)
         )))
     }
 }

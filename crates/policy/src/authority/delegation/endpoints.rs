@@ -33,8 +33,8 @@ impl Delegation<'_> {
         let check = EndpointCheck {
             before: self.before,
             after: self.after,
-            old_templates: Templates::of(&self.before.state.platform, self.before.org),
-            new_templates: Templates::of(&self.after.state.platform, self.after.org),
+            old_templates: Templates::read(&self.before.state.platform, self.before.org),
+            new_templates: Templates::read(&self.after.state.platform, self.after.org),
             giver_rights: self.giver_rights().unrestricted_rights(self.after.state.clock),
             protected_groups: if self.giver_edits_access_groups(&Place::Org) {
                 Vec::new()
@@ -213,7 +213,7 @@ fn scopes_admit(routes: &Routes, holds: impl Fn(&ScopeId) -> bool) -> bool {
 
 fn group_permits(org: &OrgState, group: &Group, endpoint: MatchedEndpoint<'_>) -> bool {
     let Some(mapped) = endpoint.mapped(org) else { return false };
-    let cell = Cell::of(group, mapped);
+    let cell = Cell::for_endpoint(group, mapped);
     cell.admitted && cell.held.intersects(cell.needed)
 }
 

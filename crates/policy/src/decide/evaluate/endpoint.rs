@@ -239,7 +239,7 @@ pub struct Templates<'a>(BTreeMap<(&'a str, Vec<Part<'a>>), MatchedEndpoint<'a>>
 
 impl<'a> Templates<'a> {
     /// Reads the templates of an org.
-    pub fn of(platform: &'a Platform, org: &'a OrgState) -> Self {
+    pub fn read(platform: &'a Platform, org: &'a OrgState) -> Self {
         Self(
             endpoints(platform, org)
                 .map(|endpoint| (method_and_parts(endpoint.id().as_str()), endpoint))

@@ -281,7 +281,7 @@ impl<'a> Evaluator<'a, '_> {
         if let Some(mapped) = endpoint.mapped(self.org) {
             let group = own_group(self.org, application);
             let reason = group.map_or(Reason::NoAccessGroup, |group| {
-                check_cell(Cell::of(group, mapped), Via::Explicit)
+                check_cell(Cell::for_endpoint(group, mapped), Via::Explicit)
             });
             attempts.push(Attempt::new(Basis::Group(group), reason));
         }

@@ -173,7 +173,7 @@ pub struct Key<'a> {
 
 #[inline(always)]
 pub fn find<'a>(leaf: &'a [u8], tag: u8, key: Key<'_>) -> Option<Entry<'a>> {
-    let shape = Shape::of(leaf)?;
+    let shape = Shape::read(leaf)?;
     let Some(mut hits) = shape.hits(tag) else { return find_in_any(leaf, tag, key) };
     while hits != 0 {
         let at = hits.trailing_zeros() as usize;
@@ -196,14 +196,14 @@ fn find_in_any<'a>(leaf: &'a [u8], tag: u8, key: Key<'_>) -> Option<Entry<'a>> {
 /// Returns the bytes of the first entry with this tag, which is most likely the entry that is searched for.
 #[inline(always)]
 pub fn likely(leaf: &[u8], tag: u8) -> Option<&[u8]> {
-    let shape = Shape::of(leaf)?;
+    let shape = Shape::read(leaf)?;
     let hits = shape.hits(tag)?;
     if hits == 0 { None } else { shape.entry(hits.trailing_zeros() as usize) }
 }
 
 /// Returns the index of an entry, and its bytes.
 pub fn position<'a>(leaf: &'a [u8], tag: u8, key: Key<'_>) -> Option<(usize, &'a [u8])> {
-    let shape = Shape::of(leaf)?;
+    let shape = Shape::read(leaf)?;
     let mut from = 0;
     while let Some(at) = shape.next_tag(from, tag) {
         let entry = shape.entry(at)?;
@@ -222,7 +222,7 @@ pub fn read(entry: &[u8]) -> Option<Entry<'_>> {
 
 /// The entries with their tags, in order.
 pub fn entries(leaf: &[u8]) -> impl Iterator<Item = (u8, &[u8])> + Clone {
-    let shape = Shape::of(leaf);
+    let shape = Shape::read(leaf);
     let count = shape.map_or(0, |shape| shape.count);
     (0..count).filter_map(move |at| {
         shape.and_then(|shape| Some((*shape.leaf.get(HEAD + at)?, shape.entry(at)?)))
@@ -330,7 +330,7 @@ struct Shape<'a> {
 
 impl<'a> Shape<'a> {
     #[inline(always)]
-    fn of(leaf: &'a [u8]) -> Option<Self> {
+    fn read(leaf: &'a [u8]) -> Option<Self> {
         let head = u16::from_le_bytes(*leaf.first_chunk()?);
         Some(Self { leaf, count: usize::from(head & !WIDE), wide: head & WIDE != 0 })
     }

@@ -57,7 +57,9 @@ impl PendingCheck<'_> {
     /// Returns what the call was matched to.
     #[inline(always)]
     pub(crate) fn trace(&self) -> Trace {
-        self.org.map_or_else(Trace::default, |org| Trace::of(&org.record.matcher, self.endpoint))
+        self.org.map_or_else(Trace::default, |org| {
+            Trace::from_match(&org.record.matcher, self.endpoint)
+        })
     }
 }
 
@@ -108,11 +110,11 @@ impl Index {
         // The marks of an application's grants also stand for its key, which a call by an identity provider's token doesn't use.
         if request.context.by_token && matches!(request.subject, Subject::Application(_)) {
             let decision = self.decide(request, pending);
-            return (decision, Use::Untracked.of(decision));
+            return (decision, Use::Untracked.if_permitted(decision));
         }
         let uses = Uses::new(Marking::Looked);
         let decision = self.evaluate(request, pending, &uses).unwrap_or_else(Decision::from);
-        let found = uses.found.get().of(decision);
+        let found = uses.found.get().if_permitted(decision);
         if found == Use::New {
             self.mark(request, pending);
         }

@@ -63,7 +63,7 @@ impl Index {
     pub(crate) fn finish_noting(&self, check: &Check<'_>) -> (Decision, Use) {
         let (decision, found) =
             self.decision::<true>(check).unwrap_or_else(|reason| (reason.into(), Use::Untracked));
-        (decision, found.of(decision))
+        (decision, found.if_permitted(decision))
     }
 
     /// Clears all usage marks. The next use of each grant counts as new again.
@@ -238,7 +238,7 @@ impl Check<'_> {
 
     /// Returns what the call was matched to.
     pub(crate) fn trace(&self) -> Trace {
-        self.org.map_or_else(Trace::default, |org| Trace::of(&org.matcher, self.endpoint))
+        self.org.map_or_else(Trace::default, |org| Trace::from_match(&org.matcher, self.endpoint))
     }
 }
 
@@ -254,7 +254,7 @@ pub(crate) struct Trace {
 
 impl Trace {
     #[inline(always)]
-    pub fn of(matcher: &Matcher, found: Match) -> Self {
+    pub fn from_match(matcher: &Matcher, found: Match) -> Self {
         match found {
             Match::Malformed | Match::Unknown => Self::default(),
             Match::Endpoint(target) => {

@@ -64,7 +64,7 @@ pub(crate) enum Use {
 impl Use {
     /// Returns the value for a decision. A deny uses nothing, so it counts as `Seen`.
     #[inline(always)]
-    pub fn of(self, decision: Decision) -> Self {
+    pub fn if_permitted(self, decision: Decision) -> Self {
         if self == Self::Seen || decision.verdict() == Verdict::Permit { self } else { Self::Seen }
     }
 }

@@ -17,7 +17,7 @@ use crate::model::directory::Provision;
 use crate::model::group_sets::AssignGroupSets;
 use crate::model::ids::{OrgCode, UserId};
 use crate::model::mutation::{Deferred, Mutation};
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::object::{Meta, Object};
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::review::ReviewCommand;
@@ -276,7 +276,7 @@ impl Decoder {
         let deltas = objects::deltas(changes);
         let mut sides = deltas.iter().flat_map(|delta| delta.before.iter().chain(&delta.after));
         match sides.find(|object| object.is_undecodable()).map(|object| object.id()) {
-            Some(id) => Err(too_new(&format!("invalid object `{}`", shown(&id.to_string())))),
+            Some(id) => Err(too_new(&format!("invalid object `{}`", abbreviate(&id.to_string())))),
             None => Ok(deltas),
         }
     }
@@ -289,7 +289,7 @@ fn parse_strictly<T: DeserializeOwned>(json: &str) -> Result<T, Rejection> {
     });
     match (value.and_then(|value| reader.end().map(|()| value)), unknown) {
         (Ok(value), None) => Ok(value),
-        (Ok(_), Some(field)) => Err(too_new(&format!("unknown field `{}`", shown(&field)))),
+        (Ok(_), Some(field)) => Err(too_new(&format!("unknown field `{}`", abbreviate(&field)))),
         (Err(error), _) => Err(too_new(&error.to_string())),
     }
 }

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use sha2::{Digest, Sha256};
 
 use crate::limits::NAME_CHARS_MAX;
-use crate::model::name::{Name, shown};
+use crate::model::name::{Name, abbreviate};
 use crate::model::object::Secret;
 
 /// A name that a certificate can contain, such as `DNS:gateway.example`. A credential that is bound
@@ -54,8 +54,10 @@ impl FromStr for CertificateName {
     type Err = InvalidCertificateName;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let invalid =
-            |cause: &str| InvalidCertificateName { text: shown(text), cause: cause.to_owned() };
+        let invalid = |cause: &str| InvalidCertificateName {
+            text: abbreviate(text),
+            cause: cause.to_owned(),
+        };
         let unknown_type = || {
             invalid("start it with `DNS:`, `URI:`, `EMAIL:` or `CN:`, as in `DNS:gateway.example`")
         };

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Algorithm, KeyNumbers, PublicKey};
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 
 /// A JSON Web Key Set (RFC 7517), as issuers publish it.
 #[derive(Debug, Deserialize)]
@@ -37,10 +37,10 @@ impl KeySet {
     pub fn read(self) -> (Vec<PublicKey>, Vec<String>) {
         let (mut keys, mut others) = (Vec::new(), Vec::new());
         for (at, key) in self.keys.into_iter().enumerate() {
-            let name = key
-                .get("kid")
-                .and_then(Value::as_str)
-                .map_or_else(|| format!("key {}", at + 1), |id| format!("key `{}`", shown(id)));
+            let name = key.get("kid").and_then(Value::as_str).map_or_else(
+                || format!("key {}", at + 1),
+                |id| format!("key `{}`", abbreviate(id)),
+            );
             let parsed = serde_json::from_value(key).map_err(|error| error.to_string());
             match parsed.and_then(JsonWebKey::public) {
                 Ok(key) => keys.push(key),

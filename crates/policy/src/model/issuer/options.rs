@@ -12,7 +12,7 @@ use super::{Issuer, TokenSubject};
 use crate::model::codec::Compound;
 use crate::model::command::{Command, Field};
 use crate::model::ids::{IssuerId, ObjectId, OrgCode};
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::state::OrgState;
 use crate::model::stored::AttachmentEdit;
 use crate::model::version::ClusterVersion;
@@ -189,7 +189,10 @@ impl FromStr for EmailVerification {
 
     fn from_str(text: &str) -> Result<Self, String> {
         Self::ALL.into_iter().find(|known| known.as_str() == text).ok_or_else(|| {
-            format!("invalid value `{}`: expected `required`, `vouched` or `assumed`", shown(text))
+            format!(
+                "invalid value `{}`: expected `required`, `vouched` or `assumed`",
+                abbreviate(text)
+            )
         })
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::NAME_CHARS_MAX;
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 
 /// A right of a user, written `KIND:ID`. All assignments of one permission set are one right.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -61,7 +61,7 @@ impl FromStr for RightKey {
             format!(
                 "invalid right `{}`: expected `permission-set:ID`, `user-group:ID`, `role:ID`, \
                  `user-type:admin` or `user-type:owner`",
-                shown(text)
+                abbreviate(text)
             )
         })
     }

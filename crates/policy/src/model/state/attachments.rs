@@ -68,7 +68,7 @@ impl Attachments {
     }
 
     /// The attachments of one object.
-    pub fn of(&self, target: &ObjectId) -> impl Iterator<Item = &Attachment> + use<'_> {
+    pub fn by_target(&self, target: &ObjectId) -> impl Iterator<Item = &Attachment> + use<'_> {
         let target = target.clone();
         AttachmentKind::ALL.iter().filter_map(move |kind| self.get(&target, *kind))
     }

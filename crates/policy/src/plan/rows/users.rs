@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Faults, RowFault, Words, short_text};
 use crate::model::command::{PutMode, UserRow};
 use crate::model::ids::{ObjectId, UserId};
-use crate::model::name::{fold, shown};
+use crate::model::name::{abbreviate, fold};
 use crate::model::object::{Audience, Profile, User, UserType};
 use crate::model::outcome::RejectionCode;
 use crate::model::state::{EMAIL, OrgState, State};
@@ -167,7 +167,7 @@ fn address(
 /// Checks that an e-mail address has text before and after a single `@`, and no blanks. Whether mail arrives there isn't
 /// checked.
 fn validate_email(email: &str) -> Result<(), String> {
-    let no = |why: &str| Err(format!("invalid email address `{}`: {why}", shown(email)));
+    let no = |why: &str| Err(format!("invalid email address `{}`: {why}", abbreviate(email)));
     match email.split_once('@') {
         _long if email.chars().count() > EMAIL_CHARS_MAX => {
             no("must be at most 254 characters long")

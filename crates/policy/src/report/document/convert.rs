@@ -220,7 +220,7 @@ pub(super) fn concept_part(concept: &Concept) -> ConceptPart {
 }
 
 /// How a document names an endpoint.
-pub(super) fn shown(endpoint: &Endpoint) -> Arc<str> {
+pub(super) fn endpoint_key(endpoint: &Endpoint) -> Arc<str> {
     format!("{} {}", endpoint.method, endpoint.template).into()
 }
 

@@ -109,7 +109,7 @@ fn of_application(
         );
         if let Some(mapped) = called.mapped(org) {
             let would_do = |group: &Arc<Group>| {
-                check_cell(Cell::of(group, mapped), Via::Explicit) == Reason::PermitGroup
+                check_cell(Cell::for_endpoint(group, mapped), Via::Explicit) == Reason::PermitGroup
             };
             let groups = org.groups.values().filter(|group| group.active && would_do(group));
             let present =

@@ -341,7 +341,7 @@ impl Touched {
         calls: &[Call<'_>],
         subject: Subject<'_>,
     ) -> Difference {
-        let [was, is] = [before, after].map(|side| Held::of(side.state, side.org, subject));
+        let [was, is] = [before, after].map(|side| Held::by_subject(side.state, side.org, subject));
         let owned = [&was, &is].map(|held| held.as_ref().is_some_and(|held| held.is_owner));
         if let [true, false] | [false, true] = owned {
             let [lost, gained] =

@@ -124,7 +124,7 @@ fn row(
     named: &BTreeSet<StoreCode>,
     omitted: &mut Omitted,
 ) -> Option<ImpactRow> {
-    let (old, new) = (Access::of(before.org, from), Access::of(after.org, to));
+    let (old, new) = (Access::new(before.org, from), Access::new(after.org, to));
     let same_catalogue = Arc::ptr_eq(&before.state.platform, &after.state.platform)
         && before.org.endpoints.ptr_eq(&after.org.endpoints)
         && before.org.resources.ptr_eq(&after.org.resources);
@@ -193,7 +193,7 @@ struct Access<'a> {
 }
 
 impl<'a> Access<'a> {
-    fn of(org: &'a OrgState, standing: &Standing) -> Self {
+    fn new(org: &'a OrgState, standing: &Standing) -> Self {
         let group =
             standing.as_ref().and_then(|(id, _)| org.groups.get(id)).filter(|_| org.org.active);
         Self {

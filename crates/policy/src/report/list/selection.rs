@@ -16,7 +16,7 @@ pub fn try_list(
         return Ok(list(state, viewer, query));
     };
     let selector: Selector = text.parse()?;
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let code = query.org.as_ref().or(viewer.org()).filter(|org| viewer.sees_org(org.as_str()));
     let (Some(org), List::Stores { .. } | List::Tills { .. }) =
         (code.and_then(|code| sight.state.orgs.get(code)), inner)

@@ -50,7 +50,7 @@ pub fn schedules(
     if viewer.org().is_some_and(|own| own != org) {
         return None;
     }
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let names = Names::new(&sight, org)?;
     let found = select(state, viewer, org, |schedule| id.is_none_or(|id| id == schedule.id));
     Some(found.into_iter().map(|(record, schedule)| summarize(record, schedule, &names)).collect())

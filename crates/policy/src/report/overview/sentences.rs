@@ -40,7 +40,7 @@ pub fn summarize_change(
     row: AuditRow,
 ) -> Option<ChangeSummary> {
     let row = audit_part(viewer, state, row)?;
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let names = Names::new(&sight, org)?;
     let changes = main_changes(&row);
     let action = match undoes(&row) {

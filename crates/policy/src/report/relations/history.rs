@@ -107,7 +107,7 @@ impl<'a> ObjectHistory<'a> {
         if removed.is_empty() && added.is_empty() {
             return Vec::new();
         }
-        let Some(holder) = Holder::of(self.state, change) else { return Vec::new() };
+        let Some(holder) = Holder::from_change(self.state, change) else { return Vec::new() };
         let mut replaced: BTreeMap<_, Vec<&Relation>> = BTreeMap::new();
         for relation in removed {
             replaced.entry((&relation.target, &relation.place)).or_default().push(relation);
@@ -145,7 +145,7 @@ impl<'a> ObjectHistory<'a> {
             let probe = AuditRow { org: self.object.org().cloned(), changes, ..row.clone() };
             let seen = audit_part(self.viewer, self.state, probe);
             for change in seen.iter().flat_map(|row| &row.changes) {
-                let Some(holder) = Holder::of(self.state, change) else { continue };
+                let Some(holder) = Holder::from_change(self.state, change) else { continue };
                 let [_, relations] = sides(change);
                 let found = relations
                     .iter()

@@ -37,7 +37,7 @@ pub(super) struct Holder {
 }
 
 impl Holder {
-    pub fn of(state: &State, change: &Delta) -> Option<Self> {
+    pub fn from_change(state: &State, change: &Delta) -> Option<Self> {
         if let Some((_, id)) = change.attachment_key() {
             let label = label(&id, state.get(&id).as_ref());
             return Some(Self { id, label, is_created: false, is_deleted: false });

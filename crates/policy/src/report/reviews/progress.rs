@@ -49,7 +49,7 @@ impl Progress {
     }
 
     /// The progress of one user's rights.
-    pub(super) fn of(rights: &[ReviewedRight]) -> Self {
+    pub(super) fn from_rights(rights: &[ReviewedRight]) -> Self {
         let count = |verdict| rights.iter().filter(|it| it.verdict() == verdict).count() as u64;
         Self {
             users: 1,

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ReviewItem;
 use crate::model::ids::{BadId, UserId};
-use crate::model::name::{fold, shown};
+use crate::model::name::{abbreviate, fold};
 use crate::model::review::{RightKey, Verdict};
 
 /// The conditions that an item must all meet. The default selects every item.
@@ -148,7 +148,7 @@ impl FromStr for ItemStatus {
         all.into_iter().find(|status| status.as_str() == text).ok_or_else(|| {
             format!(
                 "invalid status `{}`: expected `undecided`, `confirmed` or `revoked`",
-                shown(text)
+                abbreviate(text)
             )
         })
     }

@@ -9,7 +9,7 @@ use crate::authority::visibility::{Sight, Viewer};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::ids::{ConceptCode, GroupId, OrgCode, StoreCode, ZoneCode};
 use crate::model::labels::{LABEL_PREFIX, LabelKey};
-use crate::model::name::{fold, search_form, shown};
+use crate::model::name::{abbreviate, fold, search_form};
 use crate::model::object::{Store, Till};
 use crate::model::state::{OrgState, State};
 use crate::model::version::ClusterVersion;
@@ -23,7 +23,7 @@ pub fn select_stores(
     org: &OrgCode,
     selector: &Selector,
 ) -> Result<Vec<StoreCode>, SelectorError> {
-    let sight = Sight::of(state, viewer);
+    let sight = Sight::new(state, viewer);
     let Some(org) = sight.state.orgs.get(org).filter(|_| viewer.sees_org(org.as_str())) else {
         return Ok(Vec::new());
     };
@@ -236,7 +236,7 @@ fn not_found<'a>(noun: &str, typed: &str, known: impl Iterator<Item = &'a str>) 
         Some(meant) => format!("did you mean `{meant}`?"),
         None => format!("see `bailiwick {} list`", noun.replace(' ', "-")),
     };
-    format!("{noun} `{}` not found: {remedy}", shown(typed))
+    format!("{noun} `{}` not found: {remedy}", abbreviate(typed))
 }
 
 /// The known name that a text most likely misspells or abbreviates.

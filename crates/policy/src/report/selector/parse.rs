@@ -6,7 +6,7 @@ use super::{Condition, Field, SelectorError, Term};
 use crate::limits::SELECTOR_CHARS_MAX;
 use crate::model::ids::GroupId;
 use crate::model::labels::{LABEL_PREFIX, LabelKey};
-use crate::model::name::{fold, shown};
+use crate::model::name::{abbreviate, fold};
 use crate::report::list::GroupFilter;
 
 pub(super) fn terms(text: &str) -> Result<Vec<Term>, SelectorError> {
@@ -56,7 +56,7 @@ fn term(word: &str) -> Result<Term, String> {
 
 /// Refuses the operators of other filter languages, which would otherwise silently match nothing.
 fn text(word: &str) -> Result<Condition, String> {
-    let word_shown = shown(word);
+    let word_shown = abbreviate(word);
     if split(word, |c| matches!(c, '=' | '<' | '>' | '*')).len() > 1 {
         return Err(format!(
             "invalid term `{word_shown}`: write KEY:VALUE, !KEY:VALUE, KEY:PREFIX* or \
@@ -72,9 +72,12 @@ fn text(word: &str) -> Result<Condition, String> {
 }
 
 fn condition(key: &str, values: &str) -> Result<Condition, String> {
-    let key_shown = shown(key);
+    let key_shown = abbreviate(key);
     if let Some(key) = key.strip_prefix('-') {
-        return Err(format!("invalid key `{key_shown}`: to negate, write `!{}:…`", shown(key)));
+        return Err(format!(
+            "invalid key `{key_shown}`: to negate, write `!{}:…`",
+            abbreviate(key)
+        ));
     }
     let values = split(values, |c| c == ',');
     if values.iter().any(|value| unquote(value).trim().is_empty()) {
@@ -86,7 +89,7 @@ fn condition(key: &str, values: &str) -> Result<Condition, String> {
         return Err(format!(
             "invalid value `{}`: separate terms with spaces and write each key once, as in \
              `state:TX,OK format:express`, or put the value in double quotes",
-            shown(value)
+            abbreviate(value)
         ));
     }
     let (key, values) = (unquote(key), values.into_iter());
@@ -114,7 +117,7 @@ fn is_term(value: &str) -> bool {
 }
 
 fn pattern(value: &str) -> Result<Pattern, String> {
-    let invalid = |remedy: &str| Err(format!("invalid value `{}`: {remedy}", shown(value)));
+    let invalid = |remedy: &str| Err(format!("invalid value `{}`: {remedy}", abbreviate(value)));
     let (stem, is_prefix) = value.strip_suffix('*').map_or((value, false), |stem| (stem, true));
     let range = split_once(stem, "..");
     if stem.starts_with(['<', '>', '=', '!']) {
@@ -125,7 +128,7 @@ fn pattern(value: &str) -> Result<Pattern, String> {
     }
     match range {
         Some((low, high)) if split_once(high, "..").is_some() || high.starts_with('.') => {
-            invalid(&format!("write a range with two dots, as in `{}..HIGH`", shown(low)))
+            invalid(&format!("write a range with two dots, as in `{}..HIGH`", abbreviate(low)))
         }
         Some((low, high)) => Pattern::range(&unquote(low), &unquote(high)).or_else(invalid),
         None if is_prefix => Ok(Pattern::prefix(&unquote(stem))),
@@ -139,7 +142,7 @@ fn status(value: &str) -> Result<bool, String> {
     let words = [("active", true), ("inactive", false), ("suspended", false)];
     let found = words.into_iter().find(|(name, _)| name.starts_with(&word));
     found.map(|(_, is_active)| is_active).ok_or_else(|| {
-        format!("invalid status `{}`: expected `active` or `suspended`", shown(value))
+        format!("invalid status `{}`: expected `active` or `suspended`", abbreviate(value))
     })
 }
 
@@ -149,7 +152,7 @@ fn group(value: &str) -> Result<GroupFilter, String> {
             format!(
                 "invalid access group `{}`: expected an ID, =ID or `inherited`; `bailiwick \
                  access-group list` shows the IDs",
-                shown(value)
+                abbreviate(value)
             )
         })
     };

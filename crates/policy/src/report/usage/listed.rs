@@ -6,7 +6,7 @@
 use super::{KINDS, Used};
 use crate::model::access::{Level, Levels};
 use crate::model::ids::*;
-use crate::model::name::shown;
+use crate::model::name::abbreviate;
 use crate::model::object::{Group, UserType};
 use crate::model::permission::Permission;
 use crate::model::place::Place;
@@ -49,7 +49,7 @@ pub fn unknown_kind(object: &str) -> Option<String> {
     (!known).then(|| {
         format!(
             "invalid object `{}`: expected KIND:ID, where KIND is one of {}",
-            shown(object),
+            abbreviate(object),
             OBJECTS.join(", ")
         )
     })

@@ -5,16 +5,16 @@
 use std::sync::Arc;
 
 use bailiwick_policy::access::Levels;
-use bailiwick_policy::decision::{Ask, Context, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate::MatchedEndpoint;
+use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::*;
 use bailiwick_policy::path::example;
 use bailiwick_policy::permission::{ADMINISTRATION, Action, Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::{Module, PlatformEndpoint, Privilege, PrivilegeKind};
-use bailiwick_policy::reference::MatchedEndpoint;
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::{reference, scopes};
+use bailiwick_policy::{decide::evaluate, scopes};
 use proptest::sample::Index;
 
 use super::*;
@@ -30,7 +30,7 @@ fn permits(state: &State, subject: Subject<'_>, ask: Ask<'_>, place: &Place) -> 
         ..Context::default()
     };
     let request = Request { org: ORG, subject, ask, context };
-    reference::decide(state, &request).verdict() == Verdict::Permit
+    evaluate::decide(state, &request).verdict() == Verdict::Permit
 }
 
 /// Whether a subject may call an endpoint. `None` if other endpoints take the sample calls.
@@ -161,7 +161,7 @@ proptest! {
             }
             endpoint_rows += window.rows.iter().filter(|row| row.heading.needs.is_some()).count();
         }
-        let mapped = reference::endpoints(&state.platform, org).filter(|one| one.mapped(org).is_some());
+        let mapped = evaluate::endpoints(&state.platform, org).filter(|one| one.mapped(org).is_some());
         prop_assert_eq!(endpoint_rows, mapped.count());
     }
 

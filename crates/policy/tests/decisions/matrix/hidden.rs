@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use bailiwick_policy::authority::rights::AdminModule;
+use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Module;
-use bailiwick_policy::powers::AdminModule;
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::view::visible;
 use proptest::sample::{Index, subsequence};
 
 use super::*;

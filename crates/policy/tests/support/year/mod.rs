@@ -1,5 +1,5 @@
 //! A year of a retailer, generated from a seed and run in memory. The org is created by ordinary commands, then it gets random
-//! lawful changes one after the other, and then all of them are undone, starting with the last. A test that does the same on
+//! valid changes one after the other, and then all of them are undone, starting with the last. A test that does the same on
 //! real nodes compares their state with this one.
 //!
 //! `dice` draws random numbers, `retailer` creates the org, `changes` draws changes, and `mirror` holds the state.
@@ -91,7 +91,7 @@ impl Year {
         commands
     }
 
-    /// Draws until a step is lawful and changes something, takes it in the mirror, and returns it.
+    /// Draws until a step is valid and changes something, takes it in the mirror, and returns it.
     pub fn go_on(&mut self) -> Step {
         for _draw in 0..DRAWS_MAX {
             self.number += 1;

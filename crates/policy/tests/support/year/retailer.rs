@@ -221,7 +221,7 @@ pub fn modules(state: &State, dice: &mut Dice) -> Vec<ModuleGrant> {
         })
         .collect();
     let one = |dice: &mut Dice| {
-        let module = dice.of(&offered)?;
+        let module = dice.choose(&offered)?;
         let actions = Actions::from_bits_truncate(1 + dice.below(31) as u8) & module.offered;
         (!actions.is_empty()).then(|| ModuleGrant { module: module.id.clone(), actions })
     };
@@ -231,7 +231,7 @@ pub fn modules(state: &State, dice: &mut Dice) -> Vec<ModuleGrant> {
 /// Some scopes of the platform.
 pub fn scopes(state: &State, dice: &mut Dice) -> Vec<ScopeId> {
     (0..1 + dice.below(3))
-        .filter_map(|_| dice.of(&state.platform.scopes).map(|scope| scope.id.clone()))
+        .filter_map(|_| dice.choose(&state.platform.scopes).map(|scope| scope.id.clone()))
         .collect()
 }
 
@@ -243,7 +243,7 @@ pub fn rights(state: &State, dice: &mut Dice) -> Vec<PrivilegeId> {
         .iter()
         .filter(|one| one.kind != bailiwick_policy::platform::PrivilegeKind::Internal)
         .collect();
-    (0..1 + dice.below(3)).filter_map(|_| dice.of(&all).map(|one| one.id.clone())).collect()
+    (0..1 + dice.below(3)).filter_map(|_| dice.choose(&all).map(|one| one.id.clone())).collect()
 }
 
 fn bundles(count: usize, state: &State, dice: &mut Dice) -> Vec<Command> {
@@ -312,7 +312,7 @@ fn people(size: Size, stores: &[(StoreCode, Name)], dice: &mut Dice) -> Vec<Comm
     let rows: Vec<UserRow> = (1..=size.users)
         .map(|n| {
             let store =
-                dice.of(stores).map_or(Place::Org, |(store, _)| Place::Store(store.clone()));
+                dice.choose(stores).map_or(Place::Org, |(store, _)| Place::Store(store.clone()));
             let places = [
                 Place::Org,
                 Place::Zone(id(&format!("region-{}", dice.below(10)))),
@@ -329,7 +329,7 @@ fn people(size: Size, stores: &[(StoreCode, Name)], dice: &mut Dice) -> Vec<Comm
                 }),
                 email: Field::To(format!("user-{n}@retailer.example").into()),
                 places: dice
-                    .of(&places)
+                    .choose(&places)
                     .map_or(Field::Keep, |place| Field::To(vec![place.clone()])),
                 ..UserRow::new(id(&format!("user-{n}")))
             }

@@ -6,7 +6,7 @@ use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::ids::{ControlId, ObjectId, OrgCode, ScopeId};
 use bailiwick_policy::limits::CONTROL_SCOPES_MAX;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

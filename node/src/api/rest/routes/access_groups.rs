@@ -6,9 +6,9 @@ use std::sync::Arc;
 use bailiwick_policy::access::{self, Levels, Narrow};
 use bailiwick_policy::command::{Command, GroupRef};
 use bailiwick_policy::ids::{EndpointId, GroupId, ObjectId, OrgCode, ResourceId};
-use bailiwick_policy::name::{Name, shown};
+use bailiwick_policy::name::{Name, abbreviate};
 use bailiwick_policy::plan::endpoint_id;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -270,7 +270,10 @@ fn endpoints(
             return Ok(id.clone());
         }
         let (method, path) = text.split_once(' ').ok_or_else(|| {
-            format!("invalid endpoint `{}`: expected a method, a space and a path", shown(text))
+            format!(
+                "invalid endpoint `{}`: expected a method, a space and a path",
+                abbreviate(text)
+            )
         })?;
         endpoint_id(method, path).map(|(id, _)| id).map_err(|(_, cause)| cause)
     };

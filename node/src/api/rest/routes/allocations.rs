@@ -3,7 +3,7 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode, StoreCode};
 use bailiwick_policy::limits::{ALLOCATE_STORES_MAX, BREAK_GLASS_MS_MAX};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::ids::{ModuleId, ObjectId, PrivilegeId};
 use bailiwick_policy::platform;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Map, Value};

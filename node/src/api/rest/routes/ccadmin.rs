@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{ApplicationId, ObjectId, OrgCode, PrivilegeId, RoleI
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::Meta;
 use bailiwick_policy::platform::PrivilegeKind;
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::call::WhoAmIRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -9,7 +9,7 @@ use bailiwick_admin::results::access::Identity;
 use bailiwick_admin::results::decision::{Decision, ExplanationRecord};
 use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_pdp::Error;
-use bailiwick_policy::decision::{Reason, Subject};
+use bailiwick_policy::decide::request::{Reason, Subject};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::api::{
     ApiError, At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest, HoldingsRequest,

@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{ApplicationId, CredentialId, ObjectId, OrgCode};
 use bailiwick_policy::limits::{KEY_MS_MAX, KEY_MS_MIN};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::DirectoriesRequest;
 use schemars::JsonSchema;

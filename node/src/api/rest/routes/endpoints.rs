@@ -9,7 +9,7 @@ use bailiwick_policy::name::Name;
 use bailiwick_policy::object::Routes;
 use bailiwick_policy::permission::Permission;
 use bailiwick_policy::plan::{endpoint_id, is_instance};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use schemars::JsonSchema;

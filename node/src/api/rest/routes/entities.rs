@@ -6,7 +6,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{EntityId, ObjectId, OrgCode, ScopeId};
 use bailiwick_policy::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Stored};
 use bailiwick_policy::{action_table as model, object};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};

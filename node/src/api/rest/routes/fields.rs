@@ -6,7 +6,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ExternalId, OrgCode};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object;
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 use schemars::JsonSchema;
 use serde::Deserialize;

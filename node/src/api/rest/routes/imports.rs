@@ -8,7 +8,7 @@ use bailiwick_admin::import::{
     ImportKind, LabelOptions, Layout, OptionSyntax, Provider, UserOptions,
 };
 use bailiwick_policy::ids::GroupId;
-use bailiwick_policy::query::GroupFilter;
+use bailiwick_policy::report::list::GroupFilter;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};

@@ -6,7 +6,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId};
 use bailiwick_policy::limits::{INVITATION_MS_MAX, KEY_MS_MAX, KEY_MS_MIN};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::call::WhoAmIRequest;
 use schemars::JsonSchema;
 use serde::Deserialize;

@@ -7,7 +7,7 @@ use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::ids::{ObjectId, OrgCode, UserGroupId, UserId};
 use bailiwick_policy::limits::{MEMBERS_MAX, PAGE_ROWS_MAX};
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::query::{Anchor, Item, List, ListQuery};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
 use bailiwick_policy::temporary_places::Widening;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

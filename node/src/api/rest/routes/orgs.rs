@@ -3,7 +3,7 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode, UserId};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -7,7 +7,7 @@ use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::ids::{ModuleId, ObjectId, OrgCode, SetId};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::permission::{self, Action, Actions};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

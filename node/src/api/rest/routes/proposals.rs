@@ -5,7 +5,7 @@ use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_admin::results::object::ProposalRecord;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::{At, PreviewReply};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

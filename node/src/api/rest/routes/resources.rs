@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, ResourceId};
 use bailiwick_policy::object;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Stored;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -6,7 +6,7 @@ use bailiwick_policy::command::{Assign, Command, Verb};
 use bailiwick_policy::ids::{ObjectId, OrgCode, PrivilegeId, RoleId};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::RoleGrant;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -7,7 +7,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, ScopeId};
 use bailiwick_policy::object::{self, Meta};
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::stored::Stored;
 use schemars::JsonSchema;

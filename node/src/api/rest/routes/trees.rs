@@ -3,7 +3,7 @@
 use bailiwick_policy::command::{Command, ConceptRow, PutMode, ZoneRow};
 use bailiwick_policy::ids::{ConceptCode, ObjectId, OrgCode, ZoneCode};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@ use bailiwick_policy::command::{Assign, Command, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::{ObjectId, OrgCode, SetId, UserGroupId, UserId};
 use bailiwick_policy::object::{Membership, SetGrant};
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::query::Item;
+use bailiwick_policy::report::list::Item;
 use bailiwick_policy::temporary_places::Widening;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

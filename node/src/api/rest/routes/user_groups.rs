@@ -10,7 +10,7 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::ControlGrant;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

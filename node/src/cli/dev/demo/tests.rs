@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use bailiwick_policy::command::{Actor, Envelope};
-use bailiwick_policy::decision::{Ask, Request, Subject, Verdict};
+use bailiwick_policy::decide::evaluate::decide;
+use bailiwick_policy::decide::request::{Ask, Request, Subject, Verdict};
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::reference::decide;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::CheckRequest;
 

@@ -10,7 +10,7 @@ use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::object::{Audience, User, UserType};
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 
 use super::{existing, read_attachments};

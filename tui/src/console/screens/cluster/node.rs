@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use bailiwick_policy::decision::{Reason, Verdict};
+use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_rpc::api::{Build, ClusterStatus, NodeStatus};
 
 use super::{build_of, staleness};

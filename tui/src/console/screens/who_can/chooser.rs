@@ -7,7 +7,7 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::name::fold;
 use bailiwick_policy::permission::Action;
-use bailiwick_policy::query::{Anchor, ListQuery};
+use bailiwick_policy::report::list::{Anchor, ListQuery};
 
 use super::{Access, Date, Place};
 use crate::cli::as_of::AsOf;
@@ -282,7 +282,7 @@ fn typed_access(text: &str) -> Option<Entry> {
     let (action, resource) = text.split_once(' ')?;
     let resource = resource.trim();
     let action = if resource.starts_with('/') { action.to_uppercase() } else { action.to_owned() };
-    bailiwick_policy::decision::Ask::parse(&action, resource).ok()?;
+    bailiwick_policy::decide::request::Ask::parse(&action, resource).ok()?;
     Some(access_entry(action, resource.to_owned(), "as typed"))
 }
 

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use bailiwick_policy::ids::{ApplicationId, CredentialId, ExternalId, OrgCode, StoreCode, UserId};
 use bailiwick_policy::issuer::EmailVerification;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 use bailiwick_policy::selector::Selector;
 
 use crate::parse::parse_lifetime;

@@ -1,7 +1,7 @@
 //! Turns what people type into the values that commands take, and validates it while they type.
 
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::query::Anchor;
+use bailiwick_policy::report::list::Anchor;
 
 use super::fields::Kind;
 use super::{Form, suggest};

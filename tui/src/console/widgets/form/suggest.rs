@@ -4,7 +4,7 @@
 //! and searched here for abbreviations.
 
 use bailiwick_policy::name::fold;
-use bailiwick_policy::query::{Item, List};
+use bailiwick_policy::report::list::{Item, List};
 
 use super::Form;
 use super::fields::{Kind, USER_TYPES, all_stores};

@@ -25,7 +25,7 @@ fn role(draw: &mut Draw<'_>) -> Option<String> {
         .filter(|role| !role.internal)
         .map(|role| &role.id)
         .collect();
-    let predefined = draw.dice.of(&predefined).map(|role| role.to_string());
+    let predefined = draw.dice.choose(&predefined).map(|role| role.to_string());
     if draw.dice.one_in(2) { own } else { predefined }
 }
 
@@ -123,7 +123,7 @@ pub fn settings(draw: &mut Draw<'_>) -> Option<Command> {
 
 /// Applies a file of the org in which a zone, a permission set and an application have new names.
 pub fn file(draw: &mut Draw<'_>) -> Option<Command> {
-    let mut document = Document::of(draw.org);
+    let mut document = Document::from_org(draw.org);
     let zones = document.zones.len();
     draw.dice.nth(zones, document.zones.values_mut())?.name = draw.name("Zone");
     let sets = document.permission_sets.len();

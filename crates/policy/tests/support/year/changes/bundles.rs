@@ -103,7 +103,7 @@ pub fn controls_of_group(draw: &mut Draw<'_>) -> Option<Command> {
         .nth(draw.org.controls.len(), draw.org.controls.keys())
         .map(|control| control.to_string());
     let predefined =
-        draw.dice.of(&draw.state.platform.controls).map(|control| control.id.to_string());
+        draw.dice.choose(&draw.state.platform.controls).map(|control| control.id.to_string());
     let control = if draw.dice.one_in(3) { predefined } else { own }?;
     let verb = [Verb::Add, Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(4)];
     let mut assign = Assign::new(control);

@@ -62,7 +62,7 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
 pub fn narrow(draw: &mut Draw<'_>) -> Option<Command> {
     let group = custom(draw)?;
     let record = draw.org.group(&group.0)?;
-    let cell = draw.dice.of(&record.grants)?.clone();
+    let cell = draw.dice.choose(&record.grants)?.clone();
     let (mut cells, mut widen) = (Vec::new(), Vec::new());
     if cell.narrow.is_some() {
         widen.push((cell.resource, cell.class));
@@ -71,7 +71,7 @@ pub fn narrow(draw: &mut Draw<'_>) -> Option<Command> {
             endpoint.resource.as_ref() == Some(&cell.resource) && endpoint.class == cell.class
         });
         let endpoints: Vec<EndpointId> = of_cell.map(|endpoint| endpoint.id.clone()).collect();
-        let named = vec![draw.dice.of(&endpoints)?.clone()];
+        let named = vec![draw.dice.choose(&endpoints)?.clone()];
         let narrow = if draw.dice.one_in(2) { Narrow::Only(named) } else { Narrow::Except(named) };
         cells.push(Grant { narrow: Some(narrow), ..cell });
     }
@@ -104,7 +104,7 @@ pub fn reactivate(draw: &mut Draw<'_>) -> Option<Command> {
         .filter(|group| !group.active)
         .map(|group| group.id.clone().into())
         .collect();
-    Some(Command::ReactivateGroup { org: draw.org(), group: draw.dice.of(&inactive)?.clone() })
+    Some(Command::ReactivateGroup { org: draw.org(), group: draw.dice.choose(&inactive)?.clone() })
 }
 
 pub fn set_default(draw: &mut Draw<'_>) -> Option<Command> {

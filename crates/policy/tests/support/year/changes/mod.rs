@@ -1,4 +1,4 @@
-//! Draws random changes of every kind. Most of them are lawful; if the plan refuses one, another is drawn. Stores, tills,
+//! Draws random changes of every kind. Most of them are valid; if the plan refuses one, another is drawn. Stores, tills,
 //! users and applications are created and changed, but never removed.
 
 mod applications;

@@ -73,7 +73,7 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
 pub fn sets(draw: &mut Draw<'_>) -> Option<Command> {
     let user = draw.user()?;
     let own = draw.dice.nth(draw.org.sets.len(), draw.org.sets.keys()).map(|set| set.to_string());
-    let standard = draw.dice.of(&draw.state.platform.sets).map(|set| set.id.to_string());
+    let standard = draw.dice.choose(&draw.state.platform.sets).map(|set| set.id.to_string());
     let set = if draw.dice.one_in(4) { standard } else { own }?;
     let verb = [Verb::Add, Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(4)];
     let places = if verb == Verb::Remove { Vec::new() } else { draw.places() };
@@ -93,7 +93,7 @@ pub fn roles(draw: &mut Draw<'_>) -> Option<Command> {
         .filter(|role| role.internal)
         .map(|role| &role.id)
         .collect();
-    let role = (*draw.dice.of(&internal)?).clone();
+    let role = (*draw.dice.choose(&internal)?).clone();
     let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(3)];
     let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { draw.bounds() };
     Some(Command::AssignUserRoles {
@@ -139,5 +139,5 @@ pub fn revoke(draw: &mut Draw<'_>) -> Option<Command> {
         .values()
         .filter(|one| !one.revoked && matches!(one.kind, CredentialKind::Invitation { .. }));
     let ids: Vec<CredentialId> = open.map(|one| one.id.clone()).collect();
-    Some(Command::RevokeCredential { id: draw.dice.of(&ids)?.clone() })
+    Some(Command::RevokeCredential { id: draw.dice.choose(&ids)?.clone() })
 }

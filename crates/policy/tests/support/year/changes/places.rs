@@ -196,13 +196,14 @@ pub fn endpoint(draw: &mut Draw<'_>) -> Option<Command> {
         }
         2 => row.name = Field::To(draw.name("Endpoint")),
         3 => {
-            row.scopes = draw.dice.of(&draw.state.platform.scopes).map_or(Field::Clear, |scope| {
-                Field::To(vec![scope.id.clone(), id("retailer.stock")])
-            });
+            row.scopes =
+                draw.dice.choose(&draw.state.platform.scopes).map_or(Field::Clear, |scope| {
+                    Field::To(vec![scope.id.clone(), id("retailer.stock")])
+                });
             row.all_scopes = Some(draw.dice.one_in(2));
         }
         4 => {
-            let module = draw.dice.of(&draw.state.platform.modules)?;
+            let module = draw.dice.choose(&draw.state.platform.modules)?;
             row.permissions = if draw.dice.one_in(3) {
                 Field::Clear
             } else {

@@ -9,7 +9,7 @@ mod world;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::query::List;
+use bailiwick_policy::report::list::List;
 use bailiwick_rpc::api::{
     ApiError, ListReply, PreviewReply, SchedulesReply, SubmitReply, encode_command,
 };

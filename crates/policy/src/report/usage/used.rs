@@ -19,7 +19,7 @@ use crate::model::scopes::{self, HeldScope};
 use crate::model::state::{OrgState, State, Via};
 
 /// Returns the grants that permit a request; empty if the request is denied.
-pub fn of(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
+pub fn used_by(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
     let mut used = BTreeSet::new();
     let (decision, trace) = evaluate(state, request);
     let Some(org) = trace.org.filter(|_| decision.verdict() == Verdict::Permit) else {
@@ -119,7 +119,7 @@ fn assignment<'a>(
 /// Returns the levels of a group's cell that permit a call; empty if the cell doesn't permit it.
 fn cells(org: &OrgState, group: &Group, endpoint: MatchedEndpoint<'_>) -> Vec<Used> {
     let Some(mapped) = endpoint.mapped(org) else { return Vec::new() };
-    let Cell { held, needed, admitted } = Cell::of(group, mapped);
+    let Cell { held, needed, admitted } = Cell::for_endpoint(group, mapped);
     if !admitted || !held.intersects(needed) {
         return Vec::new();
     }
@@ -269,6 +269,6 @@ impl Collector<'_> {
     /// Adds the grants that unmask a customer's profile. Without them the decision would have another obligation (UM-21).
     fn unmasking(&self, used: &mut BTreeSet<Used>) {
         let ask = Ask::Module { module: CUSTOMER_PII, action: Action::View };
-        used.extend(of(self.state, &Request { ask, ..*self.request }));
+        used.extend(used_by(self.state, &Request { ask, ..*self.request }));
     }
 }

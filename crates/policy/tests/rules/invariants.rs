@@ -1,4 +1,4 @@
-//! Laws that hold for every sequence of commands.
+//! Invariants that hold for every sequence of commands.
 
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::*;
@@ -49,7 +49,7 @@ fn apply_all(state: &mut State, changes: &[Delta]) {
 }
 
 /// What `plan` promises of every state it leads to.
-fn lawful(state: &State) -> Result<(), TestCaseError> {
+fn check_invariants(state: &State) -> Result<(), TestCaseError> {
     for org in state.orgs.values() {
         prop_assert!(
             org.users.values().any(|user| user.active),
@@ -168,7 +168,7 @@ proptest! {
             }
             same_policy(&undone, &before.state)?;
 
-            lawful(&world.state)?;
+            check_invariants(&world.state)?;
         }
         // Derived data can be rebuilt from the objects alone.
         same_policy(&rebuilt(&world.state), &world.state)?;

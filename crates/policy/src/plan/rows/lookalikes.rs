@@ -12,7 +12,7 @@ use imbl::OrdMap;
 use super::RowFault;
 use crate::model::command::{Command, PutMode};
 use crate::model::ids::{StoreCode, TillCode};
-use crate::model::name::{fold, shown};
+use crate::model::name::{abbreviate, fold};
 use crate::model::outcome::RejectionCode;
 use crate::model::state::OrgState;
 
@@ -23,9 +23,9 @@ const SPELLINGS_MAX: usize = 16;
 const ZEROS_DROPPED: &str =
     "spreadsheets drop leading zeros unless the column is formatted as Text";
 
-/// Adds a fault for each row of an import that would create such a twin, and a hint to faults about unknown stores.
-pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault>) {
-    let mut doubt =
+/// Adds a fault for each row of an import that would create such a lookalike, and a hint to faults about unknown stores.
+pub(super) fn add_faults(org: &OrgState, command: &Command, faults: &mut Vec<RowFault>) {
+    let mut report =
         |row: usize, column: &'static str, what: &str, new: &str, present: Option<&str>| {
             let Some(present) = present else { return };
             let is_number = new.bytes().all(|byte| byte.is_ascii_digit());
@@ -34,29 +34,35 @@ pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault
             } else {
                 "they differ only in letter case or invisible characters"
             };
-            let (new, present) = (shown(new), shown(present));
+            let (new, present) = (abbreviate(new), abbreviate(present));
             let cause = format!(
                 "new {what} `{new}` resembles the existing `{present}`: {why}; if both are \
                  intended, create the new {what} individually"
             );
             faults.push(RowFault { row, column, code: RejectionCode::KeyRepeated.into(), cause });
         };
-    let store = |code: &StoreCode| twin(code.as_str(), &|from| first(&org.stores, from));
+    let store = |code: &StoreCode| lookalike(code.as_str(), &|from| first(&org.stores, from));
     let mut named: Vec<&StoreCode> = Vec::new();
     match command {
         Command::PutZones { mode: PutMode::Import, rows, .. } => {
             for (at, code) in rows.iter().map(|row| row.code.as_str()).enumerate() {
-                doubt(at, "code", "zone", code, twin(code, &|from| first(&org.zones, from)));
+                report(at, "code", "zone", code, lookalike(code, &|from| first(&org.zones, from)));
             }
         }
         Command::PutConcepts { mode: PutMode::Import, rows, .. } => {
             for (at, code) in rows.iter().map(|row| row.code.as_str()).enumerate() {
-                doubt(at, "code", "concept", code, twin(code, &|from| first(&org.concepts, from)));
+                report(
+                    at,
+                    "code",
+                    "concept",
+                    code,
+                    lookalike(code, &|from| first(&org.concepts, from)),
+                );
             }
         }
         Command::PutStores { mode: PutMode::Import, rows, .. } => {
             rows.iter().enumerate().for_each(|(at, row)| {
-                doubt(at, "code", "store", row.code.as_str(), store(&row.code))
+                report(at, "code", "store", row.code.as_str(), store(&row.code))
             });
         }
         Command::PutTills { mode: PutMode::Import, rows, .. } => {
@@ -66,13 +72,13 @@ pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault
                     let ((store, code), _) = org.tills.range((row.store.clone(), from)..).next()?;
                     (*store == row.store).then(|| code.as_str())
                 };
-                doubt(at, "code", "till", row.code.as_str(), twin(row.code.as_str(), &first));
+                report(at, "code", "till", row.code.as_str(), lookalike(row.code.as_str(), &first));
             }
             named.extend(rows.iter().map(|row| &row.store));
         }
         Command::PutUsers { mode: PutMode::Import, rows, .. } => {
             for (at, id) in rows.iter().map(|row| row.id.as_str()).enumerate() {
-                doubt(at, "id", "user", id, twin(id, &|from| first(&org.users, from)));
+                report(at, "id", "user", id, lookalike(id, &|from| first(&org.users, from)));
             }
         }
         Command::PutEndpoints { mode: PutMode::Import, rows, .. } => {
@@ -86,7 +92,7 @@ pub(super) fn doubt(org: &OrgState, command: &Command, faults: &mut Vec<RowFault
             let given =
                 rows.iter().enumerate().filter_map(|(at, row)| Some((at, row.resource.value()?)));
             for (at, new) in given.filter(|(_, id)| !org.resources.contains_key(*id)) {
-                doubt(
+                report(
                     at,
                     "resource",
                     "resource",
@@ -118,7 +124,7 @@ fn first<'a, K: Borrow<str> + AsRef<str> + Ord, V>(
 
 /// Returns the existing code that equals a new one but for capitals, or for zeros before a number. `first` gives the first existing code
 /// that is a text or comes after it. So a row takes a few steps, however many codes there are.
-fn twin<'a>(new: &str, first: &dyn Fn(&str) -> Option<&'a str>) -> Option<&'a str> {
+fn lookalike<'a>(new: &str, first: &dyn Fn(&str) -> Option<&'a str>) -> Option<&'a str> {
     let existing = |code: &str| first(code).filter(|found| *found == code);
     if existing(new).is_some() {
         return None;
