@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use bailiwick_policy::decide::decide;
+use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::platform::Platform;
-use bailiwick_policy::decide::evaluate;
 
 use crate::corpus::{ORG, Question};
 use crate::scene::Made;
@@ -72,7 +72,8 @@ pub fn compare(
     plant: Option<Plant>,
     counts: &mut Counts,
 ) -> Result<(Vec<bool>, Vec<Difference>), String> {
-    let translation = Translation::from_scene(&made.scene, &made.scene.catalogue(catalogue), plant)?;
+    let translation =
+        Translation::from_scene(&made.scene, &made.scene.catalogue(catalogue), plant)?;
     let state = &made.cluster.state;
     let index = Index::build(state);
     let (mut answers, mut differences) = (Vec::new(), Vec::new());

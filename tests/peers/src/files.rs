@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::Verdict;
 use bailiwick_policy::platform::Platform;
-use bailiwick_policy::decide::evaluate;
 use serde_json::Value;
 
 use crate::corpus::{Cluster, ORG, Scene};
@@ -98,7 +98,8 @@ pub fn check(folder: &Path, catalogue: &Platform) -> Result<usize, String> {
         let name = path.display();
         let translation = Translation::from_scene(scene, &scene.catalogue(catalogue), None)
             .map_err(|why| format!("{name}: {why}"))?;
-        let cluster = Cluster::from_scene(scene, catalogue).map_err(|why| format!("{name}: {why}"))?;
+        let cluster =
+            Cluster::from_scene(scene, catalogue).map_err(|why| format!("{name}: {why}"))?;
         for (question, filed) in scene.questions().map_err(|why| format!("{name}: {why}"))? {
             let theirs =
                 translation.ask(&question).map_err(|why| format!("{name}: {question}: {why}"))?;

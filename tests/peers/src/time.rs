@@ -40,7 +40,8 @@ pub fn measure(made: &[Made], catalogue: &Platform, rounds: usize) -> Result<Str
     let (mut ours, mut theirs) = (Taken::default(), Taken::default());
     let mut policies = Taken::default();
     for made in made {
-        let translation = Translation::from_scene(&made.scene, &made.scene.catalogue(catalogue), None)?;
+        let translation =
+            Translation::from_scene(&made.scene, &made.scene.catalogue(catalogue), None)?;
         policies.0.push(translation.text.matches("@id(").count() as f64);
         let index = Index::build(&made.cluster.state);
         let prepared = made

@@ -90,7 +90,11 @@ impl fmt::Display for Answer {
 
 impl Translation {
     /// Translates a scene; `catalogue` is the one in force. A plant makes the translation wrong in one way.
-    pub fn from_scene(scene: &Scene, catalogue: &Platform, plant: Option<Plant>) -> Result<Self, String> {
+    pub fn from_scene(
+        scene: &Scene,
+        catalogue: &Platform,
+        plant: Option<Plant>,
+    ) -> Result<Self, String> {
         let source = Source { scene, document: &scene.document, catalogue, plant };
         let mut world = World::default();
         let routes = Routes::from_source(&source);
