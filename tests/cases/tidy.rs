@@ -205,6 +205,63 @@ fn the_policy_is_pure() {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
+/// The ways to write or read a released encoding, or to call the released methods that do.
+const ENCODINGS: [&str; 24] = [
+    "Object::Retired",
+    "ObjectId::Retired(",
+    "Extended::",
+    "PLATFORM_ORG",
+    "kind.role()",
+    "\"attachment:",
+    "\"command:",
+    "\"erasure:",
+    "\"record:",
+    "\"selector:",
+    ".as_attachment(",
+    ".as_compound(",
+    ".as_erasure",
+    ".as_extended(",
+    ".as_labelled_import(",
+    ".as_new_schedule(",
+    ".as_record(",
+    ".as_review_command(",
+    ".as_schedule_command(",
+    ".as_widening(",
+    "Attachment::from_object(",
+    ".split_expiry(",
+    ".split_idempotency(",
+    ".to_object(",
+];
+
+#[test]
+fn only_the_codec_knows_the_released_encodings() {
+    let _story = Story::begin("tidy::only_the_codec_knows_the_released_encodings");
+    let is_source = |path: &str| {
+        path.ends_with(".rs") && path.contains("/src/") && !path.contains("tests")
+            // It stores every variant of `Object` under its key, and reads none of them.
+            && path != "crates/storage/src/keys/object.rs"
+    };
+    // These match or re-export without reading the encoded text.
+    let opaque = ["ObjectId::Retired(..)", "ObjectId::Retired(org, _)", "pub use "];
+    let (mut in_codec, mut faults) = (0, Vec::new());
+    for (path, text) in files().into_iter().filter(|(path, _)| is_source(path)) {
+        let source = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+        let lines =
+            code_lines(source).filter(|(_, line)| !opaque.iter().any(|it| line.contains(it)));
+        for (number, line) in lines {
+            for found in ENCODINGS.iter().filter(|encoding| line.contains(*encoding)) {
+                if path.starts_with("crates/policy/src/model/codec/") {
+                    in_codec += 1;
+                } else {
+                    faults.push(format!("{path}:{number}: `{found}`"));
+                }
+            }
+        }
+    }
+    assert!(in_codec >= ENCODINGS.len(), "the list is outdated: {in_codec} matches in the codec");
+    assert!(faults.is_empty(), "use `Mutation`, `Stored` or `Principal`:\n{}", faults.join("\n"));
+}
+
 #[test]
 fn nothing_is_left_for_later_in_silence() {
     let _story = Story::begin("tidy::nothing_is_left_for_later_in_silence");
