@@ -31,13 +31,16 @@ pub struct RowFault {
 
 /// Returns every fault in a command's rows. Includes rows that would create something beside an object that they probably mean. Empty
 /// for commands without rows.
-pub fn faults(state: &State, command: &Command) -> Vec<RowFault> {
-    let mutation = Mutation::from(command);
+pub fn faults(state: &State, sent: &Command) -> Vec<RowFault> {
+    let mutation = Mutation::from(sent);
     let mutation = match mutation.without_proposal() {
         Mutation::Schedule { scheduled, .. } => &scheduled.mutation,
         other => other,
     };
-    let Some(command) = mutation.command() else { return Vec::new() };
+    // Callers authorize the outermost organisation, so a wrapper must not lead into another one.
+    let Some(command) = mutation.command().filter(|command| command.org() == sent.org()) else {
+        return Vec::new();
+    };
     let mut faults = match (command, command.org().and_then(|org| state.orgs.get(org))) {
         (Command::PutZones { mode, rows, .. }, Some(org)) => {
             tree_faults(org, *mode, rows, Blame::NearestRow)

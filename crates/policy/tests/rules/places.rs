@@ -1,12 +1,13 @@
 //! Zones, concepts, stores and tills (AG-26, AG-37, AG-38, AG-40).
 
 use bailiwick_policy::access::Class;
-use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb, ZoneRow};
+use bailiwick_policy::command::{Command, Field, Idempotency, PutMode, StoreRow, Verb, ZoneRow};
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::faults;
+use bailiwick_policy::schedule::{NewSchedule, ScheduleCommand};
 use bailiwick_policy::stored::Delta;
 
 use crate::world::*;
@@ -276,6 +277,26 @@ fn ag_40_what_a_row_leaves_as_it_is_need_not_be_seen() {
     assert_eq!(told(put_stores(PutMode::Import, vec![in_zone("south")])), ["zone"]);
     assert_eq!(told(zones(&[("coast", "north")])), [""; 0]);
     assert_eq!(told(zones(&[("coast", "south")])), ["parent"]);
+}
+
+#[test]
+fn a_wrapper_reveals_no_rows_of_another_organisation() {
+    let mut world = World::acme();
+    world.ok(stores(&["0012"]));
+    let rows = || Box::new(stores(&["12"]));
+    let wrapped = |org: &str| {
+        let schedule = NewSchedule { due: Tick(1), time_zone: None, command: rows() };
+        let keyed = rows().with_idempotency(Idempotency::new(b"key", b"request"));
+        let Command::Apply { changes, .. } = keyed else { panic!("a key is wrapped in an apply") };
+        [
+            Command::Propose { org: id(org), command: rows(), lasts_ms: 1 },
+            ScheduleCommand::Create(schedule).into_command(&id(org)),
+            Command::Apply { org: id(org), changes },
+        ]
+        .map(|command| faults(&world.state, &command).len())
+    };
+    assert_eq!(wrapped("acme"), [1; 3]);
+    assert_eq!(wrapped("beta"), [0; 3]);
 }
 
 /// A spreadsheet turns `0012` into `12`. An import warns of such a code. A command accepts it, for those who mean it.
