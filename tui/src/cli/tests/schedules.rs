@@ -36,7 +36,7 @@ fn a_change_is_scheduled_shown_audited_and_cancelled() {
     let shown = done(&fake, &format!("--json schedule show {id}")).json();
     assert_eq!(
         json!([shown["status"], shown["due"], shown["reason"], shown["change"]]),
-        json!(["pending", made["due"], "ended", "suspend store:north-7"])
+        json!(["pending", made["due"], "ended", "suspend store Hexham"])
     );
     assert_eq!(shown["preview"]["changes"][0]["id"], "store:north-7");
 

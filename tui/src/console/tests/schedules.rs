@@ -31,7 +31,10 @@ fn a_staged_change_is_scheduled_listed_and_cancelled() {
     assert!(driver.world.org(ORG).stores == stores);
 
     driver.press("1").seconds(2);
-    assert_shows(&driver, &["days: suspend 2 stores", "scheduled a change for"]);
+    assert_shows(
+        &driver,
+        &["days: suspend Scarborough Station Square and", "scheduled a change for"],
+    );
     open_tab(&mut driver.model, View::Schedules);
     driver.seconds(2);
     assert_shows(&driver, &["pending", "-12-31T15:00:00Z", "lose access"]);
