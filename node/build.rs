@@ -1,5 +1,6 @@
-//! The build script of both binaries. It sets `BUILD_COMMIT` to the abbreviated git commit, or to an
-//! empty string if that is unknown. The libraries do not use it, so a commit does not rebuild them.
+//! The build script of both binaries. It sets `BUILD_COMMIT` to the abbreviated git commit, or to
+//! an empty string if that is unknown. The libraries do not use it, so a commit does not rebuild
+//! them.
 
 use std::path::Path;
 use std::process::Command;

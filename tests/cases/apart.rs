@@ -16,7 +16,8 @@ use crate::support::settings;
 const ORG: &str = "acme";
 /// The round trip between two sites.
 const ROUND_TRIP: Duration = Duration::from_millis(100);
-/// How soon changes must go on after the leader is gone: twice the longest election timeout, and the round trips.
+/// How soon changes must go on after the leader is gone: twice the longest election timeout, and
+/// the round trips.
 const RESUME_MAX: Duration = promised(Duration::from_secs(8));
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,4 +1,5 @@
-//! `audit list --follow --from`, as a SIEM uses it: across restarts, membership changes and restores.
+//! `audit list --follow --from`, as a SIEM uses it: across restarts, membership changes and
+//! restores.
 
 use bailiwick_tests::harness::script::{Background, Shell};
 use bailiwick_tests::harness::*;

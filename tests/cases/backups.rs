@@ -1,5 +1,5 @@
-//! Backups and restorations of real clusters, a cluster that goes on from a single node, and a node whose state is
-//! wrong.
+//! Backups and restorations of real clusters, a cluster that goes on from a single node, and a node
+//! whose state is wrong.
 
 use std::path::Path;
 use std::time::Duration;
@@ -263,8 +263,8 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     cluster.equal().await;
 }
 
-/// Makes the state of a stopped node wrong, as after a miscalculation: at the index of the other nodes' last entry it
-/// applies another command.
+/// Makes the state of a stopped node wrong, as after a miscalculation: at the index of the other
+/// nodes' last entry it applies another command.
 async fn go_wrong(data: &Path, node: u64, leader: &NodeStatus) {
     let expected = IdentityExpectation { cluster: cluster::NAME.to_owned(), node };
     let Opened { mut log, mut machine, storage, views, audit } =

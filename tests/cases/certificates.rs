@@ -1,5 +1,5 @@
-//! Certificates that expire while nodes run, their replacement, and what the certificate of a removed node is still
-//! good for.
+//! Certificates that expire while nodes run, their replacement, and what the certificate of a
+//! removed node is still good for.
 
 use std::process::Command as Process;
 use std::time::{Duration, SystemTime};

@@ -1,5 +1,5 @@
-//! The leader is killed while the console reads from it. The console stays usable, goes on with another node, and keeps
-//! what was typed and staged. Then the preview and the commit succeed.
+//! The leader is killed while the console reads from it. The console stays usable, goes on with
+//! another node, and keeps what was typed and staged. Then the preview and the commit succeed.
 
 use std::time::Duration;
 
@@ -13,8 +13,8 @@ const ORG: &str = "acme";
 const SIZE: (u16, u16) = (120, 40);
 /// How soon a key must have an effect on the screen, whatever the state of the cluster.
 const ANSWERED: Duration = promised(Duration::from_millis(500));
-/// The number of consoles that are opened at most until one reads from the leader. Each console chooses its first node
-/// by itself.
+/// The number of consoles that are opened at most until one reads from the leader. Each console
+/// chooses its first node by itself.
 const OPENED_MAX: usize = 60;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -127,7 +127,8 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     cluster.equal().await;
 }
 
-/// The node that the console reads from, and the leader, as the header shows them. `None` if it doesn't.
+/// The node that the console reads from, and the leader, as the header shows them. `None` if it
+/// doesn't.
 fn named(screen: &vt100::Screen) -> Option<(u64, u64)> {
     let header = screen.rows(0, SIZE.0).next()?;
     let (before, after) = header.split_once(" · leader n")?;
@@ -150,7 +151,8 @@ fn on_the_leader(cluster: &Cluster) -> Terminal {
     panic!("of {OPENED_MAX} consoles none reads from the leader");
 }
 
-/// Types one character after the other; each must be on the screen in time. Returns the longest time.
+/// Types one character after the other; each must be on the screen in time. Returns the longest
+/// time.
 fn typed(console: &Terminal, before: &str, text: &str) -> Duration {
     let mut shown = before.to_owned();
     let times = text.chars().map(|character| {

@@ -1,5 +1,5 @@
-//! The console over a slow line, with a round trip of 300 ms and 64 kbit/s. Keys take effect at once, nothing is lost, and
-//! the number of bytes for each key is reported.
+//! The console over a slow line, with a round trip of 300 ms and 64 kbit/s. Keys take effect at
+//! once, nothing is lost, and the number of bytes for each key is reported.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};

@@ -1,5 +1,5 @@
-//! The console restores the terminal when it ends and on Ctrl-Z, and takes it again on `fg`. It draws correctly after any
-//! number of resizes. If its terminal is closed, the console ends.
+//! The console restores the terminal when it ends and on Ctrl-Z, and takes it again on `fg`. It
+//! draws correctly after any number of resizes. If its terminal is closed, the console ends.
 
 use bailiwick_policy::access::Levels;
 use bailiwick_tests::harness::process::signal;
@@ -157,7 +157,8 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     console.expect("cannot suspend");
 
     story.phase("break: two hundred sizes as fast as they can be had");
-    // A key right after every size: neither may make the console miss the other. Each press waits until it was read.
+    // A key right after every size: neither may make the console miss the other. Each press waits
+    // until it was read.
     for n in 0..200_u16 {
         // From far too small to very large, in no order.
         console.resize(10 + n * 37 % 190, 4 + n * 23 % 56);
@@ -173,7 +174,8 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     console.expect("space Cycle T All/granted");
 
     story.phase("judge: what is on the screen is what a screen drawn anew has");
-    // The header shows the age of the data, and the message disappears by itself. Both are left out.
+    // The header shows the age of the data, and the message disappears by itself. Both are left
+    // out.
     let still = |text: String| {
         text.lines().skip(1).take(usize::from(SIZE.1) - 3).map(str::to_owned).collect::<Vec<_>>()
     };

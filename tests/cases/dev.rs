@@ -1,5 +1,5 @@
-//! `bailiwick-node dev`, as `scripts/up` uses it: missing nodes of its cluster are started again, on other ports if
-//! need be.
+//! `bailiwick-node dev`, as `scripts/up` uses it: missing nodes of its cluster are started again,
+//! on other ports if need be.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -59,7 +59,8 @@ fn pid(node: &Value) -> u32 {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_missing_of_a_dev_cluster_comes_back() {
     let story = Story::begin("dev::what_is_missing_of_a_dev_cluster_comes_back");
-    // Beside the cluster of another test, both would miss deadlines, and one could take the other's ports.
+    // Beside the cluster of another test, both would miss deadlines, and one could take the other's
+    // ports.
     let _turn = Cluster::turn().await;
     let folder = tempfile::tempdir().expect("a folder");
     let dev = Dev::start(folder.path());

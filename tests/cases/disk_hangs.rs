@@ -12,8 +12,8 @@ use crate::support::settings;
 const ORG: &str = "acme";
 /// Size of the disk in MiB.
 const DISK_MIB: u64 = 512;
-/// How soon another node must lead: a second until the hang is noticed, an election, and a margin for a busy machine. The process
-/// itself ends only later.
+/// How soon another node must lead: a second until the hang is noticed, an election, and a margin
+/// for a busy machine. The process itself ends only later.
 const MOVED_WITHIN: Duration = Duration::from_secs(15);
 /// How long a node may take to stop after SIGTERM.
 const STOPPED_WITHIN: Duration = Duration::from_secs(25);
@@ -32,7 +32,8 @@ fn run(program: &str, args: &[&str]) -> Result<(), String> {
     }
 }
 
-/// A file system in a file. On drop it is thawed and unmounted, which takes effect once nothing uses it.
+/// A file system in a file. On drop it is thawed and unmounted, which takes effect once nothing
+/// uses it.
 struct Disk(PathBuf);
 
 impl Disk {
@@ -118,8 +119,8 @@ async fn a_leader_whose_disk_hangs_gives_leadership_away() {
     story.phase("told to stop, it ends all the same");
     let (stopped, process) = (Instant::now(), &cluster.node(third).process);
     signal(process.pid().expect("it runs"), libc::SIGTERM);
-    // The kernel keeps the thread that waits for the disk, and with it the process, until the disk answers. So the test reads
-    // in the node's log that it ends, and then lets the disk go on.
+    // The kernel keeps the thread that waits for the disk, and with it the process, until the disk
+    // answers. So the test reads in the node's log that it ends, and then lets the disk go on.
     until("the end", STOPPED_WITHIN, async || {
         let log = process.log_text();
         if process.ended().is_some() || log.contains("aborting without a clean shutdown") {

@@ -12,8 +12,8 @@ use crate::support::settings;
 
 const ORG: &str = "acme";
 
-/// On a disk of 1,000 MiB, commands that add data are refused when less than 50 MiB are free. A snapshot must leave
-/// half of that free.
+/// On a disk of 1,000 MiB, commands that add data are refused when less than 50 MiB are free. A
+/// snapshot must leave half of that free.
 #[tokio::test(flavor = "multi_thread")]
 async fn full_disks_end_no_node() {
     let story = Story::begin("disks::full_disks_end_no_node");

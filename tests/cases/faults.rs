@@ -260,7 +260,8 @@ async fn a_node_is_fresh_soon_after_a_silent_cut() {
     cluster.node(cut).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
 }
 
-/// Answers that were on their way when the line was cut may never be sent again. Whoever waits for one has to notice.
+/// Answers that were on their way when the line was cut may never be sent again. Whoever waits for
+/// one has to notice.
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_go_on_soon_after_a_short_cut() {
     const WRITERS: usize = 4;
@@ -325,7 +326,8 @@ async fn a_log_that_nobody_reads_stops_no_node() {
     cluster.stop(1);
 }
 
-/// A connection on which answers are late is replaced. Nobody else would close it for minutes, and a node takes only so many.
+/// A connection on which answers are late is replaced. Nobody else would close it for minutes, and
+/// a node takes only so many.
 #[tokio::test(flavor = "multi_thread")]
 async fn connections_between_nodes_that_were_given_up_are_closed() {
     let _story = Story::begin("faults::connections_between_nodes_that_were_given_up_are_closed");
@@ -341,7 +343,8 @@ async fn connections_between_nodes_that_were_given_up_are_closed() {
     })
     .await;
     follower.process.pause();
-    // A node that stands still also loses connections that are being made, but those only after ten seconds.
+    // A node that stands still also loses connections that are being made, but those only after ten
+    // seconds.
     until("another node to close a connection", Duration::from_secs(5), async || {
         if closed_by_others(&follower.peer_addr) > 0 {
             Ok(())
@@ -354,7 +357,8 @@ async fn connections_between_nodes_that_were_given_up_are_closed() {
     cluster.fresh().await;
 }
 
-/// The number of connections to an address of this machine that the other end has closed, and this one not yet.
+/// The number of connections to an address of this machine that the other end has closed, and this
+/// one not yet.
 fn closed_by_others(addr: &str) -> usize {
     const CLOSE_WAIT: &str = "08";
     let port = addr.parse::<SocketAddr>().expect("an address").port();

@@ -1,5 +1,5 @@
-//! Gateways in front of an API, with the configurations of `contrib/`; an identity provider that changes its keys; and callers who
-//! attempt common attacks.
+//! Gateways in front of an API, with the configurations of `contrib/`; an identity provider that
+//! changes its keys; and callers who attempt common attacks.
 
 use std::collections::HashMap;
 

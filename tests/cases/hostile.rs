@@ -1,5 +1,5 @@
-//! One org attacks nodes with every call that its credentials allow, as fast as it can. Checks and changes of another
-//! org go on. `scripts/bench hostile` measures how long they take.
+//! One org attacks nodes with every call that its credentials allow, as fast as it can. Checks and
+//! changes of another org go on. `scripts/bench hostile` measures how long they take.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -24,7 +24,8 @@ use crate::support::settings;
 /// Checks and changes of the honest org that must be answered during the attack.
 const CHECKS: usize = 1_000;
 const CHANGES: usize = 50;
-/// The memory that a node may use at the end. Without limits on requests, nodes used several times as much.
+/// The memory that a node may use at the end. Without limits on requests, nodes used several times
+/// as much.
 const RESIDENT_BYTES_MAX: u64 = 3 << 30;
 
 /// Checks of an org on one node, one after the other: each is permitted.

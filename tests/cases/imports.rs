@@ -1,5 +1,6 @@
-//! Imports files into a running cluster by the command line. Files as retailers have them are accepted, faulty ones are
-//! refused as a whole, and thousands of stores take seconds (AG-40, AG-26).
+//! Imports files into a running cluster by the command line. Files as retailers have them are
+//! accepted, faulty ones are refused as a whole, and thousands of stores take seconds (AG-40,
+//! AG-26).
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -16,8 +17,8 @@ use crate::support::{example, settings};
 const ORG: &str = "acme";
 /// Stores of the large file.
 const STORES: usize = 4_640;
-/// How long the import of the large file is promised to take, and how long it may take here, where the machine may have
-/// much else to do.
+/// How long the import of the large file is promised to take, and how long it may take here, where
+/// the machine may have much else to do.
 const IMPORT_PROMISED: Duration = Duration::from_secs(5);
 const IMPORT_MAX: Duration = Duration::from_secs(15);
 
@@ -183,7 +184,8 @@ async fn thousands_of_stores_take_seconds() {
     cluster.equal().await;
 }
 
-/// A list of stores as chains publish them: a number, a postal code, and an address, which is quoted if it has commas.
+/// A list of stores as chains publish them: a number, a postal code, and an address, which is
+/// quoted if it has commas.
 fn generated(count: usize) -> String {
     const STREETS: [&str; 6] = [
         "County Road",

@@ -1,6 +1,6 @@
-//! The leader is killed during a stream of allocations. Checks on the other two nodes go on, writes resume,
-//! acknowledged writes are kept, and unknown outcomes are resolved by the request's id. A leader that is stopped instead hands
-//! leadership over.
+//! The leader is killed during a stream of allocations. Checks on the other two nodes go on, writes
+//! resume, acknowledged writes are kept, and unknown outcomes are resolved by the request's id. A
+//! leader that is stopped instead hands leadership over.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,4 +1,5 @@
-//! The test cases, one file per subject. A case that needs a cluster starts its own; clusters run one at a time.
+//! The test cases, one file per subject. A case that needs a cluster starts its own; clusters run
+//! one at a time.
 
 mod denials;
 mod holders;

@@ -1,5 +1,6 @@
-//! Two of three nodes are stopped. The third answers within its staleness bound, and then indeterminate. Writes are
-//! refused or have an unknown outcome, which is resolved once the majority is back.
+//! Two of three nodes are stopped. The third answers within its staleness bound, and then
+//! indeterminate. Writes are refused or have an unknown outcome, which is resolved once the
+//! majority is back.
 
 use std::time::{Duration, Instant};
 
@@ -98,8 +99,8 @@ async fn checks_end_at_the_staleness_bound_and_writes_are_never_guessed() {
     println!("majority_stopped: bound_ms={STALENESS_BOUND_MS} revision={revision}");
 }
 
-/// Sends checks until the node answers indeterminate. Earlier answers must be right, and not staler than the bound. The
-/// node must stop deciding at the bound.
+/// Sends checks until the node answers indeterminate. Earlier answers must be right, and not staler
+/// than the bound. The node must stop deciding at the bound.
 async fn checks_until_indeterminate(story: &Story, caller: &Caller, stopped: Instant) {
     let bound = Duration::from_millis(STALENESS_BOUND_MS);
     let (mut answered, mut pace) = (0u64, tokio::time::interval(Duration::from_millis(5)));
@@ -117,7 +118,8 @@ async fn checks_until_indeterminate(story: &Story, caller: &Caller, stopped: Ins
                 stopped.elapsed()
             ));
             assert!(answered > 0, "not one check was answered within the bound");
-            // From the question on, which a busy machine may have sent late. A decision after the bound fails below.
+            // From the question on, which a busy machine may have sent late. A decision after the
+            // bound fails below.
             let took = stopped.elapsed() - asked;
             assert!(took <= promised(SLACK), "the node took {took:?} to admit that it can't tell");
             break;
@@ -153,9 +155,9 @@ async fn linearizable_is_unavailable(caller: &Caller) {
     );
 }
 
-/// Resolves an unknown outcome. Either the node knows the request's id, or the command wasn't applied, and is then
-/// submitted again with the same id. If the answer was that nothing was proposed, the command must not have been
-/// applied, nor be in flight.
+/// Resolves an unknown outcome. Either the node knows the request's id, or the command wasn't
+/// applied, and is then submitted again with the same id. If the answer was that nothing was
+/// proposed, the command must not have been applied, nor be in flight.
 async fn resolved(
     cluster: &Cluster,
     node: u64,

@@ -1,5 +1,5 @@
-//! What is bounded in time ends by itself, at the same revision on all nodes. Also: what an application's key, an
-//! invitation and a standard user may ask a node.
+//! What is bounded in time ends by itself, at the same revision on all nodes. Also: what an
+//! application's key, an invitation and a standard user may ask a node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,7 +22,8 @@ use bailiwick_tests::harness::*;
 
 use crate::support::settings;
 
-/// How long bounded things last, in milliseconds: long enough to be seen in force, on a busy machine too.
+/// How long bounded things last, in milliseconds: long enough to be seen in force, on a busy
+/// machine too.
 const SHORT_MS: u64 = 5_000;
 /// How soon the end of something bounded must be visible.
 const OVER_WITHIN: Duration = Duration::from_secs(12);
@@ -325,8 +326,8 @@ async fn a_standard_user_asks(bob: &Caller) {
     assert_eq!(lint.code(), Some("forbidden"));
 }
 
-/// `who-can` returns every subject, in pages of one revision, whatever is changed meanwhile. The original systems have
-/// nothing like it.
+/// `who-can` returns every subject, in pages of one revision, whatever is changed meanwhile. The
+/// original systems have nothing like it.
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_who_can_are_of_one_revision() {
     let story = Story::begin("moments::pages_of_who_can_are_of_one_revision");

@@ -1,6 +1,7 @@
-//! Nodes in network namespaces of their own form a cluster from their configurations alone. Then a node joins and gets
-//! a vote, another leaves, the leadership moves, and the leader leaves. During all this there are streams of changes
-//! and checks; no change is lost, and every check gets a decision.
+//! Nodes in network namespaces of their own form a cluster from their configurations alone. Then a
+//! node joins and gets a vote, another leaves, the leadership moves, and the leader leaves. During
+//! all this there are streams of changes and checks; no change is lost, and every check gets a
+//! decision.
 
 use std::time::{Duration, Instant};
 
@@ -26,7 +27,8 @@ const CHECKS_MIN: u64 = 100_000;
 const WRITES_BETWEEN: usize = 20;
 /// How long these writes may take.
 const RESUME_MAX: Duration = promised(Duration::from_secs(4));
-/// The staleness bound of this cluster, in milliseconds. A removed node must stop answering after it.
+/// The staleness bound of this cluster, in milliseconds. A removed node must stop answering after
+/// it.
 const STALENESS_BOUND_MS: u64 = 3_000;
 /// A margin for the time that signals and answers take.
 const SLACK: Duration = promised(Duration::from_millis(500));
@@ -153,7 +155,8 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
 
     story.phase("judge");
     for check in &checks {
-        // The remaining loops make up the rest of the checks, however fast the changes of members were.
+        // The remaining loops make up the rest of the checks, however fast the changes of members
+        // were.
         check.reached(CHECKS_MIN.saturating_sub(checked).div_ceil(checks.len() as u64)).await;
     }
     for check in checks {
@@ -186,7 +189,8 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     );
 }
 
-/// Asserts that writes go on at once, whichever of the remaining or removed nodes the client asks first.
+/// Asserts that writes go on at once, whichever of the remaining or removed nodes the client asks
+/// first.
 async fn goes_on(stream: &Stream) {
     let began = Instant::now();
     stream.acknowledged(WRITES_BETWEEN).await;
@@ -265,8 +269,8 @@ async fn end_of(checks: &mut Vec<CheckLoop>, node: u64) -> u64 {
     checks.remove(place).end().await
 }
 
-/// Asserts that a removed node answers from what it knows until its staleness bound and no longer, and that it reports
-/// its removal.
+/// Asserts that a removed node answers from what it knows until its staleness bound and no longer,
+/// and that it reports its removal.
 async fn stops_answering(story: &Story, node: &Node, removed: Instant) {
     let bound = Duration::from_millis(STALENESS_BOUND_MS);
     until(&format!("node {} can't tell any more", node.id), BOUND, async || {

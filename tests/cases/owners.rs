@@ -1,6 +1,6 @@
-//! Rights are checked when a change is applied, not when it is submitted. If two owners demote each other at once,
-//! exactly one of them succeeds. A user who loses a right between submitting and applying is refused, on all nodes
-//! alike.
+//! Rights are checked when a change is applied, not when it is submitted. If two owners demote each
+//! other at once, exactly one of them succeeds. A user who loses a right between submitting and
+//! applying is refused, on all nodes alike.
 
 use std::time::Instant;
 
@@ -23,7 +23,8 @@ const ORG: &str = "acme";
 const DUELS: usize = 10;
 /// The number of changes that an admin submits at once, each for another store.
 const BURST: usize = 32;
-/// The number of bursts within which a right must have been lost between submitting and applying at least once.
+/// The number of bursts within which a right must have been lost between submitting and applying at
+/// least once.
 const BURSTS_MAX: usize = 40;
 
 fn org() -> OrgCode {
@@ -93,14 +94,16 @@ async fn two_owners_who_demote_each_other_at_once_leave_exactly_one() {
     let (ada, bob) = (lets_in(operator, "ada").await, lets_in(operator, "bob").await);
     let mut won = [0_usize; 2];
     for duel in 0..DUELS {
-        // The owners use two nodes, which change with each duel. So the leader is one of them, or neither.
+        // The owners use two nodes, which change with each duel. So the leader is one of them, or
+        // neither.
         let nodes = [1 + (duel as u64) % 3, 1 + (duel as u64 + 1) % 3];
         let (_, begins) = operator
             .change(&user(if duel % 2 == 0 { "zoe" } else { "yan" }, UserType::Standard))
             .await;
         cluster.reached(begins).await;
         let (by_ada, by_bob) = (cluster.caller(nodes[0], &ada), cluster.caller(nodes[1], &bob));
-        // Both connections are made before the duel. Otherwise the first to connect would always win.
+        // Both connections are made before the duel. Otherwise the first to connect would always
+        // win.
         for caller in [&by_ada, &by_bob] {
             caller
                 .submit(request(new_id(), &Command::EditOrg { org: org(), name: code("Acme") }))
@@ -200,8 +203,8 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
             .iter()
             .map(|store| (new_id(), seed::allocate(ORG, &[store], Some(group))))
             .collect();
-        // Eight changes are submitted at a time. The right is taken away when a quarter of all has been answered, while
-        // others are in flight.
+        // Eight changes are submitted at a time. The right is taken away when a quarter of all has
+        // been answered, while others are in flight.
         let (admin, answered) = (&admin, &Semaphore::new(0));
         let asks = futures::future::join_all(asked.chunks(BURST / 8).map(|turn| async move {
             let mut replies = Vec::new();
@@ -241,8 +244,8 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
         for ((id, _), reply) in asked.iter().zip(&replies) {
             told_alike(&cluster, &eve, *id, reply).await;
         }
-        // Changes that were submitted before the loss of the right was acknowledged, and were refused when they were
-        // applied.
+        // Changes that were submitted before the loss of the right was acknowledged, and were
+        // refused when they were applied.
         let overtaken = |(began, reply): &(&Instant, &SubmitReply)| {
             **began < taken_by && matches!(reply, SubmitReply::Rejected(_))
         };

@@ -1,4 +1,5 @@
-//! All nodes lose power at once, during a stream of changes. Only what their disks have synced is left.
+//! All nodes lose power at once, during a stream of changes. Only what their disks have synced is
+//! left.
 
 use bailiwick_storage::Planted;
 use bailiwick_tests::harness::*;

@@ -1,4 +1,5 @@
-//! Proposals on three nodes: submitted through one node, approved through another, with the same result on all.
+//! Proposals on three nodes: submitted through one node, approved through another, with the same
+//! result on all.
 
 use std::time::Duration;
 

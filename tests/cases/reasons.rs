@@ -1,4 +1,5 @@
-//! Every reason that an answer can have, each for a question to a real node, and once more by the command line.
+//! Every reason that an answer can have, each for a question to a real node, and once more by the
+//! command line.
 
 use std::collections::BTreeSet;
 
@@ -295,7 +296,8 @@ async fn each_has_a_question() {
                 ..check_of(case.org, case.subject, case.action, case.path, case.at.clone())
             };
             let reply = match node.caller.check(request.clone()).await {
-                // A node waits for a revision until just before the deadline. On a busy machine its answer can miss that.
+                // A node waits for a revision until just before the deadline. On a busy machine its
+                // answer can miss that.
                 Err(CallFailed::Lost(_)) if case.reason == Reason::Behind => {
                     node.caller.check(request).await
                 }

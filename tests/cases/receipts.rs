@@ -1,4 +1,5 @@
-//! The freshness that a caller can ask for: at least a receipt, at most so stale, up to date, or exactly a revision.
+//! The freshness that a caller can ask for: at least a receipt, at most so stale, up to date, or
+//! exactly a revision.
 
 use bailiwick_node::config::Shares;
 use bailiwick_policy::command::Command;
@@ -16,7 +17,8 @@ use crate::support::settings;
 
 const ORG: &str = "acme";
 
-/// The reason why a till of the store may or may not see tasks. The group Instore permits it, and POS doesn't.
+/// The reason why a till of the store may or may not see tasks. The group Instore permits it, and
+/// POS doesn't.
 async fn tasks(caller: &Caller, store: &str, at: At) -> String {
     let reply =
         caller.check(check_of(ORG, &format!("till:{store}/t1"), "GET", "/v2/tasks", at)).await;
@@ -97,7 +99,8 @@ async fn a_revision_is_answered_as_it_was() {
     for at in [At::AtExactly(ahead), At::AtLeast(Receipt::new("tests", 1, ahead))] {
         let mut told = tasks(&cluster.node(2).caller, "s1", at.clone()).await;
         if told == "error lost" {
-            // The node waits until just before the deadline. On a busy machine its answer can miss that.
+            // The node waits until just before the deadline. On a busy machine its answer can miss
+            // that.
             told = tasks(&cluster.node(2).caller, "s1", at).await;
         }
         assert_eq!(told, "behind");

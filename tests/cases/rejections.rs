@@ -277,9 +277,9 @@ fn cases() -> Vec<(RejectionCode, Command)> {
     ]
 }
 
-/// Sends writes with a credential together with its revocation. The node accepts writes until the revocation is applied;
-/// those that come after it in the log are then refused. Whether a write comes there is chance, so this is repeated until
-/// one does.
+/// Sends writes with a credential together with its revocation. The node accepts writes until the
+/// revocation is applied; those that come after it in the log are then refused. Whether a write
+/// comes there is chance, so this is repeated until one does.
 async fn refused_behind_its_revocation(cluster: &Cluster) -> RejectionCode {
     let (leader, began) = (cluster.leader().await, Instant::now());
     let operator = &cluster.node(leader).caller;

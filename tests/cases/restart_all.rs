@@ -63,7 +63,8 @@ async fn all_nodes_come_back_as_they_were() {
     println!("restart_all: revision={} content={} history={}", killed.0, killed.1, killed.2);
 }
 
-/// What stands in a log was applied by the rules of the version that wrote it. No node may apply it by those of another.
+/// What stands in a log was applied by the rules of the version that wrote it. No node may apply it
+/// by those of another.
 #[tokio::test(flavor = "multi_thread")]
 async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
     let story = Story::begin(

@@ -1,10 +1,13 @@
-//! Runs the scripts of `tests/scenarios/`. Each question is asked on every path that has an answer: the reference
-//! evaluator and the index, both on the original state and on one restored from a snapshot, and tarpc on the leader and
-//! on a follower, the gateway routes and AuthZEN. All answers must agree before they are compared with the script. At the end, a node that was down all
-//! the time gets everything by snapshot, and must give the same answers to the last questions of every script.
+//! Runs the scripts of `tests/scenarios/`. Each question is asked on every path that has an answer:
+//! the reference evaluator and the index, both on the original state and on one restored from a
+//! snapshot, and tarpc on the leader and on a follower, the gateway routes and AuthZEN. All answers
+//! must agree before they are compared with the script. At the end, a node that was down all the
+//! time gets everything by snapshot, and must give the same answers to the last questions of every
+//! script.
 //!
-//! Every script has its own org, which it knows as `acme`. The commands are named like those of the command line. `question`
-//! lists what can be asked; `explain` adds the sentence and the changes that would permit the call.
+//! Every script has its own org, which it knows as `acme`. The commands are named like those of the
+//! command line. `question` lists what can be asked; `explain` adds the sentence and the changes
+//! that would permit the call.
 
 use std::error::Error;
 use std::path::PathBuf;
@@ -39,8 +42,8 @@ mod question;
 
 use question::{said, said_by};
 
-/// The name of the org in scripts. In the cluster each script's org has another name, since all scripts share one
-/// cluster.
+/// The name of the org in scripts. In the cluster each script's org has another name, since all
+/// scripts share one cluster.
 const ORG: &str = "acme";
 
 /// A question and its answer.
@@ -73,7 +76,8 @@ async fn every_path_gives_the_answer_of_the_script() {
         story.phase(&script.display().to_string());
         let name = script.file_name().and_then(|name| name.to_str()).expect("a name of ASCII");
         let mut scenario = Scenario::new(&cluster, leader, follower, &format!("script-{name}"));
-        // A script is synchronous; its calls block this thread, and the runtime's others carry them.
+        // A script is synchronous; its calls block this thread, and the runtime's others carry
+        // them.
         tokio::task::block_in_place(|| goldenscript::run(&mut scenario, script))
             .unwrap_or_else(|why| panic!("`{}`: {why}", script.display()));
         assert!(
@@ -110,7 +114,8 @@ async fn every_path_gives_the_answer_of_the_script() {
     );
 }
 
-/// Changes something that no script asks about, until the leader has purged its log beyond an index.
+/// Changes something that no script asks about, until the leader has purged its log beyond an
+/// index.
 async fn purge_beyond(cluster: &Cluster, leader: u64, index: u64) {
     let caller = &cluster.node(leader).caller;
     let stores = Arc::new(seed::codes(64));
@@ -134,13 +139,14 @@ struct Scenario<'a> {
     org: String,
     state: State,
     index: Index,
-    /// A storage with the same state, and the view that a snapshot of it restores. The view is absent if the state has
-    /// changed since.
+    /// A storage with the same state, and the view that a snapshot of it restores. The view is
+    /// absent if the state has changed since.
     original: Original,
     restored: Option<Arc<View>>,
     restores: usize,
     receipt: Option<Receipt>,
-    /// A gateway of the org that asks the follower, present once the org exists; and the number of its answers.
+    /// A gateway of the org that asks the follower, present once the org exists; and the number of
+    /// its answers.
     gateway: Option<Gateway>,
     gateways: usize,
     /// The same credential as an AuthZEN client, and the number of its evaluations.
@@ -249,7 +255,8 @@ impl<'a> Scenario<'a> {
             let reply = Handle::current().block_on(caller.check(sent.clone()));
             answers.push((name, said_by(&reply.map_err(|why| why.to_string())?)));
         }
-        // The follower has the revision by now. Gateways can only ask about calls, without further context.
+        // The follower has the revision by now. Gateways can only ask about calls, without further
+        // context.
         if let (Some(gateway), Ask::Endpoint { method, path }, true, true) = (
             &self.gateway,
             asked.ask,
@@ -348,7 +355,8 @@ impl goldenscript::Runner for Scenario<'_> {
                 }
             })
         };
-        // Cells are written `Customer=RW`, `Store/config=R`, `Customer="RW only GET /v2/customers/{}"`.
+        // Cells are written `Customer=RW`, `Store/config=R`,
+        // `Customer="RW only GET /v2/customers/{}"`.
         let grants = || -> Result<Vec<Grant>, Box<dyn Error>> {
             let cells = command.args.iter().filter_map(|arg| match arg {
                 Argument::KeyValue(cell, levels) if cell != "name" && cell != "widen" => {

@@ -385,8 +385,8 @@ fn every_rule_that_is_built_has_a_test_and_one_without_is_found() {
         assert!(name == "script" || at.contains(&format!("fn {name}(")), "{line}: {at}");
     }
 
-    // Two rules without a test: one is promised, the other is marked for later. Their ids are assembled here, so that
-    // this file doesn't contain them.
+    // Two rules without a test: one is promised, the other is marked for later. Their ids are
+    // assembled here, so that this file doesn't contain them.
     let (promised, later) = (format!("AG-{}", 98), format!("AG-{}", 99));
     let copy = format!("{text}\n- {promised}: Kiosks sing.\n- {later} `(later)`: And dance.\n");
     let (content, _, said) = rules_script(&copy, &[]);

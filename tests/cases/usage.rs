@@ -1,5 +1,5 @@
-//! When grants were last used. Checks on two nodes are known to the third, a node that doesn't answer is named, and a
-//! node's own records survive its restart.
+//! When grants were last used. Checks on two nodes are known to the third, a node that doesn't
+//! answer is named, and a node's own records survive its restart.
 
 use std::collections::BTreeMap;
 

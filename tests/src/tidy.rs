@@ -1,4 +1,5 @@
-//! Checks of the repository's own rules, as pure functions over its files. `cases/tidy.rs` runs them.
+//! Checks of the repository's own rules, as pure functions over its files. `cases/tidy.rs` runs
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -137,8 +138,8 @@ fn names_after(code: &str, prefix: &str) -> BTreeSet<String> {
     names
 }
 
-/// Reads a table of ARCHITECTURE.md. Its rows are crates or modules whose names start with `prefix`, and what each may
-/// use.
+/// Reads a table of ARCHITECTURE.md. Its rows are crates or modules whose names start with
+/// `prefix`, and what each may use.
 pub fn table(architecture: &str, prefix: &str) -> BTreeMap<String, Allowed> {
     architecture
         .lines()
@@ -155,7 +156,8 @@ pub fn table(architecture: &str, prefix: &str) -> BTreeMap<String, Allowed> {
         .collect()
 }
 
-/// Returns the differences between edges and table. Tests may not add an edge that the crate itself doesn't have.
+/// Returns the differences between edges and table. Tests may not add an edge that the crate itself
+/// doesn't have.
 pub fn edge_faults(
     edges: &BTreeMap<String, Edges>,
     table: &BTreeMap<String, Allowed>,

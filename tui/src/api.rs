@@ -1,4 +1,5 @@
-//! The calls that the console and the command line make to a cluster, as a trait, so that tests can implement it in memory.
+//! The calls that the console and the command line make to a cluster, as a trait, so that tests can
+//! implement it in memory.
 
 use std::path::PathBuf;
 
@@ -30,8 +31,8 @@ pub struct Health {
     pub sign_in_problem: Option<String>,
 }
 
-/// The calls to a cluster. An implementation of `submit` asks for the outcome itself if the answer to a write is lost, so a
-/// write is over when `submit` returns.
+/// The calls to a cluster. An implementation of `submit` asks for the outcome itself if the answer
+/// to a write is lost, so a write is over when `submit` returns.
 pub trait Api: Send + Sync + 'static {
     /// Sends a read.
     fn call<C: Call>(&self, request: C)

@@ -1,7 +1,7 @@
 //! Bailiwick's terminal console and command line.
 //!
-//! Both use the same modules: `api` and `remote` for calls to a cluster, `show` for objects as text, and `parse` and
-//! `time` for values as people write them.
+//! Both use the same modules: `api` and `remote` for calls to a cluster, `show` for objects as
+//! text, and `parse` and `time` for values as people write them.
 
 use bailiwick_admin::parse;
 use bailiwick_policy::moment as time;

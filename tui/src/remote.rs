@@ -1,4 +1,5 @@
-//! The connection to a real cluster. The client fails over, and finds out the outcome of a write before it answers.
+//! The connection to a real cluster. The client fails over, and finds out the outcome of a write
+//! before it answers.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -105,8 +106,8 @@ impl Api for Remote {
         // The console's probes update the cluster's health every second, which picks this up too.
         let problem = move || sign_in.as_ref().and_then(|problem| problem.borrow().clone());
         let (sender, receiver) = watch::channel(health_of(&cluster.borrow_and_update(), problem()));
-        // The client publishes its health after each call; pass it on only if something that the console shows has changed.
-        // The task ends with either side.
+        // The client publishes its health after each call; pass it on only if something that the
+        // console shows has changed. The task ends with either side.
         tokio::spawn(async move {
             while cluster.changed().await.is_ok() {
                 let now = health_of(&cluster.borrow_and_update(), problem());

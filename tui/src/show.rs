@@ -184,7 +184,8 @@ pub fn word(value: &Value) -> String {
     }
 }
 
-/// Describes an assignment or a grant in one phrase: `membercare-explore at zone:north until 2026-12-31T00:00:00Z`.
+/// Describes an assignment or a grant in one phrase:
+/// `membercare-explore at zone:north until 2026-12-31T00:00:00Z`.
 fn phrase(fields: &Map<String, Value>) -> Option<String> {
     const NAMED: [&str; 9] =
         ["key", "scope", "control", "set", "role", "group", "user", "module", "place"];
@@ -224,8 +225,8 @@ pub fn card(row: &Value) -> Vec<String> {
     lines
 }
 
-/// Describes the first of `total` changes that were made or would be made, until there are `lines_max` lines. The last line counts
-/// the rest.
+/// Describes the first of `total` changes that were made or would be made, until there are
+/// `lines_max` lines. The last line counts the rest.
 pub fn changes_lines(
     changes: impl IntoIterator<Item: Into<ChangeRecord>>,
     total: u64,
@@ -243,7 +244,8 @@ pub fn changes_lines(
     lines
 }
 
-/// Describes a change: `+` for a new object, `-` for a removed one, `~` for a changed one with its differences.
+/// Describes a change: `+` for a new object, `-` for a removed one, `~` for a changed one with its
+/// differences.
 pub fn change_lines(change: impl Into<ChangeRecord>) -> Vec<String> {
     let change = change.into();
     if let Some(target) = &change.target {
@@ -274,8 +276,9 @@ pub fn change_lines(change: impl Into<ChangeRecord>) -> Vec<String> {
     }
 }
 
-/// Describes what others have made of an object since a change was made from it: each field as it was, as the change sets it, and as
-/// it is now. True marks the name of a field that both have changed.
+/// Describes what others have made of an object since a change was made from it: each field as it
+/// was, as the change sets it, and as it is now. True marks the name of a field that both have
+/// changed.
 pub fn three_way_diff(mine: &Delta, theirs: Option<&Stored>) -> Vec<(String, bool)> {
     let states = [mine.before.as_ref(), mine.after.as_ref(), theirs]
         .map(|state| state.map(texts).unwrap_or_default());
@@ -296,7 +299,8 @@ pub fn three_way_diff(mine: &Delta, theirs: Option<&Stored>) -> Vec<(String, boo
     lines
 }
 
-/// The fields of an object as texts, with one for each cell of a group's matrix. Leaves out who changed the object, and when.
+/// The fields of an object as texts, with one for each cell of a group's matrix. Leaves out who
+/// changed the object, and when.
 fn texts(of: &Stored) -> BTreeMap<String, String> {
     let value = match ObjectFields::from(of) {
         ObjectFields::Attachment(fields) => Value::Object(attached(&fields)),
@@ -376,7 +380,8 @@ fn differences(before: &Value, after: &Value) -> Vec<String> {
     lines
 }
 
-/// An impact in one line: how many stores, tills and people are affected, and what they gain and lose in total.
+/// An impact in one line: how many stores, tills and people are affected, and what they gain and
+/// lose in total.
 pub fn total(impact: &Impact) -> String {
     if impact.is_none() {
         return "no change in access".to_owned();

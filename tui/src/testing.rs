@@ -1,5 +1,5 @@
-//! A cluster in memory, for tests of the console and the command line. It runs the real commands and reads on one state,
-//! and fails on demand.
+//! A cluster in memory, for tests of the console and the command line. It runs the real commands
+//! and reads on one state, and fails on demand.
 
 mod cluster;
 mod host;
@@ -28,7 +28,8 @@ use bailiwick_rpc::call::Call;
 
 use crate::api::{Api, CallError, Health, SubmitOutcome};
 
-/// The time in the command line's tests. Request ids are made at it, so that none is too old or ahead of it.
+/// The time in the command line's tests. Request ids are made at it, so that none is too old or
+/// ahead of it.
 pub const NOW: u64 = 1_700_000_000_000;
 /// The cluster's name.
 const CLUSTER: &str = "test";
@@ -116,7 +117,8 @@ pub struct Fake {
     pub denies: Shared<VecDeque<Result<DeniesReply, CallError>>>,
     /// Used grants as text, and when each was last used.
     pub used: Shared<Vec<(String, Tick)>>,
-    /// Whether every node has recorded all uses. Otherwise node 1 has missed some, and node 3 does not reply.
+    /// Whether every node has recorded all uses. Otherwise node 1 has missed some, and node 3 does
+    /// not reply.
     pub is_usage_complete: Shared<bool>,
     /// Directory of job files.
     pub jobs: tempfile::TempDir,
@@ -275,8 +277,8 @@ impl Fake {
         self.state.borrow().orgs.get(code).expect("the org").clone()
     }
 
-    /// Calls an endpoint from a till `count` times. Calls that are denied, or would be if the group weren't only
-    /// observed, are recorded.
+    /// Calls an endpoint from a till `count` times. Calls that are denied, or would be if the group
+    /// weren't only observed, are recorded.
     pub fn call_endpoint(&self, org: &str, till: &str, method: &str, path: &str, count: u64) {
         let subject = Subject::Till(till);
         let explanation = explain(&self.state.borrow(), &Request::call(org, subject, method, path));

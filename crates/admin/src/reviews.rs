@@ -114,8 +114,8 @@ pub fn decide(
     Ok(Batched { commands, warnings: skip_warnings(&skipped) })
 }
 
-/// Closes a review, given all its items. The batches name those that are not stored as they are now:
-/// the undecided ones, and those with a note on what happened after their decision.
+/// Closes a review, given all its items. The batches name those that are not stored as they are
+/// now: the undecided ones, and those with a note on what happened after their decision.
 pub fn close(org: &OrgCode, id: &ReviewId, items: &[ReviewItem]) -> Vec<Command> {
     let is_unstored = |it: &&ReviewItem| it.right.decision.is_none() || it.right.note.is_some();
     let unstored: Vec<SeenRight> = items.iter().filter(is_unstored).map(SeenRight::from).collect();

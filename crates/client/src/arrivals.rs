@@ -1,5 +1,5 @@
-//! Counts the bytes that arrive from a node, to tell an answer that is on its way over a slow line from a node that is
-//! silent.
+//! Counts the bytes that arrive from a node, to tell an answer that is on its way over a slow line
+//! from a node that is silent.
 
 use std::future::Future;
 use std::io;
@@ -33,8 +33,9 @@ impl Arrivals {
         self.answered.store(self.bytes.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
-    /// Waits for an answer until the node has been silent for the time `silence`, or until the time `whole` is over. A node
-    /// isn't silent while part of an answer arrives from it, even if that answer is for another call.
+    /// Waits for an answer until the node has been silent for the time `silence`, or until the time
+    /// `whole` is over. A node isn't silent while part of an answer arrives from it, even if that
+    /// answer is for another call.
     pub async fn unless_silent<T>(
         &self,
         silence: Duration,
@@ -54,7 +55,8 @@ impl Arrivals {
             }
             time = match bytes > self.answered.load(Ordering::Relaxed) {
                 true => silence,
-                // An answer to another call has just come. More of this one may follow it: that shows in a moment.
+                // An answer to another call has just come. More of this one may follow it: that
+                // shows in a moment.
                 false if time == silence => silence / 4,
                 false => return waited,
             };
@@ -96,7 +98,8 @@ mod tests {
 
     const SILENCE: Duration = Duration::from_millis(50);
 
-    /// How long a node is waited for that sends a byte every 20 ms, and a whole answer with each if it is `answering` others.
+    /// How long a node is waited for that sends a byte every 20 ms, and a whole answer with each if
+    /// it is `answering` others.
     async fn waited(whole: Duration, answering: bool) -> Duration {
         let (arrivals, began) = (Arrivals::default(), Instant::now());
         let arriving = async {

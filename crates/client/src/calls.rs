@@ -34,13 +34,16 @@ const NODE_WAIT: Duration = Duration::from_secs(2);
 /// Up to so many checks at once are answered about as soon as a single one.
 const FEW_CHECKS: usize = 100;
 
-/// How long a change of members may take: an election, a node that catches up, two rounds of the voters.
+/// How long a change of members may take: an election, a node that catches up, two rounds of the
+/// voters.
 const MEMBERS_WAIT: Duration = Duration::from_secs(20);
 
-/// How long one step of a backup may take: a node reads all of it once before it sends the first piece.
+/// How long one step of a backup may take: a node reads all of it once before it sends the first
+/// piece.
 const BACKUP_WAIT: Duration = Duration::from_secs(50);
 
-/// Makes a closure that may be called for each node that is tried: the arguments are cloned for each.
+/// Makes a closure that may be called for each node that is tried: the arguments are cloned for
+/// each.
 macro_rules! call {
     ($method:ident $(, $arg:ident)*) => {
         |stub, context| {
@@ -59,11 +62,12 @@ fn is_decided(reply: &CheckReply) -> bool {
 }
 
 impl Client {
-    /// Decides one check. A node that can't tell, perhaps because it is cut off from the others, is passed
-    /// over, as it is for `check_many` and `explain`. So is a node that gives a [stale answer](Self::is_stale).
+    /// Decides one check. A node that can't tell, perhaps because it is cut off from the others, is
+    /// passed over, as it is for `check_many` and `explain`. So is a node that gives a [stale
+    /// answer](Self::is_stale).
     ///
-    /// `Ok` is no permit: the decision may also be `deny`, or `indeterminate` if no node can tell. Use
-    /// [`CheckReply::permits_fully`] unless you meet obligations.
+    /// `Ok` is no permit: the decision may also be `deny`, or `indeterminate` if no node can tell.
+    /// Use [`CheckReply::permits_fully`] unless you meet obligations.
     pub async fn check(&self, request: CheckRequest) -> Result<CheckReply, ClientError> {
         self.read_until::<Checks, _, _, _>(
             self.limits_of_check(&request.at),
@@ -73,7 +77,8 @@ impl Client {
         .await
     }
 
-    /// Decides several checks at one revision. As for `check`, `Ok` is no permit: see [`CheckManyReply::permits_fully`].
+    /// Decides several checks at one revision. As for `check`, `Ok` is no permit: see
+    /// [`CheckManyReply::permits_fully`].
     pub async fn check_many(
         &self,
         request: CheckManyRequest,
@@ -111,7 +116,8 @@ impl Client {
         self.read::<Changes, _, _, _>(self.slow(), call!(preview, request)).await
     }
 
-    /// Returns every row of a put that would be rejected, and the revision at which the rows were checked.
+    /// Returns every row of a put that would be rejected, and the revision at which the rows were
+    /// checked.
     pub async fn faults(
         &self,
         command: &Command,
@@ -349,8 +355,8 @@ impl Client {
         self.read::<Browsing, _, _, _>(self.limits_at(&at), call!(get, id, at)).await
     }
 
-    /// Waits for changes. The deadline is longer than the wait, so that "nothing happened" is an answer. The next request goes on
-    /// with the `next` and the `receipt` of this answer.
+    /// Waits for changes. The deadline is longer than the wait, so that "nothing happened" is an
+    /// answer. The next request goes on with the `next` and the `receipt` of this answer.
     pub async fn watch(&self, request: WatchRequest) -> Result<WatchReply, ClientError> {
         let attempt = Duration::from_millis(request.wait_ms.saturating_add(LONG_POLL_SLACK_MS));
         let limits = TimeLimits { whole: attempt + self.limits().whole, attempt, measures: false };
@@ -373,8 +379,8 @@ impl Client {
         self.ask_node::<Members, _, _, _>(place, limits, call!(node, hashes)).await
     }
 
-    /// Changes the cluster's members, through any node. Repeating the same request is safe, and happens if a node fails in
-    /// the middle.
+    /// Changes the cluster's members, through any node. Repeating the same request is safe, and
+    /// happens if a node fails in the middle.
     pub async fn change_members(
         &self,
         request: MemberChangeRequest,
@@ -413,21 +419,22 @@ impl Client {
         }
     }
 
-    /// The time limits of calls in which a node may wait. The node's own timeout must arrive before the client gives up on
-    /// the node.
+    /// The time limits of calls in which a node may wait. The node's own timeout must arrive before
+    /// the client gives up on the node.
     fn unmeasured(&self) -> TimeLimits {
         let usual = self.limits();
         TimeLimits { attempt: usual.attempt + NODE_WAIT, measures: false, ..usual }
     }
 
-    /// The time limits of calls that take long to compute: one node may use the usual time of all. If it is silent, another has as much.
+    /// The time limits of calls that take long to compute: one node may use the usual time of all.
+    /// If it is silent, another has as much.
     pub(crate) fn slow(&self) -> TimeLimits {
         let usual = self.limits().whole;
         TimeLimits { whole: 2 * usual, attempt: usual, measures: false }
     }
 
-    /// The time limits of a check. A node that lacks the revision of a receipt says so before the check's deadline. Others may
-    /// have that revision, so they are asked as soon as for any check.
+    /// The time limits of a check. A node that lacks the revision of a receipt says so before the
+    /// check's deadline. Others may have that revision, so they are asked as soon as for any check.
     fn limits_of_check(&self, at: &At) -> TimeLimits {
         match at {
             At::AtLeast(_) => TimeLimits { measures: false, ..self.limits() },
@@ -439,8 +446,8 @@ impl Client {
         }
     }
 
-    /// The time limits of many checks at once, and of one that is explained. They may take longer than a service waits for a
-    /// check, and still another node can be asked.
+    /// The time limits of many checks at once, and of one that is explained. They may take longer
+    /// than a service waits for a check, and still another node can be asked.
     fn limits_of_long_check(&self, at: &At) -> TimeLimits {
         let usual = self.limits_of_check(at);
         TimeLimits {
@@ -450,8 +457,8 @@ impl Client {
         }
     }
 
-    /// The time limits of a read at a certain state. A node may wait for this state, so the time it takes doesn't say how
-    /// near the node is.
+    /// The time limits of a read at a certain state. A node may wait for this state, so the time it
+    /// takes doesn't say how near the node is.
     fn limits_at(&self, at: &At) -> TimeLimits {
         match at {
             At::Local => self.limits(),

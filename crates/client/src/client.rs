@@ -1,5 +1,5 @@
-//! `Client`, which stands for the whole cluster. It does the I/O; `failover` decides which node to ask, and `write` what to
-//! do after each answer to a write.
+//! `Client`, which stands for the whole cluster. It does the I/O; `failover` decides which node to
+//! ask, and `write` what to do after each answer to a write.
 
 use std::fmt;
 use std::future::Future;
@@ -48,10 +48,12 @@ pub(crate) use stale::Quality;
 /// How long the client waits for an answer beyond the deadline that the node was given.
 const ANSWER_SLACK: Duration = Duration::from_millis(250);
 
-/// How long a node must at least have been silent to count as failed when the caller of a check gives up.
+/// How long a node must at least have been silent to count as failed when the caller of a check
+/// gives up.
 const SILENCE_MIN: Duration = Duration::from_millis(100);
 
-/// How long one node is waited for with a small write. A node gives a write up after 5 s, and says so.
+/// How long one node is waited for with a small write. A node gives a write up after 5 s, and says
+/// so.
 const SMALL_WRITE_WAIT: Duration = Duration::from_secs(6);
 
 /// From this size on, in bytes, a command may take long to send.
@@ -114,7 +116,8 @@ pub struct Change {
     pub reason: Option<String>,
     /// The import that this is a batch of.
     pub job: Option<RequestId>,
-    /// How long it may take, the search for its outcome included; the configured time when none is given.
+    /// How long it may take, the search for its outcome included; the configured time when none is
+    /// given.
     pub timeout: Option<Duration>,
 }
 
@@ -146,12 +149,14 @@ pub struct TimeLimits {
     pub whole: Duration,
     /// The time for one node, while nothing arrives from it.
     pub attempt: Duration,
-    /// Whether the time that the call takes says how near the node is. It doesn't for long polls and waits.
+    /// Whether the time that the call takes says how near the node is. It doesn't for long polls
+    /// and waits.
     pub measures: bool,
 }
 
 impl TimeLimits {
-    /// The same limit for one node and for all, whatever arrives. The time that the call takes isn't measured.
+    /// The same limit for one node and for all, whatever arrives. The time that the call takes
+    /// isn't measured.
     fn uniform(time: Duration) -> Self {
         Self { whole: time, attempt: time, measures: false }
     }
@@ -190,8 +195,8 @@ impl fmt::Display for CallFault {
 }
 
 impl Client {
-    /// Creates a client of a cluster. Reads the certificates, and connects only when the first call is made, unless it
-    /// probes. Fails outside a Tokio runtime.
+    /// Creates a client of a cluster. Reads the certificates, and connects only when the first call
+    /// is made, unless it probes. Fails outside a Tokio runtime.
     pub fn connect(mut config: ClientConfig) -> Result<Self, ClientError> {
         for time in
             [&mut config.read_timeout, &mut config.attempt_timeout, &mut config.write_timeout]
@@ -250,15 +255,16 @@ impl Client {
         &self.inner.config
     }
 
-    /// Replaces how the client authenticates, for instance by a new token before the old one ends. New connections use it.
+    /// Replaces how the client authenticates, for instance by a new token before the old one ends.
+    /// New connections use it.
     pub fn authenticate(&self, credential: Credential) -> Result<(), ClientError> {
         tls_of(&self.inner.config.ca, &credential)?;
         self.inner.credential.store(Arc::new(credential));
         self.reload()
     }
 
-    /// Reads certificate and CA again. New connections use them. By itself, the client reads the CA for each connection, and the
-    /// certificate when a node refuses the old one.
+    /// Reads certificate and CA again. New connections use them. By itself, the client reads the CA
+    /// for each connection, and the certificate when a node refuses the old one.
     pub fn reload(&self) -> Result<(), ClientError> {
         self.inner.tls.store(tls_of(&self.inner.config.ca, &self.inner.credential.load())?);
         self.inner.nodes.iter().for_each(NodeSlots::forget);
@@ -266,8 +272,9 @@ impl Client {
         Ok(())
     }
 
-    /// Ends all connections, including those of clones, as soon as the calls in progress on them are over. Waits until that is
-    /// done. Calls that still wait for a connection fail, and so do further calls of clones.
+    /// Ends all connections, including those of clones, as soon as the calls in progress on them
+    /// are over. Waits until that is done. Calls that still wait for a connection fail, and so do
+    /// further calls of clones.
     pub async fn close(self) {
         self.inner.stop.cancel();
         self.inner.nodes.iter().for_each(NodeSlots::forget);
@@ -278,7 +285,8 @@ impl Client {
         tasks.wait().await;
     }
 
-    /// The configured time limits of a read. One node gets at most half of the time, so that another can be asked.
+    /// The configured time limits of a read. One node gets at most half of the time, so that
+    /// another can be asked.
     pub fn limits(&self) -> TimeLimits {
         let config = &self.inner.config;
         TimeLimits {
@@ -299,8 +307,8 @@ impl Client {
         self.read_until::<S, _, _, _>(limits, call, |_| Quality::Final).await
     }
 
-    /// Like `read`, but passes over nodes whose answers aren't final, as long as there are others. If nobody's is, returns
-    /// the best answer.
+    /// Like `read`, but passes over nodes whose answers aren't final, as long as there are others.
+    /// If nobody's is, returns the best answer.
     pub(crate) async fn read_until<S, T, F, Fut>(
         &self,
         limits: TimeLimits,
@@ -355,7 +363,8 @@ impl Client {
                 }
                 Ok(Ok(answer)) => {
                     if best.is_none() {
-                        // The others may be silent, and this answer is true. They may also be far away.
+                        // The others may be silent, and this answer is true. They may also be far
+                        // away.
                         until = until.min(Instant::now() + self.inner.config.attempt_timeout);
                     }
                     let quality = quality(&answer);
@@ -418,7 +427,8 @@ impl Client {
         }
     }
 
-    /// Makes a change. An error means that certainly nothing was changed; if that isn't certain, the outcome is `Unknown`.
+    /// Makes a change. An error means that certainly nothing was changed; if that isn't certain,
+    /// the outcome is `Unknown`.
     ///
     /// A change without an id succeeds however wrong the local clock is: if the cluster rejects the
     /// time in the generated id, the client asks for the cluster's time and sends a new id.
@@ -458,7 +468,8 @@ impl Client {
         &self.inner.clock
     }
 
-    /// Makes a change from a request in its final form, for retries that must be identical to the byte.
+    /// Makes a change from a request in its final form, for retries that must be identical to the
+    /// byte.
     pub async fn submit_request(
         &self,
         request: SubmitRequest,
@@ -549,8 +560,9 @@ impl Client {
     }
 }
 
-/// How long one node is waited for with a write of so many bytes. It waits for a quorum, and for an election if necessary. It
-/// gets half of the time left, so that some remains to ask for its outcome.
+/// How long one node is waited for with a write of so many bytes. It waits for a quorum, and for an
+/// election if necessary. It gets half of the time left, so that some remains to ask for its
+/// outcome.
 fn time_of_write(bytes: usize, left: Duration, attempt: Duration) -> Duration {
     let half = left / 2;
     let time = if bytes < LARGE_COMMAND { half.min(SMALL_WRITE_WAIT) } else { half };
@@ -576,8 +588,8 @@ fn tls_of(ca: &Path, credential: &Credential) -> Result<Arc<rustls::ClientConfig
     Ok(caller_client_config(ca, own)?)
 }
 
-/// The same configuration with the authorities that the file has now: one that was taken out is trusted no more. If the file can't
-/// be read, nothing changes.
+/// The same configuration with the authorities that the file has now: one that was taken out is
+/// trusted no more. If the file can't be read, nothing changes.
 fn with_present_authorities(
     tls: &Arc<rustls::ClientConfig>,
     ca: &Path,
@@ -615,8 +627,8 @@ impl Inner {
         answer
     }
 
-    /// Lets reads return to their home, if it failed a while ago and is well again. No call waits for that, and those in progress
-    /// stay on their connections.
+    /// Lets reads return to their home, if it failed a while ago and is well again. No call waits
+    /// for that, and those in progress stay on their connections.
     fn ask_home<S: Service>(self: &Arc<Self>) {
         let Some(home) = self.lock().failover.home_to_ask(self.now_ms()) else { return };
         let inner = Arc::clone(self);
@@ -630,8 +642,8 @@ impl Inner {
         );
     }
 
-    /// Makes one call to one node: connects if necessary, and applies the time limits. Reports an answer to `failover`, and
-    /// leaves it to the caller to report a failure.
+    /// Makes one call to one node: connects if necessary, and applies the time limits. Reports an
+    /// answer to `failover`, and leaves it to the caller to report a failure.
     async fn ask<S, T, F, Fut>(
         &self,
         place: Place,
@@ -649,7 +661,8 @@ impl Inner {
         let left = || until.saturating_duration_since(Instant::now());
         // A node that is starting accepts connections long before it answers.
         let connecting = silence.min(self.config.attempt_timeout).min(limits.whole);
-        // Over a slow line, whoever has less time than that finds the connection when they ask again.
+        // Over a slow line, whoever has less time than that finds the connection when they ask
+        // again.
         let is_long = |time: Duration| time >= self.config.attempt_timeout / 2;
         let connected =
             match arrivals.unless_silent(connecting, left(), self.connection::<S>(place)).await {
@@ -668,7 +681,8 @@ impl Inner {
         match connected {
             Ok(live) => {
                 let asked = Instant::now();
-                // Its time begins once the connection stands: over a slow line that takes longer than the answer.
+                // Its time begins once the connection stands: over a slow line that takes longer
+                // than the answer.
                 let time = if S::LONG_ANSWERS { left() } else { silence.min(left()) };
                 let call = call(live.stub.clone(), context_within(time));
                 // People cancel other reads, which may take long.
@@ -686,7 +700,8 @@ impl Inner {
                 std::mem::forget(waiting);
                 let took = asked.elapsed();
                 let answer = self.judge(place, answer, &live, limits.measures.then_some(took));
-                // A silent connection may hang for as long as TCP likes: the next call makes a new one.
+                // A silent connection may hang for as long as TCP likes: the next call makes a new
+                // one.
                 if matches!(answer, Err(CallFault::Late)) && is_long(time) {
                     live.discard();
                 }
@@ -766,7 +781,8 @@ impl Inner {
         Ok(live)
     }
 
-    /// Connects on a task of its own, so that the other callers get the connection even if the first one stops waiting.
+    /// Connects on a task of its own, so that the other callers get the connection even if the
+    /// first one stops waiting.
     fn dial<S: Service>(&self, place: Place) -> BoxFuture<'static, Dialled<S>> {
         let addr = self.config.nodes.get(place).cloned().unwrap_or_default();
         let closed = Arc::new(ConnectError::Unreachable {
@@ -875,14 +891,16 @@ impl Inner {
         }
     }
 
-    /// The data under the lock is consistent after every statement, so a panic elsewhere doesn't spoil it.
+    /// The data under the lock is consistent after every statement, so a panic elsewhere doesn't
+    /// spoil it.
     fn lock(&self) -> MutexGuard<'_, Machine> {
         self.machine.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// A check that waits for its answer. If its caller gives up while the node is silent, the node counts as failed. Otherwise
-/// callers with a shorter time limit than the client's would never leave a node that hangs.
+/// A check that waits for its answer. If its caller gives up while the node is silent, the node
+/// counts as failed. Otherwise callers with a shorter time limit than the client's would never
+/// leave a node that hangs.
 struct Waiting<'a, S: Service> {
     inner: &'a Inner,
     place: Place,

@@ -97,8 +97,8 @@ impl fmt::Display for DevError {
 impl std::error::Error for DevError {}
 
 impl DevCluster {
-    /// The path of the file for this user: in `BAILIWICK_DEV_STATE`, as for `bailiwick-node dev`, or else where the XDG rules
-    /// have it.
+    /// The path of the file for this user: in `BAILIWICK_DEV_STATE`, as for `bailiwick-node dev`,
+    /// or else where the XDG rules have it.
     pub fn path(lookup: Lookup<'_>) -> Result<PathBuf, DevError> {
         let set = lookup("BAILIWICK_DEV_STATE")
             .filter(|folder| !folder.is_empty())

@@ -1,14 +1,16 @@
-//! Chooses the node for the next call: a pure state machine. Time and random numbers are arguments, so that every run can be
-//! replayed.
+//! Chooses the node for the next call: a pure state machine. Time and random numbers are arguments,
+//! so that every run can be replayed.
 //!
 //! Invariants, kept by `on` and relied on by `pick`:
 //! 1. A node that failed isn't picked before its retry time.
 //! 2. A node that has been tried in this round isn't picked again.
-//! 3. As long as some node is neither down nor tried, one is picked: no call waits while a node may answer.
+//! 3. As long as some node is neither down nor tried, one is picked: no call waits while a node may
+//!    answer.
 //! 4. Every wait has a bound, `Settings::retry_ms_max`.
 //!
-//! Each client begins with a random node, its home. Reads leave the home when it fails, and return when it is well. Otherwise
-//! all clients would end up on one node when the nodes are restarted one after the other.
+//! Each client begins with a random node, its home. Reads leave the home when it fails, and return
+//! when it is well. Otherwise all clients would end up on one node when the nodes are restarted one
+//! after the other.
 
 /// Place of a node in the list of the configuration. Its id is learnt only when it answers.
 pub type Place = usize;
@@ -110,15 +112,18 @@ pub struct Settings {
     pub retry_ms_min: u64,
     /// The longest wait, in milliseconds.
     pub retry_ms_max: u64,
-    /// How many microseconds nearer another node must be to become the favourite. It must also be less than half as far.
+    /// How many microseconds nearer another node must be to become the favourite. It must also be
+    /// less than half as far.
     pub nearer_us_min: u64,
-    /// How long after its last failure reads return to the home node, in milliseconds; half of this time is random. Like
-    /// any other node, it may lack the newest changes for a moment. A [`Session`](crate::Session) waits for its own.
+    /// How long after its last failure reads return to the home node, in milliseconds; half of this
+    /// time is random. Like any other node, it may lack the newest changes for a moment. A
+    /// [`Session`](crate::Session) waits for its own.
     pub return_ms: u64,
 }
 
 impl Default for Settings {
-    /// The first waits are shorter than an election (300–600 ms), so that a new leader is found as soon as there is one.
+    /// The first waits are shorter than an election (300–600 ms), so that a new leader is found as
+    /// soon as there is one.
     fn default() -> Self {
         Self { retry_ms_min: 50, retry_ms_max: 2_000, nearer_us_min: 1_000, return_ms: 60_000 }
     }
@@ -141,8 +146,8 @@ pub struct Failover {
 }
 
 impl Failover {
-    /// Creates the state for this number of nodes. `start` is a random number: it spreads new clients over the nodes, and
-    /// those of a failed node over its neighbours.
+    /// Creates the state for this number of nodes. `start` is a random number: it spreads new
+    /// clients over the nodes, and those of a failed node over its neighbours.
     pub fn new(settings: Settings, nodes: usize, start: usize) -> Self {
         let home = start % nodes.max(1);
         let step = if (start / nodes.max(1)).is_multiple_of(2) { 1 } else { nodes.max(2) - 1 };
@@ -172,7 +177,8 @@ impl Failover {
         self.favourite
     }
 
-    /// The home node, if reads have left it and it is time to ask whether it is well. The next time is a while later.
+    /// The home node, if reads have left it and it is time to ask whether it is well. The next time
+    /// is a while later.
     pub fn home_to_ask(&mut self, now_ms: u64) -> Option<Place> {
         let is_due = self.favourite != self.home && self.ask_home_at_ms <= now_ms;
         if is_due {
@@ -193,7 +199,8 @@ impl Failover {
             }
             Event::Answered { place, round_trip_us } => {
                 if let Some(node) = self.nodes.get_mut(place) {
-                    // A node that fails has often been slow before, which says nothing about it now.
+                    // A node that fails has often been slow before, which says nothing about it
+                    // now.
                     let known = node.round_trip_us.filter(|_| node.health == Health::Up);
                     node.up();
                     node.round_trip_us =
@@ -263,8 +270,8 @@ impl Failover {
         (0..count).map(move |turn| (start + turn * step) % count)
     }
 
-    /// Nodes that are up come first, then those never tried, then those that are down and may be tried again. Equal ones keep
-    /// their order, so the favourite comes first.
+    /// Nodes that are up come first, then those never tried, then those that are down and may be
+    /// tried again. Equal ones keep their order, so the favourite comes first.
     fn rank(&self, place: Place) -> u8 {
         match self.nodes.get(place).map(|node| node.health) {
             Some(Health::Up) => 0,
@@ -306,8 +313,8 @@ impl Failover {
         self.nodes.iter().position(|node| node.id == Some(leader))
     }
 
-    /// Chooses the node that reads go to. It stays the same while it is up and no other is much nearer, since each switch
-    /// costs a connection.
+    /// Chooses the node that reads go to. It stays the same while it is up and no other is much
+    /// nearer, since each switch costs a connection.
     fn choose_favourite(&mut self) {
         let up = |node: &Node| node.health == Health::Up;
         let now = self.nodes.get(self.favourite).copied().unwrap_or_default();
@@ -340,8 +347,8 @@ impl Node {
 }
 
 impl Settings {
-    /// The wait after so many failures, in milliseconds. It doubles with each failure up to the maximum, and half of it is
-    /// random.
+    /// The wait after so many failures, in milliseconds. It doubles with each failure up to the
+    /// maximum, and half of it is random.
     pub fn wait_ms(&self, failures: u32, jitter_permille: u32) -> u64 {
         let doubled = self
             .retry_ms_min

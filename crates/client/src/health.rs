@@ -1,4 +1,5 @@
-//! The state of the nodes as the client knows it, for a console to show. It is published whenever it changes.
+//! The state of the nodes as the client knows it, for a console to show. It is published whenever
+//! it changes.
 
 use crate::failover::{Failover, Health};
 
@@ -11,8 +12,8 @@ pub struct ClusterHealth {
     pub reading_from: Option<usize>,
     /// The leader's id, as last heard.
     pub leader: Option<u64>,
-    /// Whether a call in progress has failed, and no node is known to answer. A call that waits for a node's answer isn't
-    /// looking for another node, even if it failed before.
+    /// Whether a call in progress has failed, and no node is known to answer. A call that waits for
+    /// a node's answer isn't looking for another node, even if it failed before.
     pub failing_over: bool,
     /// When this state was last found out.
     pub changed: std::time::Instant,

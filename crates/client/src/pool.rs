@@ -23,14 +23,14 @@ use crate::arrivals::Arrivals;
 pub trait Service: Sized + Send + Sync + 'static {
     /// Its name in the preface.
     const NAME: &'static str;
-    /// Whether an answer may take longer over a slow line than a node may be silent. Such answers are compressed, and the
-    /// client waits for them as long as they keep arriving.
+    /// Whether an answer may take longer over a slow line than a node may be silent. Such answers
+    /// are compressed, and the client waits for them as long as they keep arriving.
     const LONG_ANSWERS: bool;
     /// The generated client.
     type Stub: Clone + Send + Sync + 'static;
 
-    /// Creates the client of a connection, and the future that must run for it to work. This future ends when the connection
-    /// breaks or the last clone of the client is dropped.
+    /// Creates the client of a connection, and the future that must run for it to work. This future
+    /// ends when the connection breaks or the last clone of the client is dropped.
     fn open(connected: Connected) -> (Self::Stub, BoxFuture<'static, Result<(), String>>);
 
     /// Where a node's connection for this service is kept.
@@ -74,12 +74,14 @@ macro_rules! services {
             pub(crate) arrivals: Arc<Arrivals>,
             /// Whether a check has been answered since the last probe.
             pub(crate) answered_check: AtomicBool,
-            /// The staleness above which the node's decisions are stale answers, or 0 if it serves none.
+            /// The staleness above which the node's decisions are stale answers, or 0 if it serves
+            /// none.
             pub(crate) stale_after_ms: AtomicU64,
         }
 
         impl NodeSlots {
-            /// Forgets all connections. Calls in progress on them still end; new calls connect again.
+            /// Forgets all connections. Calls in progress on them still end; new calls connect
+            /// again.
             pub(crate) fn forget(&self) {
                 $(self.$field.forget();)*
             }

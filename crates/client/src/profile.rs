@@ -1,4 +1,5 @@
-//! Profiles: the clusters a person works with, each under a name, in one TOML file, with the settings of the console.
+//! Profiles: the clusters a person works with, each under a name, in one TOML file, with the
+//! settings of the console.
 //!
 //! An unknown key is an error, since a mistyped one would otherwise be silently without effect.
 
@@ -77,7 +78,8 @@ pub struct Profile {
     /// The name of the environment in the console: `production`, `test`.
     #[serde(default)]
     pub environment: Option<String>,
-    /// Whether the console sends no changes. This only prevents mistakes: the cluster decides what the user may do.
+    /// Whether the console sends no changes. This only prevents mistakes: the cluster decides what
+    /// the user may do.
     #[serde(default)]
     pub read_only: bool,
 }
@@ -140,8 +142,8 @@ impl Profiles {
         config_file(lookup, PROFILE_FILE).ok_or(ProfileError::NoHome)
     }
 
-    /// Reads the file; one that isn't there has no profiles. Relative paths in it count from its folder, `~/` from
-    /// the user's home.
+    /// Reads the file; one that isn't there has no profiles. Relative paths in it count from its
+    /// folder, `~/` from the user's home.
     pub fn read(path: &Path, lookup: Lookup<'_>) -> Result<Self, ProfileError> {
         let bad = |cause: String| ProfileError::File { path: path.to_owned(), cause };
         let text = match std::fs::read_to_string(path) {

@@ -46,7 +46,8 @@ impl Session {
         self.lock().clone()
     }
 
-    /// Remembers a receipt from elsewhere: from an outcome that was asked for, or from another program.
+    /// Remembers a receipt from elsewhere: from an outcome that was asked for, or from another
+    /// program.
     pub fn remember(&self, receipt: &Receipt) {
         let mut last = self.lock();
         let newer = match (last.as_ref().and_then(Receipt::parts), receipt.parts()) {
@@ -62,8 +63,8 @@ impl Session {
         }
     }
 
-    /// Remembers the revision of an answer, so that the next answer isn't older. Without a receipt the revision is ignored,
-    /// since its cluster isn't known.
+    /// Remembers the revision of an answer, so that the next answer isn't older. Without a receipt
+    /// the revision is ignored, since its cluster isn't known.
     pub fn saw(&self, revision: Revision) {
         let mut last = self.lock();
         let raised =

@@ -1,8 +1,9 @@
 //! The state of one write: a pure state machine over answers and failures.
 //!
-//! Above all it tracks whether the request may have been proposed. As long as it certainly wasn't, a failure is an error and
-//! nothing has changed. Once it may have been, only an outcome ends the write, and when time runs out that outcome is
-//! `Unknown`. Sending the request again is always safe: each request id applies once.
+//! Above all it tracks whether the request may have been proposed. As long as it certainly wasn't,
+//! a failure is an error and nothing has changed. Once it may have been, only an outcome ends the
+//! write, and when time runs out that outcome is `Unknown`. Sending the request again is always
+//! safe: each request id applies once.
 
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_policy::outcome::RejectionCode;
@@ -15,8 +16,8 @@ pub enum WriteOutcome {
     Committed(Committed),
     /// Rejected by the rules of the policy: nothing has changed.
     Rejected(RejectionBody),
-    /// The write may have been applied, or may be applied yet. Ask for its outcome by its id, or send it again with the same
-    /// id.
+    /// The write may have been applied, or may be applied yet. Ask for its outcome by its id, or
+    /// send it again with the same id.
     Unknown {
         /// The id to ask with.
         request_id: RequestId,
@@ -49,7 +50,8 @@ pub enum Heard {
     Outcome(OutcomeReply),
     /// A node answered with an error.
     Error(ApiError),
-    /// The message certainly wasn't handled by a node: there was no connection, or the node didn't admit it.
+    /// The message certainly wasn't handled by a node: there was no connection, or the node didn't
+    /// admit it.
     NotSent(String),
     /// A node may have handled the message: the connection broke, or no answer came in time.
     Lost(String),
@@ -87,7 +89,8 @@ pub struct Write {
     maybe: bool,
     /// Whether the question for the outcome is in progress, rather than the request.
     asking: bool,
-    /// Why a copy of the request was refused as a conflict, after an earlier copy may have been proposed.
+    /// Why a copy of the request was refused as a conflict, after an earlier copy may have been
+    /// proposed.
     conflict: Option<String>,
     last: NotMade,
 }
@@ -104,7 +107,8 @@ impl Write {
         }
     }
 
-    /// Whether some node may have proposed the request. From then on `NotMade` is no longer possible.
+    /// Whether some node may have proposed the request. From then on `NotMade` is no longer
+    /// possible.
     pub fn may_have_happened(&self) -> bool {
         self.maybe
     }
@@ -112,8 +116,8 @@ impl Write {
     /// Handles the result of the last step, and returns the next one.
     pub fn on(&mut self, heard: Heard) -> Next {
         match heard {
-            // A node may refuse a conflict before it proposes anything, which says nothing of an earlier copy: that may be what
-            // this one conflicts with.
+            // A node may refuse a conflict before it proposes anything, which says nothing of an
+            // earlier copy: that may be what this one conflicts with.
             Heard::Answer(SubmitReply::Rejected(no))
                 if self.maybe && no.code == RejectionCode::Conflict.as_str() =>
             {
@@ -123,8 +127,8 @@ impl Write {
             Heard::Answer(reply) | Heard::Outcome(OutcomeReply::Known(reply)) => {
                 self.replied(reply)
             }
-            // The write wasn't applied when the node looked, but it may still be in progress. Sending it again is safe, as its
-            // id applies once.
+            // The write wasn't applied when the node looked, but it may still be in progress.
+            // Sending it again is safe, as its id applies once.
             Heard::Outcome(OutcomeReply::NotApplied) => match &self.conflict {
                 Some(message) => self.unknown(message),
                 None => self.send(),
@@ -163,7 +167,8 @@ impl Write {
                     warnings,
                 }))
             }
-            // That the id is too old, or too new, doesn't say what an earlier copy of the request did, or will do.
+            // That the id is too old, or too new, doesn't say what an earlier copy of the request
+            // did, or will do.
             SubmitReply::Rejected(no)
                 if self.maybe
                     && [RejectionCode::RequestExpired, RejectionCode::RequestAhead]
@@ -190,8 +195,8 @@ impl Write {
             (true, _) if self.asking => self.ask(),
             (true, _) => self.send(),
             (false, true) => Next::NotMade(self.last.clone()),
-            // This copy was refused, but an earlier one may have been proposed. Its outcome can still be asked for, unless it
-            // is that question which was refused.
+            // This copy was refused, but an earlier one may have been proposed. Its outcome can
+            // still be asked for, unless it is that question which was refused.
             (false, false) if self.asking => {
                 let message = format!("cannot query the outcome: {}", self.last_words());
                 self.unknown(&message)
@@ -229,7 +234,8 @@ impl Write {
     }
 }
 
-/// Whether another node, or the same one later, may answer. Such errors say that nothing was proposed.
+/// Whether another node, or the same one later, may answer. Such errors say that nothing was
+/// proposed.
 pub fn is_passing(error: &ApiError) -> bool {
     [ApiError::UNAVAILABLE, ApiError::OVERLOADED, ApiError::BEHIND].contains(&error.code.as_str())
 }
@@ -333,7 +339,8 @@ mod tests {
     }
 
     proptest! {
-        /// Against a cluster of one bit: what the machine claims is what happened, whatever is lost on the way.
+        /// Against a cluster of one bit: what the machine claims is what happened, whatever is lost
+        /// on the way.
         #[test]
         fn no_claim_is_ever_wrong(fates in fates(), rejects in any::<bool>()) {
             let mut w = Write::new(RequestId(1));

@@ -44,8 +44,8 @@ pub enum DecryptError {
     Corrupt(String),
 }
 
-/// Returns the plaintext of `source`, and whether it is encrypted. Reading an encrypted stream fails
-/// at the point where it is truncated or altered.
+/// Returns the plaintext of `source`, and whether it is encrypted. Reading an encrypted stream
+/// fails at the point where it is truncated or altered.
 pub fn reader<'a>(
     mut source: impl Read + 'a,
     identity_files: &[PathBuf],

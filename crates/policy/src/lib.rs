@@ -1,8 +1,9 @@
-//! The rules of Bailiwick: what a command changes, and how an access request is decided. Everything here is pure: no IO, no
-//! async, no clock and no randomness. The same arguments give the same answer on every replica.
+//! The rules of Bailiwick: what a command changes, and how an access request is decided. Everything
+//! here is pure: no IO, no async, no clock and no randomness. The same arguments give the same
+//! answer on every replica.
 //!
-//! Read in the order below. Each module may use those above it and none below: a test compares their imports with the table
-//! in ARCHITECTURE.md.
+//! Read in the order below. Each module may use those above it and none below: a test compares
+//! their imports with the table in ARCHITECTURE.md.
 
 pub mod authority;
 pub mod catalogue;

@@ -90,7 +90,8 @@ fn resolve_subject(viewer: &Viewer, requested: &str) -> Result<String, Error> {
 /// found (UM-2).
 ///
 /// Visibility is evaluated on the latest view, which is at least as new as the snapshot: a lagging
-/// node must not report as missing what other nodes know. A store or till must exist in the snapshot.
+/// node must not report as missing what other nodes know. A store or till must exist in the
+/// snapshot.
 fn resolve_org_and_subject(
     snapshot: &Snapshot,
     org: Option<OrgCode>,

@@ -1,8 +1,9 @@
 //! What callers and nodes say to each other: the messages of the client services.
 //!
-//! The wire is lenient: fields have defaults, unknown ones are ignored, reasons and codes are open strings, so that
-//! a newer node and an older console understand each other. A command is the exception: it travels as bytes that the
-//! node decodes strictly, because half-understood it would mean something else.
+//! The wire is lenient: fields have defaults, unknown ones are ignored, reasons and codes are open
+//! strings, so that a newer node and an older console understand each other. A command is the
+//! exception: it travels as bytes that the node decodes strictly, because half-understood it would
+//! mean something else.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -85,8 +86,8 @@ pub const PREVIEW_COMMANDS_MAX: usize = 64;
 /// Objects that a change may say it was made from: more than the largest changes.
 pub const READS_MAX: usize = 4 * REVERT_CHANGES_MAX;
 
-/// Reads a list, and keeps one element more than `MAX` of a longer one: whoever serves the request refuses it by that length, and
-/// small elements can take a hundred times their bytes in memory.
+/// Reads a list, and keeps one element more than `MAX` of a longer one: whoever serves the request
+/// refuses it by that length, and small elements can take a hundred times their bytes in memory.
 fn bounded<'de, const MAX: usize, T: Deserialize<'de>, D: Deserializer<'de>>(
     from: D,
 ) -> Result<Vec<T>, D::Error> {
@@ -252,7 +253,8 @@ pub struct WhoAmI {
     pub cluster: String,
     /// The node that answered.
     pub node: u64,
-    /// What its clock says, so that a length of time runs from there whatever the caller's clock says.
+    /// What its clock says, so that a length of time runs from there whatever the caller's clock
+    /// says.
     #[serde(default)]
     pub now: Option<Tick>,
 }
@@ -288,7 +290,8 @@ pub struct WatchRequest {
     /// Events after this revision; none starts at the present one.
     #[serde(default)]
     pub from: Option<Revision>,
-    /// The receipt of the last answer, or of a change. If a backup was restored since then, the answer is `compacted`.
+    /// The receipt of the last answer, or of a change. If a backup was restored since then, the
+    /// answer is `compacted`.
     #[serde(default)]
     pub receipt: Option<Receipt>,
     /// At most so many.
@@ -331,7 +334,8 @@ pub struct WatchReply {
     /// The receipt of `next`: send both with the next request.
     #[serde(default)]
     pub receipt: Option<Receipt>,
-    /// Events before this revision are gone, or a backup was restored: read the lists again, then go on from `next`.
+    /// Events before this revision are gone, or a backup was restored: read the lists again, then
+    /// go on from `next`.
     #[serde(default)]
     pub compacted: Option<Revision>,
 }

@@ -1,6 +1,8 @@
-//! A small certificate authority: one for each cluster, for `dev` and for those without a PKI of their own.
+//! A small certificate authority: one for each cluster, for `dev` and for those without a PKI of
+//! their own.
 //!
-//! Node certificates serve and call, operators' call only; so an operator's certificate can't stand in for a node.
+//! Node certificates serve and call, operators' call only; so an operator's certificate can't stand
+//! in for a node.
 
 use std::io::{self, Write};
 use std::net::IpAddr;
@@ -84,7 +86,8 @@ impl fmt::Debug for Issued {
 }
 
 impl Issued {
-    /// Writes `<stem>.pem` and `<stem>.key` into a folder, the key readable by its owner only; returns both paths.
+    /// Writes `<stem>.pem` and `<stem>.key` into a folder, the key readable by its owner only;
+    /// returns both paths.
     pub fn write(&self, folder: &Path, stem: &str) -> Result<(PathBuf, PathBuf), CertError> {
         let (certificate, key) =
             (folder.join(format!("{stem}.pem")), folder.join(format!("{stem}.key")));
@@ -114,8 +117,8 @@ impl Authority {
         Self::with_key(cluster, KeyPair::generate()?)
     }
 
-    /// The same authority for as long again. It has the same name and key, so that what it has signed holds by either
-    /// certificate, and nobody needs both.
+    /// The same authority for as long again. It has the same name and key, so that what it has
+    /// signed holds by either certificate, and nobody needs both.
     pub fn renew(&self) -> Result<Self, CertError> {
         Self::with_key(&self.cluster, KeyPair::from_pem(&self.issuer.key().serialize_pem())?)
     }
@@ -163,7 +166,8 @@ impl Authority {
         Self::from_pem(&read("ca.pem")?, &read("ca.key")?)
     }
 
-    /// Writes `ca.pem` and `ca.key` into a folder, the key readable by its owner only; returns the certificate's path.
+    /// Writes `ca.pem` and `ca.key` into a folder, the key readable by its owner only; returns the
+    /// certificate's path.
     pub fn write(&self, folder: &Path) -> Result<PathBuf, CertError> {
         write_file(&folder.join("ca.key"), &self.issuer.key().serialize_pem(), 0o600)?;
         let certificate = folder.join("ca.pem");
@@ -299,7 +303,8 @@ fn ia5(text: &str) -> Result<Ia5String, CertError> {
     })
 }
 
-/// Written beside and renamed, so that nobody reads half of it, and with its mode from the first byte on.
+/// Written beside and renamed, so that nobody reads half of it, and with its mode from the first
+/// byte on.
 fn write_file(path: &Path, text: &str, mode: u32) -> Result<(), CertError> {
     let write = || -> io::Result<()> {
         let beside = path.with_extension("new");

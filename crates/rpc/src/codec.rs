@@ -1,9 +1,11 @@
-//! Messages to bytes and back: MessagePack with named fields, so that either side may know fields the other doesn't.
+//! Messages to bytes and back: MessagePack with named fields, so that either side may know fields
+//! the other doesn't.
 //!
-//! Four things are done here because nobody above could do them. A deadline is clamped before tarpc decodes it.
-//! A message too large is refused by its sender, so that only that call fails and not the connection. A message that
-//! can't be understood is answered or reported by its id, for the same reason. A long answer is compressed for clients
-//! that ask for it: a list takes a tenth of its bytes then.
+//! Four things are done here because nobody above could do them. A deadline is clamped before tarpc
+//! decodes it. A message too large is refused by its sender, so that only that call fails and not
+//! the connection. A message that can't be understood is answered or reported by its id, for the
+//! same reason. A long answer is compressed for clients that ask for it: a list takes a tenth of
+//! its bytes then.
 
 use std::io::{self, Read, Write};
 use std::ops::RangeInclusive;
@@ -23,15 +25,16 @@ use crate::legacy;
 use crate::limits::{DEADLINE_MAX, DEPTH_MAX, FRAME_BYTES_MAX};
 use crate::preface::ClientHello;
 
-/// What a compressed message starts with: a byte that MessagePack never uses. The rest is a DEFLATE stream.
+/// What a compressed message starts with: a byte that MessagePack never uses. The rest is a DEFLATE
+/// stream.
 const COMPRESSED: u8 = 0xc1;
 
-/// The bytes of answers that are compressed. Shorter ones fit into a packet or two as they are, and longer ones would keep
-/// others on the same thread waiting.
+/// The bytes of answers that are compressed. Shorter ones fit into a packet or two as they are, and
+/// longer ones would keep others on the same thread waiting.
 const COMPRESSED_BYTES: RangeInclusive<usize> = 2 * 1024..=1024 * 1024;
 
-/// The kind of the error that takes the place of an answer for which there is no room. The call was served, and its answer is lost, as with a
-/// connection that breaks.
+/// The kind of the error that takes the place of an answer for which there is no room. The call was
+/// served, and its answer is lost, as with a connection that breaks.
 pub const NO_ROOM: io::ErrorKind = io::ErrorKind::ConnectionAborted;
 
 /// Why a message could not be written or read.
@@ -220,7 +223,8 @@ struct WireContext {
     trace_context: trace::Context,
 }
 
-/// As serde writes a duration. Read by hand, since serde's own refuses some that only need clamping.
+/// As serde writes a duration. Read by hand, since serde's own refuses some that only need
+/// clamping.
 #[derive(Deserialize)]
 #[serde(default)]
 struct WireDuration {
@@ -252,7 +256,8 @@ pub fn context_within(timeout: Duration) -> context::Context {
     context
 }
 
-/// The client's half, as `tokio_serde` wants it. An answer that can't be understood fails its own call only.
+/// The client's half, as `tokio_serde` wants it. An answer that can't be understood fails its own
+/// call only.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct ClientCodec;
 

@@ -22,8 +22,8 @@ impl PeerVersions {
         Self { supports: VersionRange::SUPPORTED, current }
     }
 
-    /// The rules version to state. Release 4a0de200 compares only this number, so stating 0 makes it
-    /// refuse a cluster that it does not support.
+    /// The rules version to state. Release 4a0de200 compares only this number, so stating 0 makes
+    /// it refuse a cluster that it does not support.
     pub fn rules(self) -> u32 {
         let is_shared = |version| VersionRange::UNVERSIONED.contains(version);
         if self.current.is_none_or(is_shared) { RULES } else { 0 }

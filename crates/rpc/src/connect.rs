@@ -1,5 +1,5 @@
-//! Opening one connection for one service: reach, TLS, preface. Every step has its timeout, every failure its kind,
-//! since a client does something else about each.
+//! Opening one connection for one service: reach, TLS, preface. Every step has its timeout, every
+//! failure its kind, since a client does something else about each.
 
 use std::sync::Arc;
 use std::{fmt, io};
@@ -94,7 +94,8 @@ impl Connected {
         tarpc::serde_transport::new(Framed::new(self.io, frames()), ClientCodec)
     }
 
-    /// The generated client's settings: no more in progress than the node lets in; those above wait here.
+    /// The generated client's settings: no more in progress than the node lets in; those above wait
+    /// here.
     pub fn client_config(&self) -> tarpc::client::Config {
         let mut config = tarpc::client::Config::default();
         let told = usize::try_from(self.hello.in_flight_max).unwrap_or(usize::MAX);
@@ -175,8 +176,9 @@ pub async fn connect_to_peer(
     Ok(connected)
 }
 
-/// Tells mistrust from a lost connection. In TLS 1.3 a node's word on our certificate comes with its first bytes,
-/// after our side of the handshake is done; so this serves the handshake and the preface alike.
+/// Tells mistrust from a lost connection. In TLS 1.3 a node's word on our certificate comes with
+/// its first bytes, after our side of the handshake is done; so this serves the handshake and the
+/// preface alike.
 fn broken(addr: &str, source: io::Error) -> ConnectError {
     let addr = addr.to_owned();
     match source.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {

@@ -1,4 +1,5 @@
-//! Who is at the other end, as certificates and tokens prove it. What that one may do is decided elsewhere.
+//! Who is at the other end, as certificates and tokens prove it. What that one may do is decided
+//! elsewhere.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -27,7 +28,8 @@ pub struct PeerIdentity {
     pub cluster: String,
 }
 
-/// A caller, as far as it has proved anything. Both may be missing: then nothing but a refusal is due.
+/// A caller, as far as it has proved anything. Both may be missing: then nothing but a refusal is
+/// due.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct CallerIdentity {
     /// SHA-256 of its certificate, which our CA signed.
@@ -139,7 +141,8 @@ pub(crate) fn parse_node_name(name: &str) -> Option<PeerIdentity> {
     Some(PeerIdentity { node, cluster: cluster.to_owned() })
 }
 
-/// The names and addresses under which a node's certificate lets callers reach it, beside the node's own name.
+/// The names and addresses under which a node's certificate lets callers reach it, beside the
+/// node's own name.
 pub fn hosts_of(der: &[u8]) -> Vec<String> {
     let Ok((_, certificate)) = X509Certificate::from_der(der) else { return Vec::new() };
     let Ok(Some(names)) = certificate.subject_alternative_name() else { return Vec::new() };

@@ -1,9 +1,11 @@
-//! The only crate that knows bytes between processes: how messages are written, who is at the other end, and what may
-//! be asked. It knows neither what a command means nor that there is more than one node.
+//! The only crate that knows bytes between processes: how messages are written, who is at the other
+//! end, and what may be asked. It knows neither what a command means nor that there is more than
+//! one node.
 //!
-//! Read in this order: `limits`; `codec` and `transport` are bytes; `token`, `identity`, `certs`, `tls` and `renewal` are who;
-//! `preface`, `compatibility`, `net`, `connect`, `accept` and `server` are how two come together; `api`, `reports`, `call` and `services` are
-//! what callers say, `peer` and `discovery` are what nodes say to each other.
+//! Read in this order: `limits`; `codec` and `transport` are bytes; `token`, `identity`, `certs`,
+//! `tls` and `renewal` are who; `preface`, `compatibility`, `net`, `connect`, `accept` and `server`
+//! are how two come together; `api`, `reports`, `call` and `services` are what callers say, `peer`
+//! and `discovery` are what nodes say to each other.
 
 pub mod limits;
 

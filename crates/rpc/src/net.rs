@@ -1,5 +1,5 @@
-//! The network seam: where bytes come from and go to. The real one is TCP; a test puts in one that loses, delays
-//! and cuts.
+//! The network seam: where bytes come from and go to. The real one is TCP; a test puts in one that
+//! loses, delays and cuts.
 
 use std::time::Duration;
 use std::{fmt, io};
@@ -36,12 +36,14 @@ pub trait Listener: Send + 'static {
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxIo, String)>>;
 }
 
-/// How long sent bytes may go unacknowledged before a connection counts as broken. Left to itself, TCP goes on for a quarter
-/// of an hour, and after a cut it waits as long again as the cut has lasted.
+/// How long sent bytes may go unacknowledged before a connection counts as broken. Left to itself,
+/// TCP goes on for a quarter of an hour, and after a cut it waits as long again as the cut has
+/// lasted.
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(5);
 
-/// How long a connection may be idle until TCP asks whether the other end still has it, and how often it asks again. The other
-/// end may have given it up while the line was cut, and can't have said so: then an answer would be waited for in vain.
+/// How long a connection may be idle until TCP asks whether the other end still has it, and how
+/// often it asks again. The other end may have given it up while the line was cut, and can't have
+/// said so: then an answer would be waited for in vain.
 const ASK_AFTER: Duration = Duration::from_secs(2);
 const ASK_EVERY: Duration = Duration::from_secs(1);
 
@@ -49,10 +51,12 @@ const ASK_EVERY: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Tcp;
 
-/// How long an address may take before the next one of the same name is tried beside it, as RFC 8305 has it.
+/// How long an address may take before the next one of the same name is tried beside it, as RFC
+/// 8305 has it.
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 
-/// Connects to a host and a port. Of several addresses, the first that answers is taken: an IPv6 address may lead nowhere.
+/// Connects to a host and a port. Of several addresses, the first that answers is taken: an IPv6
+/// address may lead nowhere.
 pub async fn dial(addr: &str) -> io::Result<TcpStream> {
     let mut left = lookup_host(addr).await?;
     let (mut tries, mut next) = (FuturesUnordered::new(), left.next());

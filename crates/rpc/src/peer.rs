@@ -1,5 +1,5 @@
-//! What nodes say to each other, on a port of its own. Raft's messages are opaque here: storage owns their form, the
-//! node converts, and an entry is encoded once.
+//! What nodes say to each other, on a port of its own. Raft's messages are opaque here: storage
+//! owns their form, the node converts, and an entry is encoded once.
 
 use std::fmt;
 
@@ -27,17 +27,19 @@ pub trait Peer {
     /// Raft's hint to take over.
     async fn transfer_leader(request: Bytes) -> Result<Bytes, PeerFault>;
 
-    /// A caller's write, sent on to the leader. Sent on once: a node that isn't leader answers `not_leader`.
+    /// A caller's write, sent on to the leader. Sent on once: a node that isn't leader answers
+    /// `not_leader`.
     async fn forward(request: ForwardRequest) -> Result<Bytes, PeerFault>;
 
     /// How far the log is committed for certain, by the leader's word given after this was asked.
     async fn read_index() -> Result<ReadIndex, PeerFault>;
 
-    /// How the node is, as it sees itself; the hash over its content only when asked for. Opaque: the node's
-    /// own answer to callers, as it encodes it.
+    /// How the node is, as it sees itself; the hash over its content only when asked for. Opaque:
+    /// the node's own answer to callers, as it encodes it.
     async fn node_status(hashes: bool) -> Bytes;
 
-    /// A question about what only that node knows (last-used counters, denials); the node defines topics and forms.
+    /// A question about what only that node knows (last-used counters, denials); the node defines
+    /// topics and forms.
     async fn ask(topic: String, question: Bytes) -> Result<Bytes, PeerFault>;
 }
 
@@ -51,7 +53,8 @@ pub struct SnapshotChunk {
     pub offset: u64,
     /// The piece.
     pub data: Bytes,
-    /// Whether nothing follows. Sent again without bytes, it asks whether the whole has been installed.
+    /// Whether nothing follows. Sent again without bytes, it asks whether the whole has been
+    /// installed.
     pub last: bool,
     /// The sender's vote and the snapshot's metadata; opaque.
     pub meta: Bytes,
@@ -63,9 +66,11 @@ pub struct SnapshotChunk {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ChunkAnswer {
-    /// Where the receiver wants the next piece to start; less than what was sent when it has lost the beginning.
+    /// Where the receiver wants the next piece to start; less than what was sent when it has lost
+    /// the beginning.
     pub next_offset: u64,
-    /// Raft's answer, once the whole is installed or when the sender's vote is too old; opaque, else empty.
+    /// Raft's answer, once the whole is installed or when the sender's vote is too old; opaque,
+    /// else empty.
     pub response: Bytes,
 }
 
@@ -109,7 +114,8 @@ impl PeerFault {
     }
 }
 
-/// What kind of fault: an open set, since a newer node may know more kinds. One that isn't known counts as `unknown`.
+/// What kind of fault: an open set, since a newer node may know more kinds. One that isn't known
+/// counts as `unknown`.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct PeerFaultCode(std::borrow::Cow<'static, str>);

@@ -1,4 +1,5 @@
-//! The place of one connection: opened when first wanted, shared by all who want it, and opened again once it has broken.
+//! The place of one connection: opened when first wanted, shared by all who want it, and opened
+//! again once it has broken.
 
 use std::sync::Arc;
 
@@ -32,7 +33,8 @@ impl<L: Link> Default for Slot<L> {
 }
 
 impl<L: Link> Slot<L> {
-    /// The connection that stands, or that is being made; else a new one by `dial`, which several may await.
+    /// The connection that stands, or that is being made; else a new one by `dial`, which several
+    /// may await.
     pub async fn get(&self, dial: impl FnOnce() -> BoxFuture<'static, Dialled<L>>) -> Dialled<L> {
         let shared = {
             let mut place = self.dial.lock();

@@ -1,7 +1,8 @@
-//! The first frame each way, before tarpc: who wants which service in which protocol, and whether it is had.
+//! The first frame each way, before tarpc: who wants which service in which protocol, and whether
+//! it is had.
 //!
-//! It is read by hand, to the byte, so that nothing of what follows is swallowed; it is small, and has a timeout of
-//! its own where it is awaited.
+//! It is read by hand, to the byte, so that nothing of what follows is swallowed; it is small, and
+//! has a timeout of its own where it is awaited.
 
 use std::ops::RangeInclusive;
 use std::{fmt, io};
@@ -20,7 +21,8 @@ use crate::token::Token;
 /// What every preface starts with, so that another protocol is told from a damaged preface.
 pub const MAGIC: &str = "bailiwick";
 
-/// The protocols this program speaks. A method that came with a later one is only called when that was agreed on.
+/// The protocols this program speaks. A method that came with a later one is only called when that
+/// was agreed on.
 pub const PROTOCOLS: RangeInclusive<u16> = 1..=1;
 
 /// What a client says first.
@@ -41,9 +43,11 @@ pub struct ClientHello {
     pub client: String,
     /// The rules version that it was built with, or 0. Between nodes, see [`PeerVersions::rules`].
     pub rules: u32,
-    /// The data folder it runs on, if it is a node: one on another than it had has forgotten what it acknowledged.
+    /// The data folder it runs on, if it is a node: one on another than it had has forgotten what
+    /// it acknowledged.
     pub folder: String,
-    /// The incarnation of the cluster that it has the state of, if it is a node. 0 when it has none yet.
+    /// The incarnation of the cluster that it has the state of, if it is a node. 0 when it has none
+    /// yet.
     pub incarnation: u64,
     /// Whether it reads compressed answers.
     pub reads_compressed: bool,
@@ -111,7 +115,8 @@ impl ClientHello {
         self
     }
 
-    /// The client's name as it may be logged: short, and without characters that move a terminal's cursor.
+    /// The client's name as it may be logged: short, and without characters that move a terminal's
+    /// cursor.
     pub fn client_name(&self) -> String {
         self.client
             .chars()
@@ -172,7 +177,8 @@ pub struct Accepted {
     pub cluster: String,
     /// The node's version, for people.
     pub version: String,
-    /// How many requests may be in progress on this connection; those above may be refused. 0 when it isn't said.
+    /// How many requests may be in progress on this connection; those above may be refused. 0 when
+    /// it isn't said.
     pub in_flight_max: u32,
     /// As in [`ClientHello`].
     pub rules: u32,
@@ -181,7 +187,8 @@ pub struct Accepted {
     /// As in [`ClientHello`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub versions: Option<PeerVersions>,
-    /// If the node serves stale answers: the staleness in milliseconds above which a decision is one.
+    /// If the node serves stale answers: the staleness in milliseconds above which a decision is
+    /// one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stale_after_ms: Option<u64>,
 }
@@ -244,7 +251,8 @@ impl RefusalCode {
     pub const SERVICE: Self = Self(std::borrow::Cow::Borrowed("service"));
     /// No credential, an unknown one, or one that was revoked.
     pub const CREDENTIAL: Self = Self(std::borrow::Cow::Borrowed("credential"));
-    /// A node of another cluster or of another incarnation of this one, or a certificate that names no node.
+    /// A node of another cluster or of another incarnation of this one, or a certificate that names
+    /// no node.
     pub const CLUSTER: Self = Self(std::borrow::Cow::Borrowed("cluster"));
     /// Too many connections: try another node.
     pub const BUSY: Self = Self(std::borrow::Cow::Borrowed("busy"));

@@ -1,7 +1,9 @@
-//! A node's certificate while it runs: its files are read again, new ones are judged as others will judge them, and
-//! then used by all new connections. Whatever is wrong with them, the old ones stay in use.
+//! A node's certificate while it runs: its files are read again, new ones are judged as others will
+//! judge them, and then used by all new connections. Whatever is wrong with them, the old ones stay
+//! in use.
 //!
-//! Files are compared by what they say, not by their times: a link that is turned to another folder counts too.
+//! Files are compared by what they say, not by their times: a link that is turned to another folder
+//! counts too.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -124,7 +126,8 @@ impl NodeTls {
         self.in_use.load().callers.ca.clone()
     }
 
-    /// Reads the files again, and uses them for new connections if they have changed; says whether they had.
+    /// Reads the files again, and uses them for new connections if they have changed; says whether
+    /// they had.
     pub fn renew(&self) -> Result<bool, TlsError> {
         let renewed = self.take_new();
         self.fault.store(renewed.as_ref().err().map(|error| Arc::new(error.to_string())));
@@ -155,7 +158,8 @@ impl NodeTls {
         self.in_use.load().own.clone()
     }
 
-    /// When the authority ends that signed it. Nodes don't check that, but gateways that use OpenSSL refuse all nodes from then on.
+    /// When the authority ends that signed it. Nodes don't check that, but gateways that use
+    /// OpenSSL refuse all nodes from then on.
     pub fn authority_expiry(&self) -> Option<Expiry> {
         self.in_use.load().authority.clone()
     }
@@ -291,8 +295,8 @@ impl Expiry {
         self.at_s < seconds(now)
     }
 
-    /// Whether a program that replaces certificates would have replaced it by now. Such programs do that when a third of the term is left, so
-    /// less than a quarter is late.
+    /// Whether a program that replaces certificates would have replaced it by now. Such programs do
+    /// that when a third of the term is left, so less than a quarter is late.
     pub fn is_late(&self, now: SystemTime) -> bool {
         self.seconds_left(now) < self.at_s.saturating_sub(self.from_s) / 4
     }

@@ -1,4 +1,5 @@
-//! Messages of understanding: the audit, differences, denials, lint, a group from a log. Lenient like all of the wire.
+//! Messages of understanding: the audit, differences, denials, lint, a group from a log. Lenient
+//! like all of the wire.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +39,8 @@ pub const LINT_MAX: usize = 5_000;
 pub struct AuditQuery {
     /// Of this org alone.
     pub org: Option<OrgCode>,
-    /// By this credential alone; or `user:PERSON`, by the id, name or address of a person, for all credentials of theirs.
+    /// By this credential alone; or `user:PERSON`, by the id, name or address of a person, for all
+    /// credentials of theirs.
     pub actor: Option<String>,
     /// About this object alone.
     pub object: Option<ObjectId>,
@@ -86,8 +88,8 @@ pub struct AuditEntry {
     pub reason: Option<String>,
     /// What was asked for.
     pub command: String,
-    /// What changed. In a page at most the first few of each entry, or what is about the object asked for; alone, all
-    /// that fits one message.
+    /// What changed. In a page at most the first few of each entry, or what is about the object
+    /// asked for; alone, all that fits one message.
     #[serde(default)]
     pub changes: Vec<Change>,
     /// How many changes there are.
@@ -131,8 +133,9 @@ impl AuditEntry {
         }
     }
 
-    /// Whether the command, the actor, the reason or one of the changed objects contains a text, which must be folded. An entry
-    /// of a page has only some of its changes, so they are given separately.
+    /// Whether the command, the actor, the reason or one of the changed objects contains a text,
+    /// which must be folded. An entry of a page has only some of its changes, so they are given
+    /// separately.
     pub fn mentions(&self, changes: &[Change], text: &str) -> bool {
         let has = |field: &str| fold(field).contains(text);
         has(&self.command)
@@ -167,7 +170,8 @@ impl Proposed {
         Self::settled_by(row, state)
     }
 
-    /// The proposal that an entry settles. The cluster's own entries only expire proposals, and have none.
+    /// The proposal that an entry settles. The cluster's own entries only expire proposals, and
+    /// have none.
     pub fn settled_by(row: &AuditRow, state: &State) -> Option<Self> {
         if row.actor == Actor::System {
             return None;
@@ -192,7 +196,8 @@ impl Proposed {
     }
 }
 
-/// A page of the audit. It may be short, or even empty, and still go on: a node looks through so many entries at once.
+/// A page of the audit. It may be short, or even empty, and still go on: a node looks through so
+/// many entries at once.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AuditReply {
@@ -204,8 +209,9 @@ pub struct AuditReply {
     pub floor: Revision,
     /// The present revision.
     pub revision: Revision,
-    /// The revision that was in force at the end of the time asked for; none if no end was given, or if that one is no longer kept. Its
-    /// entry may be one that the viewer doesn't see, such as the end of a time limit.
+    /// The revision that was in force at the end of the time asked for; none if no end was given,
+    /// or if that one is no longer kept. Its entry may be one that the viewer doesn't see, such as
+    /// the end of a time limit.
     pub in_force: Option<Revision>,
 }
 
@@ -213,7 +219,8 @@ pub struct AuditReply {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DiffReply {
-    /// Objects that differ, each once, before as in the first and after as in the second; at most a page.
+    /// Objects that differ, each once, before as in the first and after as in the second; at most a
+    /// page.
     pub changes: Vec<Change>,
     /// How many differ.
     pub changes_total: u64,
@@ -298,7 +305,8 @@ pub struct SuggestReply {
     pub grants: Vec<Grant>,
     /// Calls that it permits, each as often as it came.
     pub covered: u64,
-    /// Calls that no group can permit: method, path, why, how often; the most frequent first, at most a page.
+    /// Calls that no group can permit: method, path, why, how often; the most frequent first, at
+    /// most a page.
     pub left: Vec<(String, String, String, u64)>,
     /// How many different ones there are in all.
     pub left_total: u64,
@@ -392,7 +400,8 @@ pub struct WhatCanRequest {
     pub at: At,
 }
 
-/// A page of what a subject may do. Rows are counted over all lists, in the order in which they stand.
+/// A page of what a subject may do. Rows are counted over all lists, in the order in which they
+/// stand.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct WhatCanReply {

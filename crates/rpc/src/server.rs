@@ -1,8 +1,10 @@
-//! A server: takes connections in, finds out who is there, and hands them to the node with the service they want.
+//! A server: takes connections in, finds out who is there, and hands them to the node with the
+//! service they want.
 //!
-//! Nothing here grows without bound. Handshakes run off the accept loop with a timeout; when too many are unfinished,
-//! the oldest makes room, so that those who never finish can't keep out those who do. Connections are counted, and
-//! requests on each; requests are served on their connection's task, and the reading goes on while they are.
+//! Nothing here grows without bound. Handshakes run off the accept loop with a timeout; when too
+//! many are unfinished, the oldest makes room, so that those who never finish can't keep out those
+//! who do. Connections are counted, and requests on each; requests are served on their connection's
+//! task, and the reading goes on while they are.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -41,14 +43,15 @@ pub struct Limits {
     pub connections_max: usize,
     /// Connections that haven't finished TLS and preface. One more makes the oldest give way.
     pub handshakes_max: usize,
-    /// Requests in progress on one connection, as told to the client. Twice as many are borne, since a client forgets
-    /// a request it has given up sooner than the node; one more is refused.
+    /// Requests in progress on one connection, as told to the client. Twice as many are borne,
+    /// since a client forgets a request it has given up sooner than the node; one more is refused.
     pub in_flight_max: usize,
     /// How long TLS may take.
     pub handshake_timeout: Duration,
     /// How long the preface may take after that.
     pub preface_timeout: Duration,
-    /// How long a connection may stand without a message either way. Must be longer than a long poll.
+    /// How long a connection may stand without a message either way. Must be longer than a long
+    /// poll.
     pub idle_max: Duration,
     /// How long requests in progress may go on after a stop.
     pub grace: Duration,
@@ -81,7 +84,8 @@ pub struct NodeName {
     pub folder: String,
 }
 
-/// What a node does with new connections. `I` is what the server's TLS has found out about the other end.
+/// What a node does with new connections. `I` is what the server's TLS has found out about the
+/// other end.
 pub trait Handler<I>: Send + Sync + 'static {
     /// What was found out or reserved when a connection was admitted.
     type Admitted: Send;
@@ -99,11 +103,13 @@ pub trait Handler<I>: Send + Sync + 'static {
         None
     }
 
-    /// Whether this one may use this service, of those there are. Asked once for each connection; what may change
-    /// while it stands (a credential that is revoked) is asked again at each request.
+    /// Whether this one may use this service, of those there are. Asked once for each connection;
+    /// what may change while it stands (a credential that is revoked) is asked again at each
+    /// request.
     fn admit(&self, hello: &ClientHello, who: &I) -> Result<Self::Admitted, Refusal>;
 
-    /// Serves the connection until it ends: finds the service by its name and calls [`Connection::run`].
+    /// Serves the connection until it ends: finds the service by its name and calls
+    /// [`Connection::run`].
     fn serve(&self, connection: Connection<I>, admitted: Self::Admitted) -> BoxFuture<'static, ()>;
 }
 
@@ -123,14 +129,16 @@ pub struct Connection<I> {
     pub from: String,
     /// What messages may take. None is as much as they like.
     pub memory: Option<MessageMemory>,
-    /// Once this is cancelled, no more requests are read; those in progress have their grace. The server's stop cancels it too.
+    /// Once this is cancelled, no more requests are read; those in progress have their grace. The
+    /// server's stop cancels it too.
     pub stop: CancellationToken,
     io: SecureIo,
     limits: Limits,
 }
 
 impl<I> Connection<I> {
-    /// When the certificate that the other end has shown ends, in seconds since 1970; none if it has shown none.
+    /// When the certificate that the other end has shown ends, in seconds since 1970; none if it
+    /// has shown none.
     pub fn certificate_ends(&self) -> Option<u64> {
         end(self.io.get_ref().1.peer_certificates()?.first()?)
     }
@@ -147,8 +155,9 @@ impl<I: fmt::Debug> fmt::Debug for Connection<I> {
 }
 
 impl<I> Connection<I> {
-    /// Serves requests on this task until the client goes, the connection breaks, or the stop and its grace are over.
-    /// A handler that outlives its deadline or its caller is dropped where it awaits.
+    /// Serves requests on this task until the client goes, the connection breaks, or the stop and
+    /// its grace are over. A handler that outlives its deadline or its caller is dropped where it
+    /// awaits.
     pub async fn run<S>(self, serve: S)
     where
         S: Serve + Clone,
@@ -159,7 +168,8 @@ impl<I> Connection<I> {
         let writer = AnswerWriter { memory: memory.clone(), format: (&hello).into() };
         let transport = ServerTransport::<S::Req>::new(io, stop.clone(), limits.idle_max, memory);
         let borne = limits.in_flight_max.saturating_mul(2).max(1);
-        // Room for the answer of every request that is let in: no handler waits for another's to be written.
+        // Room for the answer of every request that is let in: no handler waits for another's to be
+        // written.
         let config = tarpc::server::Config { pending_response_buffer: borne };
         let requests =
             BaseChannel::new(config, transport).max_concurrent_requests(borne).requests();
@@ -177,8 +187,8 @@ impl<I> Connection<I> {
                 ready(request.is_ok())
             })
             .filter_map(|request| ready(request.ok()));
-        // Not limited here: a stream that isn't polled neither writes answers nor notices cancellations. The channel
-        // refuses what is above its limit instead.
+        // Not limited here: a stream that isn't polled neither writes answers nor notices
+        // cancellations. The channel refuses what is above its limit instead.
         let work = readable.for_each_concurrent(None, |request| {
             let (request_id, serve, writer) = (request.get().id, serve.clone(), &writer);
             request.execute(tarpc::server::serve(async move |context, message| {
@@ -243,7 +253,8 @@ struct Server<T, H> {
     stop: CancellationToken,
 }
 
-/// A connection that passed the preface, what its handler has admitted it as, and its place among those that stand.
+/// A connection that passed the preface, what its handler has admitted it as, and its place among
+/// those that stand.
 type Admission<I, A> = (Connection<I>, A, OwnedSemaphorePermit);
 
 impl<T, H> Server<T, H>
@@ -340,7 +351,8 @@ where
         }
     }
 
-    /// Who it is and whether it may; the last thing taken is a place, so that a stranger never holds one.
+    /// Who it is and whether it may; the last thing taken is a place, so that a stranger never
+    /// holds one.
     fn judge(
         &self,
         io: &SecureIo,

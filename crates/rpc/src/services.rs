@@ -1,5 +1,5 @@
-//! The services of the client listener. They are separate from their messages because each generates
-//! a request type that is named after the service.
+//! The services of the client listener. They are separate from their messages because each
+//! generates a request type that is named after the service.
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::report::list::ListQuery;
@@ -32,11 +32,13 @@ pub trait Admin {
     async fn preview(request: api::PreviewRequest) -> Result<api::PreviewReply, api::ApiError>;
     /// Every row of a put that can't be taken, at the revision named beside.
     async fn faults(command: ByteBuf) -> Result<(Revision, Vec<api::RowFault>), api::ApiError>;
-    /// The command that would undo an entry of the audit, as it travels: to be previewed and submitted like any other.
+    /// The command that would undo an entry of the audit, as it travels: to be previewed and
+    /// submitted like any other.
     async fn inverse(of: Revision) -> Result<ByteBuf, api::ApiError>;
 }
 
-/// What is there and what was: lists, objects, changes as they come, the audit, and what follows from them.
+/// What is there and what was: lists, objects, changes as they come, the audit, and what follows
+/// from them.
 #[tarpc::service]
 pub trait Browse {
     /// Who the caller is.
@@ -51,7 +53,8 @@ pub trait Browse {
     async fn audit(query: api::AuditQuery) -> Result<api::AuditReply, api::ApiError>;
     /// One entry of the audit with all that it changed.
     async fn audit_entry(revision: Revision) -> Result<api::AuditEntry, api::ApiError>;
-    /// What differs between two revisions of an org, and whose access does. Either may be the older.
+    /// What differs between two revisions of an org, and whose access does. Either may be the
+    /// older.
     async fn diff(
         org: Option<OrgCode>,
         from: Revision,
@@ -143,7 +146,8 @@ pub trait Cluster {
     async fn status(hashes: bool) -> Result<api::ClusterStatus, api::ApiError>;
     /// How the node that answers is.
     async fn node(hashes: bool) -> Result<api::NodeStatus, api::ApiError>;
-    /// Adds, promotes or removes a node, or moves leadership. Runs to its end even if the caller goes away.
+    /// Adds, promotes or removes a node, or moves leadership. Runs to its end even if the caller
+    /// goes away.
     async fn change_members(
         request: api::MemberChangeRequest,
     ) -> Result<api::MemberChangeReply, api::ApiError>;

@@ -1,7 +1,9 @@
-//! TLS on both listeners: between nodes mutual and 1.3 only, for callers with a certificate or without.
+//! TLS on both listeners: between nodes mutual and 1.3 only, for callers with a certificate or
+//! without.
 //!
-//! A running node replaces what it read by `renewal::NodeTls`; connections that stand keep what they were made with.
-//! Sessions are never resumed: a resumed one would keep the word of a CA that is gone.
+//! A running node replaces what it read by `renewal::NodeTls`; connections that stand keep what
+//! they were made with. Sessions are never resumed: a resumed one would keep the word of a CA that
+//! is gone.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -85,7 +87,8 @@ impl From<rustls::Error> for TlsError {
     }
 }
 
-/// The accepting side of a listener: its present configuration, and whom it takes the other end for.
+/// The accepting side of a listener: its present configuration, and whom it takes the other end
+/// for.
 pub trait ServerTls: Send + Sync + 'static {
     /// What it finds out about the other end.
     type Identity: Clone + fmt::Debug + Send + Sync + 'static;
@@ -93,7 +96,8 @@ pub trait ServerTls: Send + Sync + 'static {
     /// The configuration for the next handshake.
     fn server_config(&self) -> Arc<ServerConfig>;
 
-    /// Who is there, by the certificates that TLS has verified and the preface; or why nobody may be.
+    /// Who is there, by the certificates that TLS has verified and the preface; or why nobody may
+    /// be.
     fn identify(
         &self,
         certificates: Option<&[CertificateDer<'_>]>,
@@ -294,7 +298,8 @@ pub(crate) fn caller_config(material: &Material) -> Result<Arc<ServerConfig>, Tl
     Ok(without_resumption(config))
 }
 
-/// The configuration of somebody who calls a node: trusts `ca`, and shows a certificate if there is one.
+/// The configuration of somebody who calls a node: trusts `ca`, and shows a certificate if there is
+/// one.
 pub fn caller_client_config(
     ca: &Path,
     own: Option<&KeyFiles>,

@@ -1,4 +1,5 @@
-//! Access tokens: 256 random bits as text. Whoever makes one shows it once and keeps its hash; nothing here prints it.
+//! Access tokens: 256 random bits as text. Whoever makes one shows it once and keeps its hash;
+//! nothing here prints it.
 
 use std::fmt;
 
@@ -17,7 +18,8 @@ pub struct Token(String);
 #[error("invalid access token: expected 1 to {TOKEN_BYTES_MAX} visible ASCII characters")]
 pub struct BadToken;
 
-/// What generated tokens begin with. Scanners of repositories find those that got away by it, and gateways keep them from the APIs.
+/// What generated tokens begin with. Scanners of repositories find those that got away by it, and
+/// gateways keep them from the APIs.
 pub const PREFIX: &str = "bw_";
 
 impl Token {
@@ -40,7 +42,8 @@ impl Token {
         Ok(Self(text.to_owned()))
     }
 
-    /// What may be stored and compared: SHA-256 of the text. Long random secrets need no slower hash.
+    /// What may be stored and compared: SHA-256 of the text. Long random secrets need no slower
+    /// hash.
     pub fn hash(&self) -> [u8; 32] {
         Sha256::digest(self.0.as_bytes()).into()
     }

@@ -37,7 +37,8 @@ use crate::net::BoxIo;
 /// Incoming messages of at least this size reserve memory and are decoded on other threads.
 pub const LARGE_BYTES: usize = 64 * 1024;
 
-/// Bounds the memory of large requests until they are decoded, and of responses until they are sent.
+/// Bounds the memory of large requests until they are decoded, and of responses until they are
+/// sent.
 #[derive(Clone)]
 pub struct MessageMemory {
     /// Budgets in KiB, which several connections share. A message must fit into each of them.
@@ -67,7 +68,8 @@ impl MessageMemory {
     }
 }
 
-/// An answer as it is sent. It is written as soon as it is made, so that all that wait to be sent are counted.
+/// An answer as it is sent. It is written as soon as it is made, so that all that wait to be sent
+/// are counted.
 pub struct Answer {
     bytes: Bytes,
     memory: Reservation,
@@ -114,8 +116,8 @@ pub struct ServerTransport<Req> {
 }
 
 impl<Req> ServerTransport<Req> {
-    /// Over `io`, until `stop`, or until nothing has moved for `idle_max`. Without bounds for their `memory`, messages take what they
-    /// like.
+    /// Over `io`, until `stop`, or until nothing has moved for `idle_max`. Without bounds for their
+    /// `memory`, messages take what they like.
     pub fn new(
         io: SecureIo,
         stop: CancellationToken,
@@ -246,8 +248,8 @@ impl<Req> Sink<Response<Answer>> for ServerTransport<Req> {
     }
 }
 
-/// Frames of which the large ones need memory before they are read: whoever sends the beginnings of many would otherwise take
-/// the node's memory without a single request.
+/// Frames of which the large ones need memory before they are read: whoever sends the beginnings of
+/// many would otherwise take the node's memory without a single request.
 struct BoundedFrames {
     frames: LengthDelimitedCodec,
     memory: Option<MessageMemory>,

@@ -1,7 +1,8 @@
-//! Reads the audit: rows by revision, by org, by actor, by object; judges the chain; rebuilds older states.
+//! Reads the audit: rows by revision, by org, by actor, by object; judges the chain; rebuilds older
+//! states.
 //!
-//! Rows are written behind the answer, so those that are still on their way are read from memory: a reader that has
-//! seen a revision finds its row.
+//! Rows are written behind the answer, so those that are still on their way are read from memory: a
+//! reader that has seen a revision finds its row.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -67,7 +68,8 @@ impl PendingRows {
     }
 
     fn matching(&self, has: impl Fn(&AuditRow) -> bool) -> BTreeMap<Revision, Arc<Chained>> {
-        // Only copied under the lock: applying waits for it, and a row may have thousands of changes.
+        // Only copied under the lock: applying waits for it, and a row may have thousands of
+        // changes.
         let mut rows = self.rows().clone();
         rows.retain(|_, chained| has(&chained.row));
         rows
@@ -85,7 +87,8 @@ impl<E: Engine> Present for ArcSwap<E> {
     }
 }
 
-/// Reads the audit of this node. Cheap to clone. Its calls read the disk: they don't belong on a runtime's threads.
+/// Reads the audit of this node. Cheap to clone. Its calls read the disk: they don't belong on a
+/// runtime's threads.
 #[derive(Clone)]
 pub struct AuditReader {
     present: Arc<dyn Present>,
@@ -119,15 +122,15 @@ impl AuditReader {
         self.about(std::slice::from_ref(subject), page)?.collect()
     }
 
-    /// A page of the rows about any of these subjects, or of all rows if there are none. A row may have megabytes: each is read
-    /// when the iterator comes to it.
+    /// A page of the rows about any of these subjects, or of all rows if there are none. A row may
+    /// have megabytes: each is read when the iterator comes to it.
     pub fn about(
         &self,
         subjects: &[AuditSubject],
         page: AuditPage,
     ) -> Result<impl Iterator<Item = Result<AuditRow, Fault>> + use<>, Fault> {
-        // The view first: all its rows are pending or on disk. Then pending, then the disk: a row that is written in between is
-        // then seen twice, never not at all.
+        // The view first: all its rows are pending or on disk. Then pending, then the disk: a row
+        // that is written in between is then seen twice, never not at all.
         let head = self.views.load().revision;
         let mut jobs = self.pending.redactions.jobs();
         jobs.retain(|job| job.erasure.revision <= head);
@@ -204,7 +207,8 @@ impl AuditReader {
         Ok(self.floor_head(&*self.present.engine())?.0)
     }
 
-    /// The head of the chain after the row of a revision; none if that row isn't kept here, or is still to come.
+    /// The head of the chain after the row of a revision; none if that row isn't kept here, or is
+    /// still to come.
     pub fn head_at(&self, revision: Revision) -> Result<Option<[u8; 32]>, Fault> {
         if let Some(chained) = self.pending.rows().get(&revision) {
             return Ok(Some(chained.head));
@@ -253,8 +257,8 @@ impl AuditReader {
         }
     }
 
-    /// The state at an older revision: a kept view, with the rows above it undone. None if it is compacted, or still
-    /// to come. Off the hot path: it costs a row for each revision between.
+    /// The state at an older revision: a kept view, with the rows above it undone. None if it is
+    /// compacted, or still to come. Off the hot path: it costs a row for each revision between.
     pub fn state_at(&self, revision: Revision) -> Result<Option<State>, Fault> {
         loop {
             let epoch = self.views.epoch();
@@ -324,7 +328,8 @@ impl AuditReader {
         Ok(())
     }
 
-    /// The floor at which the newest rows up to a revision take at most so many bytes, and the head before it.
+    /// The floor at which the newest rows up to a revision take at most so many bytes, and the head
+    /// before it.
     pub(crate) fn newest(&self, upto: Revision, bytes_max: u64) -> Result<(Revision, Head), Fault> {
         let engine = self.present.engine();
         let floor = self.floor_head(&*engine)?;

@@ -1,6 +1,6 @@
-//! The content hash: over what policy says, without times, authors, secrets, keys, retired ids, incarnation, proposals
-//! and audit. Two clusters with equal content have equal hashes; an export, an undo, a snapshot and a restored cluster are checked by it.
-//! Computed on demand.
+//! The content hash: over what policy says, without times, authors, secrets, keys, retired ids,
+//! incarnation, proposals and audit. Two clusters with equal content have equal hashes; an export,
+//! an undo, a snapshot and a restored cluster are checked by it. Computed on demand.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Files that are there whole or not at all: temporary name, sync, rename, folder sync. And how full the disk is.
+//! Files that are there whole or not at all: temporary name, sync, rename, folder sync. And how
+//! full the disk is.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Write};
@@ -9,9 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
 
-/// Below this share of the device free, in percent, an alarm is raised; on a small device growth is refused.
+/// Below this share of the device free, in percent, an alarm is raised; on a small device growth is
+/// refused.
 const NEAR_FULL_PERCENT: u64 = 5;
-/// Below this many bytes free growth is to be refused, whatever the share: a flush and a compaction need room.
+/// Below this many bytes free growth is to be refused, whatever the share: a flush and a compaction
+/// need room.
 const NEAR_FULL_BYTES: u64 = 256 << 20;
 /// The same for new files, which a flush and a compaction make.
 const NEAR_FULL_FILES: u64 = 256;
@@ -72,7 +75,8 @@ impl DiskSpace {
         self.room() < Room::Growth
     }
 
-    /// Whether so many bytes fit for a while, as those of a snapshot do, and leave the log and the state room to go on.
+    /// Whether so many bytes fit for a while, as those of a snapshot do, and leave the log and the
+    /// state room to go on.
     pub fn spares(&self, bytes: u64) -> bool {
         self.free_bytes >= bytes.saturating_add(least(self.total_bytes, NEAR_FULL_BYTES) / 2)
     }
@@ -83,8 +87,9 @@ impl DiskSpace {
     }
 }
 
-/// How much growth leaves free. On a large device the fixed margin alone counts: five percent of it may be more than all policy. On a small
-/// one only the share counts, or it would be full from the first day.
+/// How much growth leaves free. On a large device the fixed margin alone counts: five percent of it
+/// may be more than all policy. On a small one only the share counts, or it would be full from the
+/// first day.
 fn least(total: u64, margin: u64) -> u64 {
     if total > margin * 4 { margin } else { total / 100 * NEAR_FULL_PERCENT }
 }
@@ -112,7 +117,8 @@ pub fn disk_free(path: &Path) -> Result<DiskSpace, Fault> {
     })
 }
 
-/// Refuses so many bytes more, if they would take the room without which the log and the state can't go on.
+/// Refuses so many bytes more, if they would take the room without which the log and the state
+/// can't go on.
 pub(crate) fn spare(folder: &Path, bytes: u64) -> io::Result<()> {
     match disk_free(folder) {
         Ok(space) if !space.spares(bytes) => {
@@ -129,7 +135,8 @@ pub(crate) fn spare(folder: &Path, bytes: u64) -> io::Result<()> {
     }
 }
 
-/// Writes a file whole: after this returns it survives the loss of power, and before that the old one does.
+/// Writes a file whole: after this returns it survives the loss of power, and before that the old
+/// one does.
 pub(crate) fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     let temporary = path.with_extension("tmp");
     let fault = |e| Fault::io(path.display().to_string(), &e);
@@ -160,7 +167,8 @@ pub(crate) fn sync_folder(folder: &Path) -> Result<(), Fault> {
     File::open(folder).map_err(fault)?.sync_all().map_err(fault)
 }
 
-/// Makes a folder that only its owner may read, and its name in the one above. One that is there stays as it is.
+/// Makes a folder that only its owner may read, and its name in the one above. One that is there
+/// stays as it is.
 pub(crate) fn make_folder(folder: &Path) -> Result<(), Fault> {
     DirBuilder::new()
         .recursive(true)

@@ -1,8 +1,9 @@
-//! Named points at which a test harness kills or slows this process. Only programs with debug assertions have them, which are
-//! those that tests run; in a release they are nothing at all.
+//! Named points at which a test harness kills or slows this process. Only programs with debug
+//! assertions have them, which are those that tests run; in a release they are nothing at all.
 //!
 //! `BAILIWICK_FAILPOINT=name:kill:3` aborts the process the third time it comes to the point;
-//! `BAILIWICK_FAILPOINT=name:delay:50` holds it up 50 ms each time. Several are separated by commas.
+//! `BAILIWICK_FAILPOINT=name:delay:50` holds it up 50 ms each time. Several are separated by
+//! commas.
 
 /// A point that has a name.
 #[cfg(not(debug_assertions))]
@@ -18,7 +19,8 @@ pub(crate) fn at(name: &'static str) {
             Action::Delay(time) => std::thread::sleep(time),
             Action::Kill(nth) => {
                 if point.met.fetch_add(1, Ordering::SeqCst) + 1 == nth {
-                    // No unwinding, no destructors, no flush: as near to a kill as a process gets by itself.
+                    // No unwinding, no destructors, no flush: as near to a kill as a process gets
+                    // by itself.
                     std::process::abort();
                 }
             }

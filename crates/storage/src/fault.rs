@@ -1,8 +1,9 @@
-//! What is wrong with this disk, or with this code. A fault names the file or the key family, what is wrong there, and
-//! what to do; nothing is repaired by guessing.
+//! What is wrong with this disk, or with this code. A fault names the file or the key family, what
+//! is wrong there, and what to do; nothing is repaired by guessing.
 //!
-//! A fault of the log or of the state stops the node: nobody knows then what is on the disk, so nothing is tried again.
-//! Writing a snapshot is a chore: one that failed because of the device is told, and tried again later.
+//! A fault of the log or of the state stops the node: nobody knows then what is on the disk, so
+//! nothing is tried again. Writing a snapshot is a chore: one that failed because of the device is
+//! told, and tried again later.
 
 use std::fmt;
 
@@ -30,7 +31,8 @@ pub enum FaultKind {
 }
 
 impl FaultKind {
-    /// Whether a chore that met it may succeed later: the device was full or refused, and what was written before is whole.
+    /// Whether a chore that met it may succeed later: the device was full or refused, and what was
+    /// written before is whole.
     pub fn may_pass(self) -> bool {
         match self {
             Self::Full | Self::Io => true,
@@ -98,7 +100,8 @@ impl Fault {
         Self::new(FaultKind::Corrupt, place, cause)
     }
 
-    /// The system refused something to this file. Running out of space is told apart, since its remedy is.
+    /// The system refused something to this file. Running out of space is told apart, since its
+    /// remedy is.
     pub fn io(place: impl Into<String>, error: &std::io::Error) -> Self {
         let kind = match error.kind() {
             std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded => FaultKind::Full,

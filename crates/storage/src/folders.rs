@@ -1,5 +1,6 @@
-//! Which data folder each node of the cluster runs on. A node that comes back on another folder, or on an older copy of its own,
-//! has forgotten what it voted for and what it acknowledged: the others know it by this, and don't let it take part.
+//! Which data folder each node of the cluster runs on. A node that comes back on another folder, or
+//! on an older copy of its own, has forgotten what it voted for and what it acknowledged: the
+//! others know it by this, and don't let it take part.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
@@ -28,14 +29,15 @@ struct Folder {
     id: String,
     /// How often a node has started on it.
     starts: u64,
-    /// Numbers chosen by chance at each start, the last one at the end. A folder and its copy have the same up to the moment
-    /// when the copy was made, and others from then on.
+    /// Numbers chosen by chance at each start, the last one at the end. A folder and its copy have
+    /// the same up to the moment when the copy was made, and others from then on.
     #[serde(default)]
     numbers: Vec<u32>,
 }
 
 impl Folder {
-    /// Reads `ID.STARTS.NUMBERS`. The numbers are in hex, with `-` between them; older nodes tell none.
+    /// Reads `ID.STARTS.NUMBERS`. The numbers are in hex, with `-` between them; older nodes tell
+    /// none.
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('.');
         let (id, starts) = (parts.next()?, parts.next()?.parse().ok()?);
@@ -86,14 +88,15 @@ struct Record {
     /// Why the state in this folder can't be right.
     #[serde(default)]
     wrong: Option<String>,
-    /// The incarnation of the cluster in which each of the others was met; none before it had a state.
+    /// The incarnation of the cluster in which each of the others was met; none before it had a
+    /// state.
     #[serde(default)]
     incarnations: BTreeMap<u64, u64>,
 }
 
 impl Record {
-    /// The folder that a node was last met on, for one that is in this incarnation. Who was met before the cluster was restored is another
-    /// node than now.
+    /// The folder that a node was last met on, for one that is in this incarnation. Who was met
+    /// before the cluster was restored is another node than now.
     fn known(&self, node: u64, own: u64) -> Option<&Folder> {
         let is_of_before = self.incarnations.get(&node).is_some_and(|met| *met != own);
         self.others.get(&node).filter(|_| !is_of_before)
@@ -120,7 +123,8 @@ pub struct Folders {
 }
 
 impl Folders {
-    /// Counts a start on a folder. One that was copied is refused, unless it is said to have been `moved` whole.
+    /// Counts a start on a folder. One that was copied is refused, unless it is said to have been
+    /// `moved` whole.
     pub fn start(folder: &Path, moved: bool) -> Result<Self, Fault> {
         let file = folder.join(FILE);
         let inode =
@@ -168,12 +172,14 @@ impl Folders {
         })
     }
 
-    /// Why the state in a stopped node's folder can't be right, if a majority of the nodes has found so.
+    /// Why the state in a stopped node's folder can't be right, if a majority of the nodes has
+    /// found so.
     pub fn wrong_in(folder: &Path) -> Result<Option<String>, Fault> {
         Ok(read(&folder.join(FILE))?.and_then(|record| record.wrong))
     }
 
-    /// Forgets all of it, for a cluster that starts again on a stopped node's folder: none of the others that it tells of is in that cluster.
+    /// Forgets all of it, for a cluster that starts again on a stopped node's folder: none of the
+    /// others that it tells of is in that cluster.
     pub fn forget(folder: &Path) -> Result<(), Fault> {
         let file = folder.join(FILE);
         match fs::remove_file(&file) {
@@ -202,7 +208,8 @@ impl Folders {
         self.flush()
     }
 
-    /// Notes that another node has refused this one for having forgotten something, so that it doesn't try until it is let in.
+    /// Notes that another node has refused this one for having forgotten something, so that it
+    /// doesn't try until it is let in.
     pub fn refused(&self) -> Result<(), Fault> {
         self.record.lock().refused = true;
         self.is_dirty.store(true, Ordering::Release);
@@ -231,8 +238,8 @@ impl Folders {
         record.others.keys().copied().filter(|node| record.known(*node, own).is_some()).collect()
     }
 
-    /// Whether another node says that it has started again since it was met, on the folder that it had. A copy of its disk says the same.
-    /// `own` is the incarnation that this node is in.
+    /// Whether another node says that it has started again since it was met, on the folder that it
+    /// had. A copy of its disk says the same. `own` is the incarnation that this node is in.
     pub fn has_started_again(&self, node: u64, told: &str, own: u64) -> bool {
         let Some(theirs) = Folder::parse(told) else { return false };
         let record = self.record.lock();
@@ -241,8 +248,9 @@ impl Folders {
         })
     }
 
-    /// Takes in what another node says of its folder. Refuses one that has forgotten something, with what to do. The incarnations
-    /// of the cluster are this node's and the other's, 0 for one without a state.
+    /// Takes in what another node says of its folder. Refuses one that has forgotten something,
+    /// with what to do. The incarnations of the cluster are this node's and the other's, 0 for one
+    /// without a state.
     ///
     /// Never touches the disk: call [`Self::flush`] afterwards.
     pub fn meet(&self, node: u64, told: &str, (own, its): (u64, u64)) -> Result<(), String> {

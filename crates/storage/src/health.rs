@@ -1,5 +1,5 @@
-//! The latch of the first fault. Raft's core can stop while the process lives on and metrics still call it leader:
-//! so whoever runs the process waits on this, and exits.
+//! The latch of the first fault. Raft's core can stop while the process lives on and metrics still
+//! call it leader: so whoever runs the process waits on this, and exits.
 
 use std::sync::Arc;
 
@@ -23,7 +23,8 @@ impl Health {
         self.0.borrow().clone()
     }
 
-    /// The first fault as an error: called before anything touches the disk, so that nothing is retried after one.
+    /// The first fault as an error: called before anything touches the disk, so that nothing is
+    /// retried after one.
     pub fn check(&self) -> Result<(), Fault> {
         match &*self.0.borrow() {
             Some(fault) => Err(fault.clone()),
@@ -39,7 +40,8 @@ impl Health {
                 return fault;
             }
             if seen.changed().await.is_err() {
-                // The sender is `self`, so this is not reached; waiting for ever is the honest answer.
+                // The sender is `self`, so this is not reached; waiting for ever is the honest
+                // answer.
                 std::future::pending::<()>().await;
             }
         }

@@ -1,5 +1,5 @@
-//! Whose disk this is: the file that is read before anything else. A stranger's disk is refused; node ids are never
-//! reused, so a wiped node rejoins under a new one.
+//! Whose disk this is: the file that is read before anything else. A stranger's disk is refused;
+//! node ids are never reused, so a wiped node rejoins under a new one.
 
 use std::path::Path;
 
@@ -32,7 +32,8 @@ pub struct Identity {
     pub cluster: String,
     /// The node's id.
     pub node: u64,
-    /// That in which the folder was made, always 1. The cluster's own is in the state, and is raised when a backup is restored.
+    /// That in which the folder was made, always 1. The cluster's own is in the state, and is
+    /// raised when a backup is restored.
     pub incarnation: u64,
     /// Format of the folder.
     pub format: u32,

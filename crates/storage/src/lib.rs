@@ -1,8 +1,10 @@
-//! The only crate that knows bytes on disk: Raft's log, the state, snapshots, over RocksDB or over memory.
+//! The only crate that knows bytes on disk: Raft's log, the state, snapshots, over RocksDB or over
+//! memory.
 //!
-//! Read in this order: `types` are Raft's words here; `fault` and `health` what goes wrong; `codec` and `keys` the
-//! bytes; `engine` the seam below; `worker` the drivers; `log` and `state` Raft's two stores; `views` and `audit`
-//! what others read; `snapshot`; `open` puts it together. `usage` is apart: what a node saw of grants being used.
+//! Read in this order: `types` are Raft's words here; `fault` and `health` what goes wrong; `codec`
+//! and `keys` the bytes; `engine` the seam below; `worker` the drivers; `log` and `state` Raft's
+//! two stores; `views` and `audit` what others read; `snapshot`; `open` puts it together. `usage`
+//! is apart: what a node saw of grants being used.
 
 pub mod codec;
 pub mod engine;

@@ -1,6 +1,6 @@
-//! Opens a data folder: whose it is, then what is in it, then whether its parts belong together. A folder that is
-//! damaged is refused; nothing is repaired by guessing. Only a snapshot that is damaged or unreadable is left out, if the state has
-//! all that was in it.
+//! Opens a data folder: whose it is, then what is in it, then whether its parts belong together. A
+//! folder that is damaged is refused; nothing is repaired by guessing. Only a snapshot that is
+//! damaged or unreadable is left out, if the state has all that was in it.
 //!
 //! ```text
 //! identity            read before anything else
@@ -102,7 +102,8 @@ impl Storage {
         open_parts(parts)
     }
 
-    /// A new, empty store in memory, on threads. (Snapshots are files all the same, in a temporary folder.)
+    /// A new, empty store in memory, on threads. (Snapshots are files all the same, in a temporary
+    /// folder.)
     pub fn open_memory() -> Result<Opened<MemoryEngine>, Fault> {
         Self::open_disk(&MemoryDisk::new()?, Driver::Thread)
     }
@@ -131,22 +132,26 @@ impl Storage {
         self.health.clone()
     }
 
-    /// Bytes of the log after an entry, about: behind that of the last snapshot they trigger the next. Without one, of all.
+    /// Bytes of the log after an entry, about: behind that of the last snapshot they trigger the
+    /// next. Without one, of all.
     pub fn log_bytes_after(&self, index: Option<u64>) -> u64 {
         self.log.bytes_after(index)
     }
 
-    /// The last entry to purge, if up to the last of a snapshot at most so many are kept, of so many bytes.
+    /// The last entry to purge, if up to the last of a snapshot at most so many are kept, of so
+    /// many bytes.
     pub fn log_surplus(&self, snapshot: u64, entries_max: u64, bytes_max: u64) -> Option<u64> {
         self.log.surplus(snapshot, entries_max, bytes_max)
     }
 
-    /// The number of the write to the log's disk that is in progress. The same number again and again is a disk that hangs.
+    /// The number of the write to the log's disk that is in progress. The same number again and
+    /// again is a disk that hangs.
     pub fn log_write(&self) -> Option<u64> {
         self.log.write_under_way()
     }
 
-    /// How many writes of the log the disk has confirmed, and how many microseconds they took, all together.
+    /// How many writes of the log the disk has confirmed, and how many microseconds they took, all
+    /// together.
     pub fn log_syncs(&self) -> (u64, u64) {
         self.log.syncs()
     }
@@ -191,8 +196,8 @@ impl Storage {
             && self.log.purged_on_disk().is_some_and(|purged| purged.index >= index)
     }
 
-    /// Drops deleted and overwritten data from the files of the log and the state. Returns `false` if
-    /// some were too large for that. Blocks on the disk.
+    /// Drops deleted and overwritten data from the files of the log and the state. Returns `false`
+    /// if some were too large for that. Blocks on the disk.
     pub fn compact(&self) -> Result<bool, Fault> {
         (self.compact)()
     }
@@ -202,7 +207,8 @@ impl Storage {
         self.snapshots.current_file()
     }
 
-    /// Why a snapshot couldn't be written or received lately. The node goes on without, and tries again.
+    /// Why a snapshot couldn't be written or received lately. The node goes on without, and tries
+    /// again.
     pub fn snapshot_trouble(&self) -> Option<Fault> {
         self.snapshots.trouble()
     }
@@ -222,13 +228,15 @@ impl Storage {
         self.snapshots.folder()
     }
 
-    /// The room on the device. When it is near full, growth is to be refused by the writer; apply looks at nothing local.
+    /// The room on the device. When it is near full, growth is to be refused by the writer; apply
+    /// looks at nothing local.
     pub fn disk_free(&self) -> Result<DiskSpace, Fault> {
         disk::disk_free(&self.folder)
     }
 
-    /// Waits until all is applied that this node knows to be committed. Between Raft's shutdown, which leaves that to a task
-    /// it doesn't wait for, and `close`: so a clean stop leaves nothing in the log that another version would apply.
+    /// Waits until all is applied that this node knows to be committed. Between Raft's shutdown,
+    /// which leaves that to a task it doesn't wait for, and `close`: so a clean stop leaves nothing
+    /// in the log that another version would apply.
     pub async fn applied_all(&self) -> Result<(), Fault> {
         let committed = self.log.committed().map(|id| id.index);
         let mut progress = self.views.subscribe();
@@ -247,7 +255,8 @@ impl Storage {
     }
 }
 
-/// A pretended disk: engines in memory, and a temporary folder for snapshots. Clones are the same disk.
+/// A pretended disk: engines in memory, and a temporary folder for snapshots. Clones are the same
+/// disk.
 #[derive(Clone)]
 pub struct MemoryDisk {
     raft: Arc<MemoryEngine>,
@@ -351,7 +360,8 @@ fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Ope
         if *last > loaded.mark.applied.map(|id| id.index) {
             return Err(fault.clone());
         }
-        // The log goes on from the state. If any of it was purged, Raft builds another snapshot before it begins.
+        // The log goes on from the state. If any of it was purged, Raft builds another snapshot
+        // before it begins.
         tracing::warn!(
             place = fault.place,
             cause = fault.cause,
@@ -446,8 +456,8 @@ fn first_view(loaded: &Loaded, index: &Index) -> View {
     }
 }
 
-/// Whether log and state belong together. Tolerating a torn tail opens after any loss of power; a log that has lost
-/// more than that, or a state that has, shows here.
+/// Whether log and state belong together. Tolerating a torn tail opens after any loss of power; a
+/// log that has lost more than that, or a state that has, shows here.
 fn check_ends(log: &LogShared, mark: &Watermark, folder: &Path) -> Result<(), Fault> {
     let (purged, last) = log.ends();
     let committed = log.committed();

@@ -1,5 +1,5 @@
-//! Bugs on purpose, for a harness that has to prove that it can fail. Only programs with debug assertions have them, which
-//! are those that tests run; a release has none.
+//! Bugs on purpose, for a harness that has to prove that it can fail. Only programs with debug
+//! assertions have them, which are those that tests run; a release has none.
 //!
 //! `BAILIWICK_PLANT=skip-log-sync` (or several, separated by commas) chooses them.
 

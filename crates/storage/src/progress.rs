@@ -1,4 +1,5 @@
-//! How far the state has come on its way to the disk, shared by those who write it and those who wait for it.
+//! How far the state has come on its way to the disk, shared by those who write it and those who
+//! wait for it.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -7,7 +8,8 @@ use tokio::sync::watch;
 
 type Hook = Box<dyn Fn() + Send + Sync>;
 
-/// Indexes of the last applied entry that is in the state's database, and that a loss of power would leave there.
+/// Indexes of the last applied entry that is in the state's database, and that a loss of power
+/// would leave there.
 pub(crate) struct Marks {
     persisted: watch::Sender<Option<u64>>,
     flushed: watch::Sender<Option<u64>>,

@@ -1,4 +1,5 @@
-//! Values for the tests of this crate. The golden files are made of them, so they are added to, never edited.
+//! Values for the tests of this crate. The golden files are made of them, so they are added to,
+//! never edited.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! openraft's types as this cluster configures them: an entry's payload, what applying an entry answers, and short names
-//! for the rest.
+//! openraft's types as this cluster configures them: an entry's payload, what applying an entry
+//! answers, and short names for the rest.
 
 use std::fmt;
 
@@ -36,8 +36,8 @@ pub type SnapshotMeta = openraft::SnapshotMeta<LeaderId, u64, PeerNode>;
 /// A snapshot as Raft passes it around.
 pub type Snapshot = openraft::Snapshot<LeaderId, u64, PeerNode, crate::snapshot::SnapshotFile>;
 
-/// Any configuration with these types: [`TypeConfig`], or the same on another async runtime. The stores
-/// of this crate serve them all.
+/// Any configuration with these types: [`TypeConfig`], or the same on another async runtime. The
+/// stores of this crate serve them all.
 pub trait Types:
     RaftTypeConfig<
         D = Payload,
@@ -83,8 +83,8 @@ impl fmt::Display for PeerNode {
     }
 }
 
-/// An encoded command or encoded effects: see [`crate::codec::Logged`]. The same bytes go to the log,
-/// to the peers and to the state machine, and clones share them.
+/// An encoded command or encoded effects: see [`crate::codec::Logged`]. The same bytes go to the
+/// log, to the peers and to the state machine, and clones share them.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Payload(pub(crate) Bytes);
@@ -136,8 +136,8 @@ pub enum Reply {
         revision: Revision,
         /// Whether the outcome is that of an earlier entry with the same request id.
         repeated: bool,
-        /// What it has cost each node: bytes of its row in the audit, and as many as take the same time for all that the index had to make
-        /// again. None if nothing was changed.
+        /// What it has cost each node: bytes of its row in the audit, and as many as take the same
+        /// time for all that the index had to make again. None if nothing was changed.
         cost_bytes: usize,
     },
     /// Effects were applied.

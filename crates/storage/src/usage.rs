@@ -1,8 +1,9 @@
-//! When grants were last used, as this node saw it: a small database of the node's own beside the state.
+//! When grants were last used, as this node saw it: a small database of the node's own beside the
+//! state.
 //!
-//! It is advice, and treated so: what can't be read is started again, with a window that begins now, and what can't be
-//! written stays in memory; neither keeps a node from starting or stops it. One batch is written at a time, of what
-//! changed, and is on the disk when `write` returns.
+//! It is advice, and treated so: what can't be read is started again, with a window that begins
+//! now, and what can't be written stays in memory; neither keeps a node from starting or stops it.
+//! One batch is written at a time, of what changed, and is on the disk when `write` returns.
 
 #[cfg(feature = "rocksdb")]
 use std::path::Path;
@@ -65,7 +66,8 @@ pub struct UsageStore {
 }
 
 impl UsageStore {
-    /// That of a data folder, made if it isn't there, started again if it is damaged; in memory if even that can't be.
+    /// That of a data folder, made if it isn't there, started again if it is damaged; in memory if
+    /// even that can't be.
     #[cfg(feature = "rocksdb")]
     pub fn open(data: &Path, now: Tick) -> (Self, UsageRead) {
         use crate::engine::{Database, RocksEngine};

@@ -1,5 +1,5 @@
-//! What everybody reads: one immutable view at a time, published whole. Whoever needs more than one look at the
-//! state takes one view and keeps it; one load is one revision.
+//! What everybody reads: one immutable view at a time, published whole. Whoever needs more than one
+//! look at the state takes one view and keeps it; one load is one revision.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -20,9 +20,11 @@ use crate::types::{LogId, StoredMembership};
 pub const VIEWS_KEPT_MAX: usize = 1_024;
 /// For how long they are kept.
 pub const VIEWS_KEPT_FOR: Duration = Duration::from_secs(600);
-/// Bytes, roughly, that the present view doesn't share with the oldest that is kept: a large import writes gigabytes.
+/// Bytes, roughly, that the present view doesn't share with the oldest that is kept: a large import
+/// writes gigabytes.
 const UNSHARED_BYTES_MAX: u64 = 64 << 20;
-/// What a record takes that was written to the state or to the index, with the nodes of the trees that lead to it.
+/// What a record takes that was written to the state or to the index, with the nodes of the trees
+/// that lead to it.
 const RECORD_BYTES: u64 = 1_000;
 
 /// How many erasures wait for a subscriber before the oldest is dropped.
@@ -114,15 +116,16 @@ impl Views {
         self.0.present.load().policy.clone()
     }
 
-    /// The view at exactly this revision, if it is kept. A revision in the middle of a batch was never published;
-    /// [`crate::AuditReader::state_at`] rebuilds such ones and older ones.
+    /// The view at exactly this revision, if it is kept. A revision in the middle of a batch was
+    /// never published; [`crate::AuditReader::state_at`] rebuilds such ones and older ones.
     pub fn at(&self, revision: Revision) -> Option<Arc<View>> {
         let kept = self.kept();
         let at = kept.partition_point(|kept| kept.view.revision < revision);
         kept.get(at).filter(|kept| kept.view.revision == revision).map(|kept| kept.view.clone())
     }
 
-    /// The oldest view that is kept and not older than this revision: from where an older state is rebuilt.
+    /// The oldest view that is kept and not older than this revision: from where an older state is
+    /// rebuilt.
     pub fn not_before(&self, revision: Revision) -> Option<Arc<View>> {
         let kept = self.kept();
         let at = kept.partition_point(|kept| kept.view.revision < revision);
@@ -157,12 +160,14 @@ impl Views {
         drop(self.0.erasures.send(Arc::new(redactor.clone())));
     }
 
-    /// Publishes a view that shares nothing with earlier ones, and forgets those: a snapshot was installed, or a user was erased.
+    /// Publishes a view that shares nothing with earlier ones, and forgets those: a snapshot was
+    /// installed, or a user was erased.
     pub(crate) fn publish_installed(&self, view: View) {
         self.put(view, 0, true);
     }
 
-    /// Publishes a view. Only the state machine does. `row_bytes` is the size of the audit's rows that led to it.
+    /// Publishes a view. Only the state machine does. `row_bytes` is the size of the audit's rows
+    /// that led to it.
     pub(crate) fn publish(&self, view: View, row_bytes: u64) {
         self.put(view, row_bytes, false);
     }
@@ -173,7 +178,8 @@ impl Views {
         {
             let mut kept = self.kept();
             let row_bytes = row_bytes + kept.back().map_or(0, |last| last.row_bytes);
-            // An installed snapshot may only go forward; should it not, what is newer is no view of this log.
+            // An installed snapshot may only go forward; should it not, what is newer is no view of
+            // this log.
             if installed || kept.back().is_some_and(|last| last.view.revision > view.revision) {
                 kept.clear();
             }
@@ -233,7 +239,8 @@ mod tests {
         assert!(views.at(Revision(2_000)).is_none());
     }
 
-    /// After an import of a million stores and tills, the older views held more memory than the present one.
+    /// After an import of a million stores and tills, the older views held more memory than the
+    /// present one.
     #[test]
     fn of_large_changes_fewer_are_kept() {
         let mut state = State::default();

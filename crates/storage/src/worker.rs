@@ -22,7 +22,8 @@ pub enum Driver {
 }
 
 impl Driver {
-    /// Runs something long, on a thread if this driver has them, and waits for it without blocking the caller's.
+    /// Runs something long, on a thread if this driver has them, and waits for it without blocking
+    /// the caller's.
     pub(crate) async fn run<T: Send + 'static>(
         self,
         name: &str,
@@ -62,8 +63,8 @@ pub(crate) trait Step: Send + 'static {
     fn close(&mut self);
 }
 
-/// Requests that may wait. Each is at most one append of Raft or one batch of applied entries, so the bound is on
-/// memory; whoever meets it waits.
+/// Requests that may wait. Each is at most one append of Raft or one batch of applied entries, so
+/// the bound is on memory; whoever meets it waits.
 const QUEUE_MAX: usize = 256;
 
 /// The owner of a step: it joins the thread when it is closed or dropped.

@@ -35,8 +35,8 @@ pub struct Options {
     /// Issue a certificate for this platform operator [default: `operator`, when creating the CA]
     #[arg(long, value_name = "NAME")]
     operator: Option<String>,
-    /// Replace the certificates given by --node or --shared, keeping their hosts unless new ones are
-    /// given
+    /// Replace the certificates given by --node or --shared, keeping their hosts unless new ones
+    /// are given
     #[arg(long, conflicts_with = "operator")]
     renew: bool,
     /// Renew the CA certificate. Certificates that it signed remain valid; copy the new ca.pem to

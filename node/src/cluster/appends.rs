@@ -40,8 +40,8 @@ pub async fn receive(
 ///
 /// openraft's replication task checks that its leader is still current, and then reads the commit.
 /// If its thread pauses in between while the node loses and regains leadership, it sends old
-/// entries with the new commit, and a follower applies entries that were never committed. The commit
-/// is always an entry of the leader that made it, so such a request is easy to recognise.
+/// entries with the new commit, and a follower applies entries that were never committed. The
+/// commit is always an entry of the leader that made it, so such a request is easy to recognise.
 ///
 /// Both sender and receiver call this, because the other one may be an older build.
 pub fn drop_later_commit(request: &mut AppendEntriesRequest<TypeConfig>) {

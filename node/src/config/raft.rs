@@ -12,8 +12,8 @@ pub struct RaftTiming {
     /// Heartbeat interval, in milliseconds.
     pub heartbeat_ms: u64,
     /// Minimum election timeout, in milliseconds. Must be at least twice `heartbeat_ms`, and should
-    /// exceed the time of two disk syncs. If only `election_ms_max` is set, the default is 200 less,
-    /// between 300 and 1100. If neither is set and `staleness_bound_ms` is below 4000, it is 300.
+    /// exceed the time of two disk syncs. If only `election_ms_max` is set, the default is 200
+    /// less, between 300 and 1100. If neither is set and `staleness_bound_ms` is below 4000, it is 300.
     pub election_ms_min: u64,
     /// Maximum election timeout, in milliseconds. Must be greater than `election_ms_min`. A
     /// follower also waits this long for a silent leader before its election timeout starts. The

@@ -116,8 +116,8 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
     Ok(())
 }
 
-/// The state after the last entry of the log. The entries are applied to a copy, because they become
-/// committed only together with the new incarnation.
+/// The state after the last entry of the log. The entries are applied to a copy, because they
+/// become committed only together with the new incarnation.
 async fn state_after_log<E: Engine>(opened: &mut Opened<E>) -> Result<State, BoxError> {
     let view = opened.views.load();
     let unapplied = view.applied_index().map_or(0, |index| index + 1)..;

@@ -1,4 +1,5 @@
-//! Runs one node: builds its layers in dependency order, supervises them, and stops them in reverse.
+//! Runs one node: builds its layers in dependency order, supervises them, and stops them in
+//! reverse.
 
 mod node_id;
 mod signals;
@@ -85,7 +86,8 @@ async fn run(
     // First of all, because SIGHUP terminates a process that has no handler.
     let hangup = signal(SignalKind::hangup())?;
     let mut signals = StopSignals::default();
-    // The kernel discards an unhandled signal to PID 1, so a container would miss it during recovery.
+    // The kernel discards an unhandled signal to PID 1, so a container would miss it during
+    // recovery.
     if std::process::id() == 1 {
         signals.listen()?;
     }
@@ -158,7 +160,8 @@ async fn run(
     );
     peer_listener.spawn("peer listener", raft, serving);
 
-    // A node that has answered a client must shut down gracefully, also while it builds its routers.
+    // A node that has answered a client must shut down gracefully, also while it builds its
+    // routers.
     signals.listen()?;
     let limits = Limits { connections_max: CONNECTIONS_MAX, ..Limits::default() };
     let (name, rpc_api) =
@@ -307,8 +310,8 @@ fn decision_point(config: &Config, reader: Reader, pool: BackgroundPool) -> Resu
     Ok(Pdp::new(reader, Admission::new(config.shares.quotas(), pool), key_sets, decision_log))
 }
 
-/// Tells the expiry alarm about the first operator's certificate, which may be used rarely. The file
-/// is optional once the cluster has formed.
+/// Tells the expiry alarm about the first operator's certificate, which may be used rarely. The
+/// file is optional once the cluster has formed.
 fn record_first_operator(pdp: &Pdp, file: &Path) {
     let chain = bailiwick_rpc::tls::read_certificates(file).ok();
     let operator = bailiwick_rpc::identity::CallerIdentity::of_certificates(chain.as_deref());

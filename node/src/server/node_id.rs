@@ -47,8 +47,9 @@ pub(super) async fn resolve(
     }
 }
 
-/// Fails if the data belongs to another listed member. Nodes that share a certificate could otherwise
-/// start on each other's volumes. `logged_peer` is this node's address according to its data.
+/// Fails if the data belongs to another listed member. Nodes that share a certificate could
+/// otherwise start on each other's volumes. `logged_peer` is this node's address according to its
+/// data.
 pub(super) fn check_data_owner(config: &Config, logged_peer: &str) -> Result<(), Fault> {
     let own = config.name.as_ref().zip(config.own_member());
     let owner = config.listed_member(config.node, logged_peer);

@@ -144,7 +144,8 @@ mod tests {
         credential
     }
 
-    /// Whether the alarm is raised on a day, if a certificate for days 100 to 140 was last used then.
+    /// Whether the alarm is raised on a day, if a certificate for days 100 to 140 was last used
+    /// then.
     fn is_raised(credential: &Credential, last_use: Option<u64>, today: u64) -> bool {
         let seen = last_use.map(|last_use| SeenCertificate {
             not_before: day(100),

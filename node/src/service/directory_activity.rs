@@ -1,5 +1,6 @@
 //! When each directory last sent this node an authenticated request. A request that changes nothing
-//! leaves no trace in the replicated state, so the times are kept in memory, and a restart loses them.
+//! leaves no trace in the replicated state, so the times are kept in memory, and a restart loses
+//! them.
 
 use std::collections::HashMap;
 

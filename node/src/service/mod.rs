@@ -158,8 +158,9 @@ impl Service {
         tokio::join!(self.0.usage.run(), erasure::run(&self.0));
     }
 
-    /// Makes `/readyz` and the status report the shutdown, and ends the waiting readers, which would
-    /// otherwise hold their connections open for the whole grace period. Checks are still answered.
+    /// Makes `/readyz` and the status report the shutdown, and ends the waiting readers, which
+    /// would otherwise hold their connections open for the whole grace period. Checks are still
+    /// answered.
     pub fn begin_shutdown(&self) {
         self.0.pdp.reader().begin_shutdown();
     }

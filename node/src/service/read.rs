@@ -83,8 +83,8 @@ impl Service {
         Err(Error::Other(ApiError::new(ApiError::UNSUPPORTED, message)))
     }
 
-    /// Decodes a request. As in the transport, a large one counts against the caller's memory quota,
-    /// and is kept off the threads that serve checks.
+    /// Decodes a request. As in the transport, a large one counts against the caller's memory
+    /// quota, and is kept off the threads that serve checks.
     async fn decode<C: Call>(&self, caller: &CallerIdentity, body: ByteBuf) -> Result<C, Error> {
         if body.len() < LARGE_BYTES {
             return codec::decode(&body).map_err(invalid_message);

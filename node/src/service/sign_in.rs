@@ -28,7 +28,8 @@ use super::{Inner, Service};
 /// The topic by which a node asks the others to apply a revision.
 pub(super) const TOPIC: &str = "catch up";
 
-/// How long the other nodes have to apply a new credential, which the client may use on any of them.
+/// How long the other nodes have to apply a new credential, which the client may use on any of
+/// them.
 const PEER_WAIT: Duration = Duration::from_millis(500);
 /// How long a request waits for an issuer's keys to be fetched.
 const KEY_WAIT: Duration = Duration::from_secs(3);

@@ -1,4 +1,5 @@
-//! Key sets that nodes find by OpenID Connect discovery through a proxy, and the alarm if they fail.
+//! Key sets that nodes find by OpenID Connect discovery through a proxy, and the alarm if they
+//! fail.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};

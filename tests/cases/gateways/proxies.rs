@@ -1,4 +1,5 @@
-//! Gateway programs that others make, with the configurations of `contrib/`, before an API that tells what it got.
+//! Gateway programs that others make, with the configurations of `contrib/`, before an API that
+//! tells what it got.
 
 use std::convert::Infallible;
 use std::path::Path;
@@ -32,8 +33,8 @@ pub struct Proxy {
     _folder: tempfile::TempDir,
 }
 
-/// Copies a configuration into a folder of its own, with free ports and the nodes' addresses in place of the ones that it has.
-/// Returns the port for callers, and the port of the API.
+/// Copies a configuration into a folder of its own, with free ports and the nodes' addresses in
+/// place of the ones that it has. Returns the port for callers, and the port of the API.
 fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
     let folder = tempfile::tempdir().expect("a folder");
     let free = ports::free(3);
@@ -72,7 +73,8 @@ fn caddy_has_trust_pools() -> bool {
     String::from_utf8_lossy(&modules.stdout).contains("tls.ca_pool.source.file")
 }
 
-/// What operators set for their own sites, beside Bailiwick's files. None of it may decide whether a call is let through.
+/// What operators set for their own sites, beside Bailiwick's files. None of it may decide whether
+/// a call is let through.
 const SITE: [(&str, &str); 2] = [
     (
         "include bailiwick.conf;",
@@ -177,8 +179,8 @@ async fn api(port: u16) {
 /// An address that callers claim to call from.
 const ELSEWHERE: &str = "192.0.2.7";
 
-/// What the API is told about the caller: the headers that it may take for Bailiwick's, those that change what was called, and those
-/// that have the address [`ELSEWHERE`].
+/// What the API is told about the caller: the headers that it may take for Bailiwick's, those that
+/// change what was called, and those that have the address [`ELSEWHERE`].
 fn forwarded_headers(body: &str) -> Vec<String> {
     let headers = body
         .lines()
@@ -201,8 +203,8 @@ fn forwarded_headers(body: &str) -> Vec<String> {
         .collect()
 }
 
-/// The path that the most lenient API would take this for: decoded until nothing is left to decode, without parameters, its dots
-/// and empty segments resolved.
+/// The path that the most lenient API would take this for: decoded until nothing is left to decode,
+/// without parameters, its dots and empty segments resolved.
 fn leniently(path: &str) -> String {
     let mut path = path.split(['?', '#']).next().unwrap_or_default().to_owned();
     while let Some(at) = path.find('%') {

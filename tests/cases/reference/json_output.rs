@@ -70,7 +70,8 @@ async fn examples_have_the_shape_of_real_output() {
     }
 }
 
-/// Asserts equal keys, types and `outcome`. Examples shorten lists, so only first items are compared.
+/// Asserts equal keys, types and `outcome`. Examples shorten lists, so only first items are
+/// compared.
 fn assert_same_shape(example: &Value, real: &Value, path: &str) {
     match (example, real) {
         (Value::Object(example), Value::Object(real)) => {

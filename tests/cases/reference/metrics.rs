@@ -1,4 +1,5 @@
-//! Generates the metrics table of `metrics.md` from a scrape, and compares its alarms with the code.
+//! Generates the metrics table of `metrics.md` from a scrape, and compares its alarms with the
+//! code.
 
 use std::collections::BTreeSet;
 

@@ -14,7 +14,8 @@ use crate::proposals::{approval, credential, user};
 
 const ORG: &str = "checked";
 
-/// Creates an org that requires approval, with a proposal of the operator. Returns the proposal's id.
+/// Creates an org that requires approval, with a proposal of the operator. Returns the proposal's
+/// id.
 pub(super) async fn setup(operator: &Caller) -> RequestId {
     let two = ["ada", "bob"].map(|user| credential(ORG, user, &Token::generate()));
     for command in [seed::org(ORG), user(ORG, "bob", UserType::Owner)]

@@ -1,5 +1,6 @@
-//! Script commands for scopes and access controls, users and permission sets, roles and applications. A list is written `"a,
-//! b"`, and a module of a set `"Loyalty+/Basic"=V`. `verb=` is `add` by default.
+//! Script commands for scopes and access controls, users and permission sets, roles and
+//! applications. A list is written `"a, b"`, and a module of a set `"Loyalty+/Basic"=V`. `verb=` is
+//! `add` by default.
 
 use std::error::Error;
 use std::str::FromStr;

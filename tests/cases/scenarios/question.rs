@@ -1,6 +1,7 @@
-//! Questions in scripts. For tills there is `check till=STORE/TILL METHOD "PATH"`. Users and applications are asked about by
-//! `check user=ID …`, also with `module="MODULE" ACTION`, `scope="SCOPE"` or `entity=ID ACTION`. Optional arguments are
-//! `place=`, `instance=true`, `created_by=`, `assigned_to=` and `body_type=`.
+//! Questions in scripts. For tills there is `check till=STORE/TILL METHOD "PATH"`. Users and
+//! applications are asked about by `check user=ID …`, also with `module="MODULE" ACTION`,
+//! `scope="SCOPE"` or `entity=ID ACTION`. Optional arguments are `place=`, `instance=true`,
+//! `created_by=`, `assigned_to=` and `body_type=`.
 
 use std::error::Error;
 
@@ -38,7 +39,8 @@ pub(super) fn parse(args: &[Argument], own: &str, at: At) -> Result<CheckRequest
     asked.subject =
         subject.ok_or("name whose access: `till=`, `store=`, `user=` or `application=`")?;
     (asked.action, asked.resource) = match (about, words.as_slice()) {
-        // Marks the text as a path. Without this, a path without a slash would be no resource at all.
+        // Marks the text as a path. Without this, a path without a slash would be no resource at
+        // all.
         (None, [method, path]) => ((*method).to_owned(), format!("endpoint:{path}")),
         (Some(about), [action]) => ((*action).to_owned(), about),
         (Some(about), []) if about.starts_with("scope:") => (String::new(), about),
@@ -61,8 +63,8 @@ pub(super) fn request(asked: &CheckRequest) -> Result<Request<'_>, String> {
     })
 }
 
-/// The text of an answer: its reason, why it would deny if the group were enforced and not only observed, and its
-/// obligations.
+/// The text of an answer: its reason, why it would deny if the group were enforced and not only
+/// observed, and its obligations.
 pub(super) fn said(decision: Decision, state: &State, request: &Request<'_>) -> String {
     let places = if decision.obligations.contains(Obligations::PLACES) {
         people::places(state, request)

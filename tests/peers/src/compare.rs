@@ -65,7 +65,8 @@ pub fn kind_of(question: &Question) -> &'static str {
     }
 }
 
-/// Asks everything about a scene. Returns Cedar's answers beside the questions, and the differences.
+/// Asks everything about a scene. Returns Cedar's answers beside the questions, and the
+/// differences.
 pub fn compare(
     made: &Made,
     catalogue: &Platform,
@@ -109,7 +110,8 @@ impl Counts {
         self.asked += 1;
     }
 
-    /// What was never permitted, or never denied, or never the reason: whoever compares that compares nothing.
+    /// What was never permitted, or never denied, or never the reason: whoever compares that
+    /// compares nothing.
     pub fn idle(&self) -> Vec<String> {
         let mut idle = Vec::new();
         for (subject, kind, permitted) in CLASSES {

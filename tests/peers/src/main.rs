@@ -1,4 +1,5 @@
-//! Asks Bailiwick and Cedar the same questions about the same orgs, and tells where they differ. See `--help`.
+//! Asks Bailiwick and Cedar the same questions about the same orgs, and tells where they differ.
+//! See `--help`.
 
 mod chance;
 mod compare;
@@ -88,7 +89,8 @@ fn run(options: &Options) -> Result<usize, String> {
     }
     println!("{counts}");
     println!("{} scenes, {} questions, {faults} differences", options.scenes, counts.asked);
-    // With a fault planted the differences are what is wanted, and a short run has no need to cover everything.
+    // With a fault planted the differences are what is wanted, and a short run has no need to cover
+    // everything.
     if options.plant.is_none() && options.write.is_none() {
         for idle in counts.idle() {
             faults += 1;

@@ -1,5 +1,6 @@
-//! How long both take for the same questions, in process, taking turns. Questions are read beforehand on either side, so that
-//! Bailiwick finds the endpoint of a path within its time, and Cedar, to which it is given, doesn't.
+//! How long both take for the same questions, in process, taking turns. Questions are read
+//! beforehand on either side, so that Bailiwick finds the endpoint of a path within its time, and
+//! Cedar, to which it is given, doesn't.
 
 use std::fmt::Write;
 use std::hint::black_box;

@@ -1,6 +1,8 @@
-//! Three nodes of etcd, to be measured under the same load. They have etcd's default settings, and TLS among them and to the caller.
+//! Three nodes of etcd, to be measured under the same load. They have etcd's default settings, and
+//! TLS among them and to the caller.
 //!
-//! The messages are those of `api/etcdserverpb/rpc.proto` in etcd's source, with the fields that are needed here.
+//! The messages are those of `api/etcdserverpb/rpc.proto` in etcd's source, with the fields that
+//! are needed here.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -51,7 +53,8 @@ pub struct Etcd {
 }
 
 impl Etcd {
-    /// Starts them with their data in `folder`, and waits for a leader. The certificates `n1.pem…` and their keys lie beside `ca`.
+    /// Starts them with their data in `folder`, and waits for a leader. The certificates `n1.pem…`
+    /// and their keys lie beside `ca`.
     pub async fn start(folder: &Path, ca: &Path) -> Result<Self, String> {
         let addresses: Vec<String> =
             ports::free(2 * NODES).iter().map(|port| format!("127.0.0.1:{port}")).collect();

@@ -1,4 +1,5 @@
-//! Loads a cluster with writes for a bounded time. Each client waits for an answer before its next write.
+//! Loads a cluster with writes for a bounded time. Each client waits for an answer before its next
+//! write.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +12,8 @@ use crate::harness::caller::request;
 use crate::harness::stats::percentile;
 use crate::harness::{CallFailed, Cluster, new_id, seed};
 
-/// Clients that share a connection. The callers of a real node are gateways, each with many requests in flight.
+/// Clients that share a connection. The callers of a real node are gateways, each with many
+/// requests in flight.
 const CLIENTS_PER_CONNECTION: usize = 16;
 /// Time before the measured time, in which connections and caches warm.
 const WARM_UP: Duration = Duration::from_secs(1);
@@ -20,7 +22,8 @@ const WRITE_MAX: Duration = Duration::from_secs(30);
 
 /// A connection to the leader of a system that is measured. Clones share it.
 pub trait Writer: Clone + Send + 'static {
-    /// Allocates a store to a group. Returns whether that has changed something; none if it has failed.
+    /// Allocates a store to a group. Returns whether that has changed something; none if it has
+    /// failed.
     fn write(&self, store: &str, group: &str) -> impl Future<Output = Option<bool>> + Send;
 }
 

@@ -1,7 +1,7 @@
 //! Measures synced and replicated writes on real processes, and how soon each node shows them.
 //!
-//! Every figure is reported with the speed of the disk in the same run. Nothing else makes two machines, or two days on
-//! one machine, comparable.
+//! Every figure is reported with the speed of the disk in the same run. Nothing else makes two
+//! machines, or two days on one machine, comparable.
 
 pub mod authzen;
 pub mod cerbos;

@@ -1,5 +1,5 @@
-//! Measures recovery: all nodes are killed at once under load and started again. It ends with the next acknowledged
-//! change.
+//! Measures recovery: all nodes are killed at once under load and started again. It ends with the
+//! next acknowledged change.
 
 use std::time::{Duration, Instant};
 
@@ -32,7 +32,8 @@ impl Recovery {
     }
 }
 
-/// Kills all nodes several times. After each start they replay from the log what they had only in memory.
+/// Kills all nodes several times. After each start they replay from the log what they had only in
+/// memory.
 pub async fn run(
     cluster: &Cluster,
     org: &'static str,

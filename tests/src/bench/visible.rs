@@ -1,5 +1,5 @@
-//! Measures how soon an acknowledged write is visible on every node, as a caller sees it. After each write through the
-//! leader, every node is asked for a check at the write's receipt.
+//! Measures how soon an acknowledged write is visible on every node, as a caller sees it. After
+//! each write through the leader, every node is asked for a check at the write's receipt.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,8 @@ use crate::harness::{CallFailed, Cluster, check_of, seed};
 pub struct Visible {
     /// The number of writes.
     pub samples: usize,
-    /// The median of a check that waits for nothing, in microseconds. This is the part of the round trip.
+    /// The median of a check that waits for nothing, in microseconds. This is the part of the round
+    /// trip.
     pub check_p50_us: u64,
     /// The median time until all nodes had answered at the receipt.
     pub every_node_p50_us: u64,

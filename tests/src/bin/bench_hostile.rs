@@ -153,7 +153,8 @@ async fn run(options: Options) -> Result<(), String> {
     writeln!(std::io::stdout(), "{text}").map_err(|why| why.to_string())
 }
 
-/// Sends checks to every node, and changes to the leader. Each check has to be permitted, and each change committed.
+/// Sends checks to every node, and changes to the leader. Each check has to be permitted, and each
+/// change committed.
 async fn measure(
     cluster: &Cluster,
     tills: &[Caller],

@@ -1,6 +1,6 @@
-//! `scripts/bench size`: measures what an organisation of a million stores costs three node processes on this machine:
-//! its import, its memory, a change of the default group that all stores inherit, the preview of that change, and a
-//! node's restart.
+//! `scripts/bench size`: measures what an organisation of a million stores costs three node
+//! processes on this machine: its import, its memory, a change of the default group that all stores
+//! inherit, the preview of that change, and a node's restart.
 
 use std::fmt::Write as _;
 use std::io::Write;

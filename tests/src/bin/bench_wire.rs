@@ -80,7 +80,8 @@ fn asked(n: usize, stores: usize) -> (String, String, String) {
     (format!("till:s{}/t1", 1 + n % stores), method.to_owned(), path.to_owned())
 }
 
-/// Sends single checks. Returns the median and the 99th percentile of the time to an answer, in microseconds.
+/// Sends single checks. Returns the median and the 99th percentile of the time to an answer, in
+/// microseconds.
 async fn alone(cluster: &Cluster, stores: usize, time: Duration) -> Result<(f64, f64), CallFailed> {
     let (mut took, until) = (Vec::new(), Instant::now() + time);
     while Instant::now() < until {
@@ -95,8 +96,8 @@ async fn alone(cluster: &Cluster, stores: usize, time: Duration) -> Result<(f64,
     Ok((us(50.0), us(99.0)))
 }
 
-/// Sends [`MANY`] checks in each call. Returns decisions per second, and the node's processor time per decision in
-/// nanoseconds.
+/// Sends [`MANY`] checks in each call. Returns decisions per second, and the node's processor time
+/// per decision in nanoseconds.
 async fn many(cluster: &Cluster, stores: usize, time: Duration) -> Result<(f64, f64), CallFailed> {
     let node = cluster.node(1);
     let checks: Vec<_> = (0..MANY).map(|n| asked(n, stores)).collect();

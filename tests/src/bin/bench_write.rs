@@ -1,4 +1,5 @@
-//! `scripts/bench write`: measures synced, replicated allocations on three node processes of this machine.
+//! `scripts/bench write`: measures synced, replicated allocations on three node processes of this
+//! machine.
 
 use std::io::Write;
 use std::path::PathBuf;

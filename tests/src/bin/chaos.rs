@@ -1,4 +1,5 @@
-//! `scripts/chaos`: runs nodes under load while clocks, disks, networks and power fail, and checks all their answers.
+//! `scripts/chaos`: runs nodes under load while clocks, disks, networks and power fail, and checks
+//! all their answers.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,5 +1,5 @@
-//! Compares the answers of nodes with the history of changes. Each must be right for its own revision, and that
-//! revision must be as recent as promised.
+//! Compares the answers of nodes with the history of changes. Each must be right for its own
+//! revision, and that revision must be as recent as promised.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -126,7 +126,8 @@ const STALENESS_MAX: Duration = Duration::from_millis(5_000);
 
 /// What was true at each revision.
 pub struct History {
-    /// Changes of whether a store's till is permitted the call, for each store in the order of the questions.
+    /// Changes of whether a store's till is permitted the call, for each store in the order of the
+    /// questions.
     permits: Vec<BTreeMap<Revision, bool>>,
     inherited: bool,
     /// The highest revision that was acknowledged by a moment.

@@ -1,8 +1,10 @@
-//! Runs a cluster under load while clocks, disks, networks and power fail, and then checks every answer that it gave.
+//! Runs a cluster under load while clocks, disks, networks and power fail, and then checks every
+//! answer that it gave.
 //!
-//! `faults` draws faults from a seed. `judge` compares every answer with what the audit says was true at its revision.
-//! `round` injects and repairs them. `builds` chooses the build of each restarted node, and `planted` sends the writes on
-//! which those builds disagree. `summary` has the figures.
+//! `faults` draws faults from a seed. `judge` compares every answer with what the audit says was
+//! true at its revision. `round` injects and repairs them. `builds` chooses the build of each
+//! restarted node, and `planted` sends the writes on which those builds disagree. `summary` has the
+//! figures.
 
 mod builds;
 mod faults;

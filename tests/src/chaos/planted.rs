@@ -1,5 +1,5 @@
-//! A writer whose changes have the reason `planted`. A leader with the planted stricter rule rejects
-//! them and any other leader accepts them; all nodes must follow the leader either way.
+//! A writer whose changes have the reason `planted`. A leader with the planted stricter rule
+//! rejects them and any other leader accepts them; all nodes must follow the leader either way.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

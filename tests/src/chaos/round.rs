@@ -66,7 +66,8 @@ impl Rounds<'_> {
                 faults.push(second);
             }
         }
-        // A transfer or a clean stop may wait for other nodes, which would prolong an earlier fault.
+        // A transfer or a clean stop may wait for other nodes, which would prolong an earlier
+        // fault.
         faults.sort_by_key(|fault| !matches!(fault, Fault::Transfer(..) | Fault::Stopped(_)));
         faults
     }

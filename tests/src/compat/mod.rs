@@ -1,5 +1,5 @@
-//! Compares today's programs with recordings of released ones. `docs/reference/compatibility.md` describes
-//! the promises and the fixtures.
+//! Compares today's programs with recordings of released ones. `docs/reference/compatibility.md`
+//! describes the promises and the fixtures.
 //!
 //! Every check runs the steps of a [`Transcript`] and returns a transcript of what it observed.
 //! The recorder saves that transcript; a test compares it with the saved one.

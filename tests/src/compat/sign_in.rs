@@ -24,7 +24,8 @@ const TOKEN_FILE: &str = "sso.token";
 /// The provider, and the secret of the last sign-in.
 pub(super) struct Provider {
     identity: Identity,
-    /// The number of ID tokens so far. It is their `iat`, which must increase but need not be recent.
+    /// The number of ID tokens so far. It is their `iat`, which must increase but need not be
+    /// recent.
     issued: u64,
     secret: Token,
 }

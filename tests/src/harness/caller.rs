@@ -1,4 +1,5 @@
-//! Calls one node and no other. Tests judge the answer of that node, so there is no second attempt as in the client.
+//! Calls one node and no other. Tests judge the answer of that node, so there is no second attempt
+//! as in the client.
 
 use std::fmt;
 use std::path::Path;
@@ -174,8 +175,8 @@ impl Caller {
         call!(self, admin, AdminClient, "admin", submit(request))
     }
 
-    /// Makes a change that must be accepted; returns its receipt and revision. If leadership moves meanwhile, asks again with the
-    /// same id, so that it is made once.
+    /// Makes a change that must be accepted; returns its receipt and revision. If leadership moves
+    /// meanwhile, asks again with the same id, so that it is made once.
     pub async fn change(&self, command: &Command) -> (Receipt, Revision) {
         let request = request(new_id(), command);
         until(&format!("`{}` through `{}`", command.name(), self.addr), BOUND, async || {

@@ -1,5 +1,5 @@
-//! A loop that sends the same check to one node while a test does something to the cluster. Every answer must be a
-//! permit.
+//! A loop that sends the same check to one node while a test does something to the cluster. Every
+//! answer must be a permit.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -28,7 +28,8 @@ pub struct CheckLoop {
 }
 
 impl CheckLoop {
-    /// Starts a loop on a cluster that has a [`retailer`](super::seed::retailer). Each call has `each` checks.
+    /// Starts a loop on a cluster that has a [`retailer`](super::seed::retailer). Each call has
+    /// `each` checks.
     pub fn start(cluster: &Cluster, node: u64, org: &'static str, each: usize) -> Self {
         let (count, stop) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
         let caller = cluster.caller(node, &Credential::Certificate(cluster.operator().clone()));

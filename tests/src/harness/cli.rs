@@ -1,5 +1,5 @@
-//! Runs the command line as a script does, as another process with an exit code and output, and the console as a person
-//! does, in a terminal.
+//! Runs the command line as a script does, as another process with an exit code and output, and the
+//! console as a person does, in a terminal.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

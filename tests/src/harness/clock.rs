@@ -1,5 +1,5 @@
-//! Clocks for single nodes. libfaketime reads from a file by how much the clock of a process is off. Monotonic time isn't
-//! changed, just as when a machine's clock is set.
+//! Clocks for single nodes. libfaketime reads from a file by how much the clock of a process is
+//! off. Monotonic time isn't changed, just as when a machine's clock is set.
 
 use std::path::{Path, PathBuf};
 
@@ -11,8 +11,8 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// Creates a clock that shows the right time, with its offset in `file`. Returns an error if libfaketime isn't
-    /// installed.
+    /// Creates a clock that shows the right time, with its offset in `file`. Returns an error if
+    /// libfaketime isn't installed.
     pub fn create(file: PathBuf) -> Result<Self, String> {
         let of_machine =
             |folder: std::fs::DirEntry| folder.path().join("faketime/libfaketimeMT.so.1");

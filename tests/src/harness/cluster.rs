@@ -1,5 +1,5 @@
-//! A cluster of real nodes, on loopback or in network namespaces: its certificates, configurations and processes, and
-//! functions that wait for a state of it.
+//! A cluster of real nodes, on loopback or in network namespaces: its certificates, configurations
+//! and processes, and functions that wait for a state of it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,8 @@ use super::process::NodeProcess;
 use super::slow_sync::SlowSync;
 use super::wait::{BOUND, until};
 
-/// Clusters take turns: three processes and their load are all that two cores can bear without missing deadlines.
+/// Clusters take turns: three processes and their load are all that two cores can bear without
+/// missing deadlines.
 static TURN: Mutex<()> = Mutex::const_new(());
 
 /// How long a node may take to stop after SIGTERM.
@@ -59,9 +60,11 @@ pub struct Settings {
     pub env: Vec<(u64, &'static str, &'static str)>,
     /// A deliberate bug that all nodes have.
     pub planted: Option<Planted>,
-    /// The folder below which the nodes' data is. If absent, it is the system's folder for temporary files.
+    /// The folder below which the nodes' data is. If absent, it is the system's folder for
+    /// temporary files.
     pub under: Option<PathBuf>,
-    /// The authorities that sign certificates of identity providers. If absent, they are those of the system.
+    /// The authorities that sign certificates of identity providers. If absent, they are those of
+    /// the system.
     pub issuer_ca: Option<PathBuf>,
     /// The proxy through which nodes fetch the keys of issuers.
     pub issuer_proxy: Option<String>,
@@ -91,8 +94,8 @@ impl Settings {
         }
     }
 
-    /// Like [`shipped`](Self::shipped), with the programs from a folder. The default is the folder of the running
-    /// program.
+    /// Like [`shipped`](Self::shipped), with the programs from a folder. The default is the folder
+    /// of the running program.
     ///
     /// # Errors
     /// Returns which of the programs is missing, and how to build it.
@@ -113,7 +116,8 @@ impl Settings {
     }
 }
 
-/// A running cluster. On drop it kills its nodes; if the test is panicking, it first prints the ends of their logs.
+/// A running cluster. On drop it kills its nodes; if the test is panicking, it first prints the
+/// ends of their logs.
 #[derive(Debug)]
 pub struct Cluster {
     settings: Settings,
@@ -162,7 +166,8 @@ impl Cluster {
         Self::started(Self::prepare(settings, Some(namespaces)).await).await
     }
 
-    /// Waits for the turn of a test that starts nodes by other means. The turn ends when the guard is dropped.
+    /// Waits for the turn of a test that starts nodes by other means. The turn ends when the guard
+    /// is dropped.
     pub async fn turn() -> MutexGuard<'static, ()> {
         TURN.lock().await
     }
@@ -262,8 +267,8 @@ impl Cluster {
         }
     }
 
-    /// Starts another node and returns its id. Its configuration lists the first members, as that of every node does.
-    /// It isn't a member of the cluster yet.
+    /// Starts another node and returns its id. Its configuration lists the first members, as that
+    /// of every node does. It isn't a member of the cluster yet.
     pub fn add_node(&mut self) -> u64 {
         self.last_id += 1;
         let [peer, client, web] =
@@ -277,8 +282,8 @@ impl Cluster {
         self.last_id
     }
 
-    /// Removes a node from those that the harness asks and compares. Its process runs until the returned node is
-    /// dropped.
+    /// Removes a node from those that the harness asks and compares. Its process runs until the
+    /// returned node is dropped.
     pub fn remove_node(&mut self, id: u64) -> Node {
         let place =
             self.nodes.iter().position(|node| node.id == id).expect("a node of this cluster");
@@ -336,8 +341,8 @@ impl Cluster {
         self.disks.get(&id).expect("disks of their own")
     }
 
-    /// Cuts the power of some nodes at once: they are killed, and their disks lose what wasn't synced. The nodes stay
-    /// down.
+    /// Cuts the power of some nodes at once: they are killed, and their disks lose what wasn't
+    /// synced. The nodes stay down.
     pub fn lose_power(&self, nodes: &[u64]) {
         nodes.iter().for_each(|id| self.node(*id).process.kill());
         nodes.iter().for_each(|id| self.disk(*id).lose_power());
@@ -547,8 +552,9 @@ impl Cluster {
         all
     }
 
-    /// Waits until a node's log begins after a snapshot that is newer than an index; returns the snapshot's last index.
-    /// A node answers from a snapshot a moment before Raft hears that it is installed.
+    /// Waits until a node's log begins after a snapshot that is newer than an index; returns the
+    /// snapshot's last index. A node answers from a snapshot a moment before Raft hears that it is
+    /// installed.
     pub async fn installed_snapshot(&self, id: u64, newer_than: u64) -> u64 {
         until(&format!("node {id} has installed a snapshot"), BOUND, async || {
             let status = self.node(id).caller.status(false).await.map_err(|why| why.to_string())?;
@@ -561,8 +567,8 @@ impl Cluster {
         .await
     }
 
-    /// Waits until all nodes are at the same revision, and asserts that they then have the same content and history;
-    /// returns revision, content hash and history hash.
+    /// Waits until all nodes are at the same revision, and asserts that they then have the same
+    /// content and history; returns revision, content hash and history hash.
     pub async fn equal(&self) -> (Revision, String, String) {
         let all = until("all nodes at one revision", BOUND, async || {
             let at = |all: &[NodeStatus]| {
@@ -575,8 +581,8 @@ impl Cluster {
             if !same(&before) {
                 return Err(format!("revisions and applied indexes {before:?}"));
             }
-            // The nodes are asked for their hashes one after the other. A tick may come between, and then the hashes
-            // are of different moments.
+            // The nodes are asked for their hashes one after the other. A tick may come between,
+            // and then the hashes are of different moments.
             let hashed = self.status(true).await;
             if same(&at(&hashed)) {
                 Ok(hashed)

@@ -5,16 +5,19 @@ use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The ioctl that closes a file system without writing what it still holds in memory (`FS_IOC_SHUTDOWN`, linux/fs.h).
+/// The ioctl that closes a file system without writing what it still holds in memory
+/// (`FS_IOC_SHUTDOWN`, linux/fs.h).
 const SHUTDOWN: libc::c_ulong = 0x8004_587d;
 /// The flag of [`SHUTDOWN`] that doesn't write the journal either.
 const WITHOUT_JOURNAL: u32 = 2;
 /// The name of the file that fills the disk.
 const FILLER: &str = "filler";
-/// The start of the names of all folders where disks are mounted. The process id of the test and the node's id follow.
+/// The start of the names of all folders where disks are mounted. The process id of the test and
+/// the node's id follow.
 const PREFIX: &str = "bwt-disk-";
 
-/// A mounted ext4 file system, which is unmounted on drop. What a killed test has left mounted is unmounted by the next one.
+/// A mounted ext4 file system, which is unmounted on drop. What a killed test has left mounted is
+/// unmounted by the next one.
 #[derive(Debug)]
 pub struct Disk {
     image: PathBuf,
@@ -34,8 +37,8 @@ impl Disk {
         })
     }
 
-    /// Creates a disk of this size for a node, and mounts it in a new folder below `under`. Its file is sparse: it takes no
-    /// more room than is used.
+    /// Creates a disk of this size for a node, and mounts it in a new folder below `under`. Its
+    /// file is sparse: it takes no more room than is used.
     pub fn create(under: &Path, node: u64, mebibytes: u64) -> Self {
         sweep();
         let mount = under.join(format!("{PREFIX}{}-{node}", std::process::id()));
@@ -72,8 +75,8 @@ impl Disk {
     /// Fills the disk, and leaves `but` MiB free.
     pub fn fill(&self, but: u64) {
         let filler = self.mount.join(FILLER);
-        // Nodes write meanwhile, and the file system needs some room for its own metadata. Then there is less room than
-        // was measured.
+        // Nodes write meanwhile, and the file system needs some room for its own metadata. Then
+        // there is less room than was measured.
         let fill = |less: u64| {
             let free = run("df", &["--output=avail", "-B1M", text(&self.mount)])?;
             let free: u64 = free
@@ -95,7 +98,8 @@ impl Disk {
         std::fs::remove_file(self.mount.join(FILLER)).expect("it was filled");
     }
 
-    /// Loses what was written and not synced. Processes that write to the disk must have been killed before.
+    /// Loses what was written and not synced. Processes that write to the disk must have been
+    /// killed before.
     #[expect(unsafe_code, reason = "the standard library has no ioctl")]
     pub fn lose_power(&self) {
         let folder = File::open(&self.mount).expect("the disk");

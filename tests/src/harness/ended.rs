@@ -4,8 +4,8 @@ use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::time::{Duration, Instant};
 
-/// Waits until a child process has ended, and returns whether it did so in time. The child isn't reaped, so its id stays
-/// valid, and its status can still be read. Blocks the thread.
+/// Waits until a child process has ended, and returns whether it did so in time. The child isn't
+/// reaped, so its id stays valid, and its status can still be read. Blocks the thread.
 pub fn ended(pid: u32, within: Duration) -> bool {
     let began = Instant::now();
     let process = open(pid);
@@ -34,8 +34,8 @@ fn open(pid: u32) -> OwnedFd {
     unsafe { OwnedFd::from_raw_fd(opened) }
 }
 
-/// Waits until the handle is readable, which it is once the process has ended. Returns whether that happened within
-/// `millis`.
+/// Waits until the handle is readable, which it is once the process has ended. Returns whether that
+/// happened within `millis`.
 #[expect(unsafe_code, reason = "the standard library doesn't poll")]
 fn poll(process: &OwnedFd, millis: i32) -> io::Result<bool> {
     let mut of = libc::pollfd { fd: process.as_raw_fd(), events: libc::POLLIN, revents: 0 };

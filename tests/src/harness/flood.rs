@@ -1,4 +1,5 @@
-//! A credential of one org floods nodes with calls, from a process of its own, while another org goes about its business.
+//! A credential of one org floods nodes with calls, from a process of its own, while another org
+//! goes about its business.
 
 use std::cell::Cell;
 use std::io;
@@ -43,14 +44,15 @@ pub const HONEST: &str = "acme";
 pub const HOSTILE: &str = "rival";
 /// The variable that tells a process whom to attack.
 const ORDER: &str = "FLOOD";
-/// Stores of the hostile org. Each of its changes touches all of them, so that entries of the audit are large.
+/// Stores of the hostile org. Each of its changes touches all of them, so that entries of the audit
+/// are large.
 const STORES: usize = 1_000;
 /// Changes of the hostile org before the test begins. Its watches read them from the start.
 const HISTORY: usize = 60;
 /// Connections that each kind of call comes from, on each node.
 const CALLERS: usize = 2;
-/// Calls in flight on each connection. There are fewer in a build without optimisations: its nodes have a tenth of the speed,
-/// and the flood and three nodes share a machine.
+/// Calls in flight on each connection. There are fewer in a build without optimisations: its nodes
+/// have a tenth of the speed, and the flood and three nodes share a machine.
 const AT_ONCE: usize = if cfg!(debug_assertions) { 2 } else { 16 };
 /// Parts of a large change: nearly as many as the log takes.
 const PARTS: usize = if cfg!(debug_assertions) { 2_000 } else { 130_000 };
@@ -107,7 +109,8 @@ pub enum Attack {
     ChecksThatWait,
     /// Calls with a check for each store. They are too short to be large messages.
     ManyChecks,
-    /// Calls with more contexts than one call may have: small ones, which take many times their bytes in memory.
+    /// Calls with more contexts than one call may have: small ones, which take many times their
+    /// bytes in memory.
     ManyContexts,
     Changes,
     /// Short commands that change all stores.
@@ -149,7 +152,8 @@ impl Attack {
         }
     }
 
-    /// Returns what makes the message of each call, by its number. The costly part is done once, here.
+    /// Returns what makes the message of each call, by its number. The costly part is done once,
+    /// here.
     fn messages(self) -> Box<dyn Fn(u64) -> Bytes> {
         fn same(message: impl Serialize) -> Box<dyn Fn(u64) -> Bytes> {
             let bytes = encode(&message).expect("a message");
@@ -252,15 +256,17 @@ impl Attack {
     }
 }
 
-/// A process that attacks. Those who attack have machines of their own, and what their calls cost them isn't what is measured. So the
-/// system prefers all other processes to this one, and it sends bytes that are ready, and decodes no answer.
+/// A process that attacks. Those who attack have machines of their own, and what their calls cost
+/// them isn't what is measured. So the system prefers all other processes to this one, and it sends
+/// bytes that are ready, and decodes no answer.
 pub struct Flood {
     process: Child,
     told: Lines<BufReader<ChildStdout>>,
 }
 
 impl Flood {
-    /// Attacks the nodes at these addresses, by a `program` that calls [`attack_if_ordered`]. Returns once the first call is answered.
+    /// Attacks the nodes at these addresses, by a `program` that calls [`attack_if_ordered`].
+    /// Returns once the first call is answered.
     pub async fn start(
         program: &Path,
         cluster: &Cluster,
@@ -297,7 +303,8 @@ impl Flood {
         line.expect("text").expect("the flood goes on")
     }
 
-    /// Ends the attacks. Returns how many calls were answered, and how many of them were refused as too many.
+    /// Ends the attacks. Returns how many calls were answered, and how many of them were refused as
+    /// too many.
     pub async fn end(mut self) -> (u64, u64) {
         drop(self.process.stdin.take());
         let counts = serde_json::from_str(&self.line().await).expect("two numbers");

@@ -1,5 +1,5 @@
-//! Splits a program's output into frames. The program marks where each frame begins and ends, and an incomplete frame
-//! isn't shown.
+//! Splits a program's output into frames. The program marks where each frame begins and ends, and
+//! an incomplete frame isn't shown.
 
 const BEGIN: &[u8] = b"\x1b[?2026h";
 const END: &[u8] = b"\x1b[?2026l";

@@ -1,5 +1,6 @@
-//! A gateway as nodes see it. It asks by HTTP as nginx does, and by gRPC as Envoy does, with messages made from Envoy's
-//! published definitions. The module also has an identity provider that signs tokens.
+//! A gateway as nodes see it. It asks by HTTP as nginx does, and by gRPC as Envoy does, with
+//! messages made from Envoy's published definitions. The module also has an identity provider that
+//! signs tokens.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -236,7 +237,8 @@ impl Identity {
         json!({"keys": [{"kty": "EC", "crv": "P-256", "use": "sig", "alg": "ES256", "kid": self.key_id, "x": x, "y": y}]})
     }
 
-    /// The claims of a token for the audience `api` that expires in `seconds` seconds. Claims in `more` replace these.
+    /// The claims of a token for the audience `api` that expires in `seconds` seconds. Claims in
+    /// `more` replace these.
     pub fn claims(&self, seconds: i64, more: &Json) -> Json {
         let now = std::time::SystemTime::now()
             .duration_since(std::time::UNIX_EPOCH)
@@ -250,7 +252,8 @@ impl Identity {
         all
     }
 
-    /// The value of an `Authorization` header, `Bearer TOKEN`, for a token with these [`claims`](Self::claims).
+    /// The value of an `Authorization` header, `Bearer TOKEN`, for a token with these
+    /// [`claims`](Self::claims).
     pub fn bearer(&self, seconds: i64, more: Json) -> String {
         let header = json!({"typ": "JWT", "alg": "ES256", "kid": self.key_id});
         let signed = format!(

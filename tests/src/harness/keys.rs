@@ -10,8 +10,8 @@ pub fn bytes_of(key: &str) -> Result<Vec<u8>, String> {
     }
     Ok(match key {
         "enter" => b"\r".to_vec(),
-        // The single byte of `esc` also begins other keys. Read together with the next key, it would be taken for Alt. This
-        // is the unambiguous form that some terminals send.
+        // The single byte of `esc` also begins other keys. Read together with the next key, it
+        // would be taken for Alt. This is the unambiguous form that some terminals send.
         "esc" => b"\x1b[27u".to_vec(),
         "space" => b" ".to_vec(),
         "tab" => b"\t".to_vec(),

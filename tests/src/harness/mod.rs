@@ -4,13 +4,16 @@
 //!
 //! - `story` prints what a test is doing and how to run it again.
 //! - `wait` waits for a condition, with a bound; `ended` waits for the end of a process.
-//! - `process` and `cluster` run the nodes, on free `ports`. A node can have its own `clock`, its own `disk`, and its own network
-//!   in `namespaces`, whose nodes are joined by a `link` with a delay if a test wants one.
+//! - `process` and `cluster` run the nodes, on free `ports`. A node can have its own `clock`, its
+//!   own `disk`, and its own network in `namespaces`, whose nodes are joined by a `link` with a
+//!   delay if a test wants one.
 //! - `caller` calls one node and no other. `writes` reports the outcome of a write.
-//! - `cli` runs the command line, and the console in a `terminal`. `frames` finds whole frames in its output, `keys` translates
-//!   names of keys, and `picture` draws a screen for the docs.
-//! - `checks` and `stream` send checks and writes while a test does something else. `flood` attacks with the credential of an org.
-//! - `gateway` asks as gateways do, and `authzen` as applications do, over the HTTP client in `web`.
+//! - `cli` runs the command line, and the console in a `terminal`. `frames` finds whole frames in
+//!   its output, `keys` translates names of keys, and `picture` draws a screen for the docs.
+//! - `checks` and `stream` send checks and writes while a test does something else. `flood` attacks
+//!   with the credential of an org.
+//! - `gateway` asks as gateways do, and `authzen` as applications do, over the HTTP client in
+//!   `web`.
 //! - `nginx` runs the shipped gateway configuration. `slow_sync` delays a node's syncs.
 //! - `scim` provisions as a directory does.
 //! - `script` runs both programs from a shell.

@@ -1,5 +1,6 @@
-//! Network namespaces for nodes, one each, joined by a bridge that the test itself is on too. They are made for one
-//! test and deleted when it ends. What a killed test has left behind is deleted by the next one.
+//! Network namespaces for nodes, one each, joined by a bridge that the test itself is on too. They
+//! are made for one test and deleted when it ends. What a killed test has left behind is deleted by
+//! the next one.
 
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
@@ -12,7 +13,8 @@ use super::link;
 
 /// The number of [`Namespaces`] that this process has made. Each has its own names and addresses.
 static MADE: AtomicU32 = AtomicU32::new(0);
-/// The start of the names of all bridges and namespaces here. The process id of the test and a letter follow.
+/// The start of the names of all bridges and namespaces here. The process id of the test and a
+/// letter follow.
 const PREFIX: &str = "bwt";
 /// An address range that is reserved for benchmarks of networks, so no real route leads there.
 const RANGE: &str = "198.18";
@@ -60,8 +62,8 @@ impl Namespaces {
         Ok(this)
     }
 
-    /// Delays messages, so that a message between two nodes and its answer take `round_trip`. The test itself is half
-    /// as far from each node.
+    /// Delays messages, so that a message between two nodes and its answer take `round_trip`. The
+    /// test itself is half as far from each node.
     pub fn apart(mut self, round_trip: Duration) -> Self {
         self.round_trip = round_trip;
         self
@@ -89,7 +91,8 @@ impl Namespaces {
         Ok(PORTS.map(|port| format!("{host}:{port}")))
     }
 
-    /// Cuts a node off from the network, or joins it again. What is sent to it is lost without an error.
+    /// Cuts a node off from the network, or joins it again. What is sent to it is lost without an
+    /// error.
     pub fn cut(&self, node: u64, off: bool) {
         let outside = self.outside(node);
         ip(&["link", "set", &outside, if off { "nomaster" } else { "master" }]
@@ -99,7 +102,8 @@ impl Namespaces {
         .unwrap_or_else(|why| panic!("node {node} can't be cut off: {why}"));
     }
 
-    /// Drops what node `to` sends to `node`, or lets it through again. The other direction isn't affected.
+    /// Drops what node `to` sends to `node`, or lets it through again. The other direction isn't
+    /// affected.
     pub fn deafen(&self, node: u64, to: u64, off: bool) {
         let (name, from) = (self.name(node), self.host(to));
         let rules = if off {

@@ -35,7 +35,8 @@ pub struct NodeProcess {
 }
 
 impl NodeProcess {
-    /// Describes a process without starting it. Its standard error is appended to `log` at every start.
+    /// Describes a process without starting it. Its standard error is appended to `log` at every
+    /// start.
     pub fn new(program: &Path, config: PathBuf, log: PathBuf) -> Self {
         Self {
             program: Mutex::new(program.to_owned()),
@@ -109,8 +110,9 @@ impl NodeProcess {
         self.clock.as_ref().expect("a clock of its own")
     }
 
-    /// Starts the process with as few open files as shells and services allow by default. The kernel kills it when the thread
-    /// that started it ends, so that it doesn't outlive a killed test.
+    /// Starts the process with as few open files as shells and services allow by default. The
+    /// kernel kills it when the thread that started it ends, so that it doesn't outlive a killed
+    /// test.
     pub fn start(&self) {
         let mut child = self.child.lock().unwrap_or_else(PoisonError::into_inner);
         assert!(child.is_none(), "`{}` runs already", self.config.display());
@@ -120,8 +122,8 @@ impl NodeProcess {
             .open(&self.log)
             .expect("a log that can be written");
         let program = self.program();
-        // `nsenter` becomes the node, so its process id is the node's. `ip netns exec` would give the node its own mounts, which
-        // keep the other nodes' disks busy.
+        // `nsenter` becomes the node, so its process id is the node's. `ip netns exec` would give
+        // the node its own mounts, which keep the other nodes' disks busy.
         let mut command = match &self.namespace {
             Some(namespace) => {
                 let mut command = Command::new("nsenter");
@@ -245,7 +247,8 @@ impl Drop for NodeProcess {
 /// Processor time that a process has used since it started, user and system.
 pub fn processor_time(pid: u32) -> Duration {
     let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    // The command's name may contain spaces. The text after its closing parenthesis starts with the third field.
+    // The command's name may contain spaces. The text after its closing parenthesis starts with the
+    // third field.
     let fields: Vec<&str> =
         text.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace().collect();
     let ticks: u64 =
@@ -257,12 +260,14 @@ pub fn processor_time(pid: u32) -> Duration {
 #[expect(unsafe_code, reason = "the standard library sends no signal but SIGKILL")]
 pub fn signal(pid: u32, signal: i32) {
     let pid = i32::try_from(pid).expect("a process id");
-    // SAFETY: plain system call on numbers; the process is one of ours that has not been waited for.
+    // SAFETY: plain system call on numbers; the process is one of ours that has not been waited
+    // for.
     let sent = unsafe { libc::kill(pid, signal) };
     assert_eq!(sent, 0, "signal {signal} to process {pid}: {}", std::io::Error::last_os_error());
 }
 
-/// Gives a process the usual limit of open files, and has it killed when the thread that starts it ends.
+/// Gives a process the usual limit of open files, and has it killed when the thread that starts it
+/// ends.
 #[expect(unsafe_code, reason = "only the child itself can ask for this, between fork and exec")]
 pub fn prepare(command: &mut Command) {
     // SAFETY: all three calls are async-signal-safe, and the closure touches only its own limit.

@@ -1,5 +1,5 @@
-//! A state as a node has it after a snapshot. Commands are committed to one storage; its snapshot is written to a file,
-//! sent in chunks, and installed into an empty storage.
+//! A state as a node has it after a snapshot. Commands are committed to one storage; its snapshot
+//! is written to a file, sent in chunks, and installed into an empty storage.
 
 use std::sync::Arc;
 
@@ -31,7 +31,8 @@ fn open() -> Opened<MemoryEngine> {
     Storage::open_disk(&disk, Driver::Inline).expect("an empty storage opens")
 }
 
-/// Selects the implementation for `TypeConfig`, since the log implements the trait for any configuration.
+/// Selects the implementation for `TypeConfig`, since the log implements the trait for any
+/// configuration.
 fn log(store: &mut Opened<MemoryEngine>) -> &mut (impl RaftLogStorage<TypeConfig> + use<>) {
     &mut store.log
 }
@@ -43,8 +44,8 @@ impl Default for Original {
 }
 
 impl Original {
-    /// Does what Raft does with a committed entry: appends it, waits for the sync, saves that it is committed, and
-    /// applies it.
+    /// Does what Raft does with a committed entry: appends it, waits for the sync, saves that it is
+    /// committed, and applies it.
     pub async fn commit(&mut self, envelope: &Envelope) {
         self.commit_payload(encode_envelope(envelope)).await;
     }

@@ -1,4 +1,5 @@
-//! Commands that fill a cluster before a test begins: a small retailer, created in the ordinary way.
+//! Commands that fill a cluster before a test begins: a small retailer, created in the ordinary
+//! way.
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels};
 use bailiwick_policy::command::*;
@@ -143,8 +144,8 @@ pub fn codes(count: usize) -> Vec<String> {
     (1..=count).map(|n| format!("s{n}")).collect()
 }
 
-/// Creates an org with endpoints, POS as the default group, and `count` stores `s1…` with a till `t1` each. Returns the
-/// last revision.
+/// Creates an org with endpoints, POS as the default group, and `count` stores `s1…` with a till
+/// `t1` each. Returns the last revision.
 pub async fn retailer(through: &Caller, name: &str, count: usize) -> Revision {
     let stores_of = codes(count);
     let mut commands = vec![org(name), endpoints(name), default(name, Some("POS"))];

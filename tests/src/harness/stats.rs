@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-/// Returns the smallest value `v` such that at least `per_cent` per cent of all values are at most `v`, or zero if
-/// there are no values.
+/// Returns the smallest value `v` such that at least `per_cent` per cent of all values are at most
+/// `v`, or zero if there are no values.
 pub fn percentile(values: &mut [Duration], per_cent: f64) -> Duration {
     values.sort_unstable();
     let Some(last) = values.len().checked_sub(1) else { return Duration::ZERO };

@@ -18,7 +18,8 @@ impl Story {
         Self::begin_by(name, format!("scripts/test {name}"))
     }
 
-    /// Like [`begin`](Self::begin), with the environment variables that the test was run with, such as `ROUNDS=50`.
+    /// Like [`begin`](Self::begin), with the environment variables that the test was run with, such
+    /// as `ROUNDS=50`.
     pub fn begin_with(name: &'static str, settings: impl Into<String>) -> Self {
         let settings: String = settings.into();
         Self::begin_by(name, format!("{settings} scripts/test {name}").trim_start().to_owned())

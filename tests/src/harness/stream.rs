@@ -1,5 +1,5 @@
-//! A stream of allocations, each of which is retried until it is known to be committed. Afterwards, every acknowledged
-//! write must be on every node and in the audit.
+//! A stream of allocations, each of which is retried until it is known to be committed. Afterwards,
+//! every acknowledged write must be on every node and in the audit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -39,7 +39,8 @@ pub struct Written {
 pub enum Route {
     /// By the client, which looks up unknown outcomes by itself.
     Client(Client),
-    /// Through one node after the other. The writer itself asks for an unknown outcome by the request's id.
+    /// Through one node after the other. The writer itself asks for an unknown outcome by the
+    /// request's id.
     Nodes(Arc<Vec<Caller>>),
 }
 
@@ -52,7 +53,8 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Starts a writer for each of these sets of stores. `ways` are assigned to the writers in turn.
+    /// Starts a writer for each of these sets of stores. `ways` are assigned to the writers in
+    /// turn.
     pub fn start<'a>(
         org: &'static str,
         stores: impl Iterator<Item = &'a [String]>,
@@ -125,7 +127,8 @@ pub async fn write(way: &Route, org: &str, store: &str, group: Option<&'static s
             Route::Client(client) => writes::by_client(client, id, &command).await,
             Route::Nodes(nodes) => {
                 let node = &nodes[turn % nodes.len()];
-                // A command that may have been applied is asked for first, and sent again only if it wasn't.
+                // A command that may have been applied is asked for first, and sent again only if
+                // it wasn't.
                 let known = if was_unknown { writes::outcome(node, id).await } else { None };
                 match known {
                     Some(outcome) => outcome,
@@ -237,8 +240,8 @@ impl Log {
         }
     }
 
-    /// Asserts that every revision after `base`, up to `head`, is either an acknowledged write or an
-    /// operation on the cluster that changes no object. Returns the operations' command texts.
+    /// Asserts that every revision after `base`, up to `head`, is either an acknowledged write or
+    /// an operation on the cluster that changes no object. Returns the operations' command texts.
     pub async fn cluster_events(
         &self,
         caller: &Caller,
@@ -257,8 +260,8 @@ impl Log {
         events
     }
 
-    /// Asserts that the audit has every acknowledged write at its revision, with its store, and no other allocation
-    /// after `base`.
+    /// Asserts that the audit has every acknowledged write at its revision, with its store, and no
+    /// other allocation after `base`.
     pub async fn every_write_is_in_the_audit(&self, caller: &Caller, base: Revision) {
         let wanted: BTreeMap<Revision, &Written> =
             self.written.iter().map(|written| (written.revision, written)).collect();

@@ -1,7 +1,7 @@
 //! Runs a program in a terminal of its own: the screen is read as text, and keys are typed.
 //!
-//! Conditions are checked whenever the program has drawn; only the bounds depend on time. The terminal answers what a
-//! program may ask it, and doesn't show an incomplete frame.
+//! Conditions are checked whenever the program has drawn; only the bounds depend on time. The
+//! terminal answers what a program may ask it, and doesn't show an incomplete frame.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -19,8 +19,8 @@ use super::keys::bytes_of;
 use super::picture::picture;
 use super::wait::BOUND;
 
-/// How often the terminal is polled for unread input, for the foreground process and for its modes. The system has no
-/// event for any of these.
+/// How often the terminal is polled for unread input, for the foreground process and for its modes.
+/// The system has no event for any of these.
 const LOOK: Duration = Duration::from_millis(1);
 
 /// A program and its terminal. On drop the terminal hangs up, which ends the program.
@@ -58,7 +58,8 @@ fn more_than_none(n: u16) -> NonZeroU16 {
 }
 
 impl Terminal {
-    /// Starts a program in a terminal of this size. Its environment has only these variables, `PATH` and `TERM`.
+    /// Starts a program in a terminal of this size. Its environment has only these variables,
+    /// `PATH` and `TERM`.
     pub fn start(
         program: &str,
         args: &[String],
@@ -98,8 +99,8 @@ impl Terminal {
         picture(self.shown.screen().screen())
     }
 
-    /// Waits until `probe` finds something on the screen. Its error says what was seen instead, and is printed with the
-    /// screen if time runs out.
+    /// Waits until `probe` finds something on the screen. Its error says what was seen instead, and
+    /// is printed with the screen if time runs out.
     pub fn wait<T>(
         &self,
         what: &str,
@@ -145,7 +146,8 @@ impl Terminal {
         });
     }
 
-    /// Presses keys, separated by spaces and named as in the console's key table: `2`, `enter`, `ctrl-l`.
+    /// Presses keys, separated by spaces and named as in the console's key table: `2`, `enter`,
+    /// `ctrl-l`.
     pub fn press(&self, keys: &str) {
         for key in keys.split_whitespace() {
             self.send(&bytes_of(key).unwrap_or_else(|why| panic!("{why}")));
@@ -189,7 +191,8 @@ impl Terminal {
         self.child.process_id().expect("it runs")
     }
 
-    /// The id of the process that gets the keys: the program itself, or a job if the program is a shell.
+    /// The id of the process that gets the keys: the program itself, or a job if the program is a
+    /// shell.
     pub fn foreground(&self) -> u32 {
         self.master
             .process_group_leader()
@@ -197,7 +200,8 @@ impl Terminal {
             .expect("somebody has the terminal")
     }
 
-    /// Waits until the program, a shell, gets the keys again, because its job has ended or is stopped.
+    /// Waits until the program, a shell, gets the keys again, because its job has ended or is
+    /// stopped.
     pub fn has_the_keys(&self) {
         let began = Instant::now();
         while self.foreground() != self.pid() {
@@ -218,8 +222,8 @@ impl Terminal {
         self.child.wait().expect("a child that has ended can be waited for")
     }
 
-    /// The terminal's modes for input, as text to compare. Valid only while a process has the terminal open: the system
-    /// resets the modes afterwards.
+    /// The terminal's modes for input, as text to compare. Valid only while a process has the
+    /// terminal open: the system resets the modes afterwards.
     pub fn modes(&self) -> String {
         format!("{:?}", self.master.get_termios().expect("a terminal has modes"))
     }
@@ -229,8 +233,8 @@ impl Terminal {
         left_on(self.shown.screen().screen())
     }
 
-    /// Waits until a full-screen program has undone its changes to the terminal, and the [`modes`](Self::modes) are
-    /// these again.
+    /// Waits until a full-screen program has undone its changes to the terminal, and the
+    /// [`modes`](Self::modes) are these again.
     pub fn is_given_back(&self, how: &str, modes: &str) {
         self.wait(&format!("the screen after {how}"), BOUND, |screen| {
             match left_on(screen).as_slice() {
@@ -287,7 +291,8 @@ fn draw(mut reader: Box<dyn Read + Send>, writer: &Mutex<Box<dyn Write + Send>>,
         if read == 0 {
             return;
         }
-        // The program asks for the cursor's position. A terminal answers as if the answer were typed.
+        // The program asks for the cursor's position. A terminal answers as if the answer were
+        // typed.
         for _ in whole.windows(4).filter(|window| window == b"\x1b[6n") {
             let mut writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
             let _answered =
@@ -305,7 +310,8 @@ fn text_of(screen: &vt100::Screen) -> String {
         .join("\n")
 }
 
-/// Returns whether a line has the text. Runs of spaces count as one, since the width of a table's columns varies.
+/// Returns whether a line has the text. Runs of spaces count as one, since the width of a table's
+/// columns varies.
 fn shows(screen: &vt100::Screen, text: &str) -> bool {
     let blanks = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
     let (wanted, (_, columns)) = (blanks(text), screen.size());
@@ -319,7 +325,8 @@ fn framed(text: &str) -> String {
 
 /// Bytes typed into a terminal that its program hasn't read.
 fn unread(terminal: &std::path::Path) -> i32 {
-    // Opened only briefly, since an open file would keep the terminal alive after the end of its program.
+    // Opened only briefly, since an open file would keep the terminal alive after the end of its
+    // program.
     let Ok(file) =
         File::options().read(true).custom_flags(libc::O_NOCTTY | libc::O_NONBLOCK).open(terminal)
     else {

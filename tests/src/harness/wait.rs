@@ -2,10 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-/// How long any condition may take unless a test promises less. A test that needs all of it has failed.
+/// How long any condition may take unless a test promises less. A test that needs all of it has
+/// failed.
 pub const BOUND: Duration = Duration::from_secs(30);
 
-/// A time that is promised of what is shipped. Programs without optimisation get three times as long.
+/// A time that is promised of what is shipped. Programs without optimisation get three times as
+/// long.
 pub const fn promised(limit: Duration) -> Duration {
     limit.saturating_mul(if cfg!(debug_assertions) { 3 } else { 1 })
 }
@@ -13,7 +15,8 @@ pub const fn promised(limit: Duration) -> Duration {
 /// How often a condition is looked at.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// Calls `probe` until it returns a value. Its error says what was seen instead, and is printed if time runs out.
+/// Calls `probe` until it returns a value. Its error says what was seen instead, and is printed if
+/// time runs out.
 pub async fn until<T>(
     what: &str,
     bound: Duration,

@@ -1,4 +1,5 @@
-//! An HTTP client of one address, over one persistent connection: HTTP/2 over TLS, or plain HTTP/1.1.
+//! An HTTP client of one address, over one persistent connection: HTTP/2 over TLS, or plain
+//! HTTP/1.1.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -57,7 +58,8 @@ pub struct Web {
     stands: Arc<Mutex<Option<Sender>>>,
 }
 
-/// A TLS connector that trusts this authority. It offers HTTP/2 only, or leaves the protocol to the server.
+/// A TLS connector that trusts this authority. It offers HTTP/2 only, or leaves the protocol to the
+/// server.
 pub fn tls(ca: &Path, http2: bool) -> TlsConnector {
     let mut config =
         ClientConfig::clone(&caller_client_config(ca, None).expect("the authority's certificate"));

@@ -1,4 +1,5 @@
-//! Makes one attempt at a write, by the client or through one node alone, and reports both in the same type.
+//! Makes one attempt at a write, by the client or through one node alone, and reports both in the
+//! same type.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! A year of a retailer on real nodes, and the same year in memory, the mirror. After each part the nodes must have the
-//! content hash of the mirror.
+//! A year of a retailer on real nodes, and the same year in memory, the mirror. After each part the
+//! nodes must have the content hash of the mirror.
 
 pub mod options;
 
@@ -22,8 +22,9 @@ use crate::year::{Excuse, Step, Year};
 const CHANGE_MAX: Duration = Duration::from_secs(30);
 /// How long a file of a large org may take to be written or applied.
 pub const FILE_MAX: Duration = Duration::from_secs(600);
-/// How long break-glass lasts in the mirror, in milliseconds. On the nodes it lasts only a part of that. So what has ended
-/// in the mirror has ended there too, and the nodes don't refuse what was lawful in the mirror.
+/// How long break-glass lasts in the mirror, in milliseconds. On the nodes it lasts only a part of
+/// that. So what has ended in the mirror has ended there too, and the nodes don't refuse what was
+/// lawful in the mirror.
 const BREAK_GLASS_MS: (u64, u64) = (8_000, 12_000);
 const BREAK_GLASS_PART: u64 = 4;
 
@@ -123,8 +124,8 @@ impl<'a> Lived<'a> {
             };
             self.made.push((id, revision));
         }
-        // Lets the mirror's clock run on, so that everything bounded ends. On the nodes it has ended, or will within a
-        // moment.
+        // Lets the mirror's clock run on, so that everything bounded ends. On the nodes it has
+        // ended, or will within a moment.
         self.year.mirror.at(now_ms() + BREAK_GLASS_MS.1);
         Ok(self.year.refused)
     }
@@ -151,8 +152,8 @@ impl<'a> Lived<'a> {
         self.client.submit_request(request, CHANGE_MAX).await.map_err(|why| why.to_string())
     }
 
-    /// Checks that every change has exactly one entry in the audit, at its revision and with the same command as in the
-    /// mirror.
+    /// Checks that every change has exactly one entry in the audit, at its revision and with the
+    /// same command as in the mirror.
     pub async fn audited(&self) -> Result<Audited, String> {
         let entries = self.entries().await?;
         let ticks = entries.iter().filter(|entry| entry.command == "tick").count();
@@ -207,8 +208,8 @@ impl<'a> Lived<'a> {
         Ok(all)
     }
 
-    /// Undoes the year, starting with the last change. What the nodes refuse to undo must be refused in the mirror too, for a
-    /// reason that [`Excuse`] lists.
+    /// Undoes the year, starting with the last change. What the nodes refuse to undo must be
+    /// refused in the mirror too, for a reason that [`Excuse`] lists.
     pub async fn undo(&mut self) -> Result<Undone, String> {
         let mut undone = Undone::default();
         for at in (0..self.made.len()).rev() {
@@ -284,8 +285,8 @@ async fn change(
     }
 }
 
-/// Deletes the data of all nodes, and creates the org again from a file. Before that it has only its first owner.
-/// Returns the content hash.
+/// Deletes the data of all nodes, and creates the org again from a file. Before that it has only
+/// its first owner. Returns the content hash.
 pub async fn made_anew(cluster: &Cluster, file: &str) -> Result<String, String> {
     let nodes: Vec<u64> = cluster.nodes().iter().map(|node| node.id).collect();
     nodes.iter().for_each(|node| cluster.stop(*node));

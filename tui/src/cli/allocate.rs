@@ -1,4 +1,5 @@
-//! Allocation: finds the stores that are meant, and makes the commands for them, in batches of at most 2,000 stores.
+//! Allocation: finds the stores that are meant, and makes the commands for them, in batches of at
+//! most 2,000 stores.
 
 use std::collections::BTreeSet;
 
@@ -50,7 +51,8 @@ pub(crate) async fn commands<A: Api>(
     }
     let stores: Vec<StoreCode> = stores.into_iter().collect();
     let group = build::group(args);
-    // Tills go with the first batch, which is refused because of them before anything is changed (AG-24).
+    // Tills go with the first batch, which is refused because of them before anything is changed
+    // (AG-24).
     let mut tills = Some(tills);
     let mut batch = |stores: &[StoreCode]| Command::Allocate {
         org: org.clone(),

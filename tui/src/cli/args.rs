@@ -264,7 +264,8 @@ pub enum Subcommand {
     /// Show a permission matrix as a table, CSV or JSON
     #[command(subcommand, arg_required_else_help = true)]
     Matrix(MatrixVerb),
-    /// Import a CSV file, a workbook or an OpenAPI document; if any part is invalid, nothing is imported
+    /// Import a CSV file, a workbook or an OpenAPI document; if any part is invalid, nothing is
+    /// imported
     #[command(after_help = "\
 Columns (* = required):
   endpoints  method* path* resource class level name scopes all_scopes permissions open instance

@@ -1,5 +1,5 @@
-//! Makes commands and object ids from arguments. All parsing is done here. Pure: what only the cluster knows (which org,
-//! which stores, which group) is passed in.
+//! Makes commands and object ids from arguments. All parsing is done here. Pure: what only the
+//! cluster knows (which org, which stores, which group) is passed in.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -273,8 +273,8 @@ pub fn group(args: &Allocate) -> Option<GroupRef> {
 /// Stores, and tills by store and code.
 type Named = (Vec<StoreCode>, Vec<(StoreCode, TillCode)>);
 
-/// The stores and tills that an allocation names. Tills can't be allocated; they are passed on so that the cluster says why
-/// (AG-24).
+/// The stores and tills that an allocation names. Tills can't be allocated; they are passed on so
+/// that the cluster says why (AG-24).
 pub fn named(args: &Allocate) -> Result<Named, CliError> {
     let (mut stores, mut tills) = (Vec::new(), Vec::new());
     for text in args.targets.iter().chain(&args.stores) {

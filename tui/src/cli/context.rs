@@ -1,4 +1,5 @@
-//! What all subcommands share: the cluster, the flags, the organisation, and common ways to read objects and lists.
+//! What all subcommands share: the cluster, the flags, the organisation, and common ways to read
+//! objects and lists.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -87,8 +88,8 @@ impl<A: Api> Context<'_, A> {
         self.common.org.as_ref().and(self.org.clone())
     }
 
-    /// Fails if an object belongs to another organisation than the one from a flag or the profile. It is for commands that find
-    /// the object by an id that says nothing of its organisation.
+    /// Fails if an object belongs to another organisation than the one from a flag or the profile.
+    /// It is for commands that find the object by an id that says nothing of its organisation.
     pub fn expect_org(&self, what: &str, org: Option<&OrgCode>) -> Result<(), CliError> {
         match (org, &self.org) {
             (Some(own), Some(named)) if own != named => Err(CliError::Usage(format!(
@@ -99,8 +100,8 @@ impl<A: Api> Context<'_, A> {
         }
     }
 
-    /// Whether the caller sees the org's own record. Fails if there is no such org: what is read of it would be empty, as if it had
-    /// nothing.
+    /// Whether the caller sees the org's own record. Fails if there is no such org: what is read of
+    /// it would be empty, as if it had nothing.
     pub async fn sees_org(&self, org: &OrgCode) -> Result<bool, CliError> {
         let there = self.get(ObjectId::Org(org.clone())).await;
         if there.is_err() && self.api.call(WhoAmIRequest::new()).await?.org.as_ref() == Some(org) {
@@ -109,7 +110,8 @@ impl<A: Api> Context<'_, A> {
         there.map(|_| true)
     }
 
-    /// Whether there may be objects of the org that the caller doesn't see. False if no node says so.
+    /// Whether there may be objects of the org that the caller doesn't see. False if no node says
+    /// so.
     pub async fn sees_a_part(&self) -> bool {
         self.api.call(WhoAmIRequest::new()).await.is_ok_and(|who| who.sees_all == Some(false))
     }
@@ -124,7 +126,8 @@ impl<A: Api> Context<'_, A> {
         }
     }
 
-    /// The time of the cluster's clock. Lengths of time count from there, not from this machine's clock.
+    /// The time of the cluster's clock. Lengths of time count from there, not from this machine's
+    /// clock.
     pub async fn now(&self) -> Result<Tick, CliError> {
         let untold = || {
             CliError::Local(
@@ -158,8 +161,8 @@ impl<A: Api> Context<'_, A> {
         Ok(Bounds { not_before, not_after })
     }
 
-    /// The id for a write: the given one, or a new one. An id contains the time at which it was made, and the cluster refuses
-    /// ids whose time is wrong, so the cluster's time is used.
+    /// The id for a write: the given one, or a new one. An id contains the time at which it was
+    /// made, and the cluster refuses ids whose time is wrong, so the cluster's time is used.
     pub async fn request_id(&self) -> Result<RequestId, CliError> {
         match self.common.request_id {
             Some(given) => Ok(given),
@@ -178,8 +181,8 @@ impl<A: Api> Context<'_, A> {
         self.common.at.clone().unwrap_or_default()
     }
 
-    /// The state to read where what is read decides what is written: the newest one, unless another is given. A change that was
-    /// just made through another node must be in it.
+    /// The state to read where what is read decides what is written: the newest one, unless another
+    /// is given. A change that was just made through another node must be in it.
     pub fn at_for_change(&self) -> At {
         self.common.at.clone().unwrap_or(At::Linearizable)
     }
@@ -234,8 +237,8 @@ impl<A: Api> Context<'_, A> {
         }
     }
 
-    /// The newest revision, for answers that must include changes just made through another node. Returns 0 if there is no
-    /// leader to say it.
+    /// The newest revision, for answers that must include changes just made through another node.
+    /// Returns 0 if there is no leader to say it.
     pub async fn newest(&self) -> Revision {
         let query = ListQuery {
             org: None,
@@ -327,7 +330,8 @@ async fn pages<A: Api>(
     }
 }
 
-/// Repeats a question until the answer is at least of revision `than`. When time runs out, returns the last answer.
+/// Repeats a question until the answer is at least of revision `than`. When time runs out, returns
+/// the last answer.
 pub(crate) async fn no_older<T>(
     than: Revision,
     ask: impl AsyncFn() -> Result<T, CliError>,
@@ -343,7 +347,8 @@ pub(crate) async fn no_older<T>(
     }
 }
 
-/// Whether a page failed because the node no longer holds the revision of the first page, or doesn't hold it yet.
+/// Whether a page failed because the node no longer holds the revision of the first page, or
+/// doesn't hold it yet.
 fn moved_on(error: &ApiError) -> bool {
     matches!(error.code.as_str(), ApiError::COMPACTED | ApiError::BEHIND)
 }

@@ -37,16 +37,19 @@ const COLUMNS: [&str; 8] =
 
 type Key = (String, String, String, Option<String>, String, bool);
 
-/// The rows that each node has returned. A row can only come again from a node that had a part in the last answer with that row.
+/// The rows that each node has returned. A row can only come again from a node that had a part in
+/// the last answer with that row.
 #[derive(Default)]
 struct Printed(BTreeMap<u64, NodeRows>);
 
 /// The rows that one node has returned.
 #[derive(Default)]
 struct NodeRows {
-    /// The rows of the last answer that the node had a part in, with the time when each call was last denied.
+    /// The rows of the last answer that the node had a part in, with the time when each call was
+    /// last denied.
     rows: Arc<BTreeMap<Key, Tick>>,
-    /// The oldest time in a full answer. Older rows were printed before, or there was no room for them.
+    /// The oldest time in a full answer. Older rows were printed before, or there was no room for
+    /// them.
     full_from: Tick,
 }
 

@@ -41,8 +41,8 @@ pub enum CliError {
     Local(String),
     /// The cluster gave no answer.
     Call(CallError),
-    /// The program that read the output has ended. This is no error, and nothing more is printed. The exit code is
-    /// [`Out::verdict`](super::out::Out::verdict).
+    /// The program that read the output has ended. This is no error, and nothing more is printed.
+    /// The exit code is [`Out::verdict`](super::out::Out::verdict).
     ReaderGone,
 }
 

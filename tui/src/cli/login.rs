@@ -1,5 +1,6 @@
-//! Signing in. A one-time code is exchanged for a credential of its user, and a profile for it is created on this machine.
-//! The new token is made here and kept in a file that only its owner can read; the cluster gets its hash (UM-23).
+//! Signing in. A one-time code is exchanged for a credential of its user, and a profile for it is
+//! created on this machine. The new token is made here and kept in a file that only its owner can
+//! read; the cluster gets its hash (UM-23).
 
 use std::fs::{self, File, OpenOptions};
 use std::io::Write;
@@ -38,8 +39,8 @@ pub(crate) struct Place {
     pub org: Option<OrgCode>,
 }
 
-/// The name of the new profile. `--profile` can name it only if `--nodes` is given too; otherwise that is an existing
-/// profile.
+/// The name of the new profile. `--profile` can name it only if `--nodes` is given too; otherwise
+/// that is an existing profile.
 pub fn profile(args: &Login, common: &super::args::Common) -> String {
     let of_common = || common.profile.clone().filter(|_| !common.nodes.is_empty());
     args.save_as.clone().or_else(of_common).unwrap_or_else(|| DEFAULT_PROFILE.to_owned())
@@ -76,8 +77,8 @@ pub(crate) async fn login<A: Api>(
     let token = Token::generate();
     let id = secret::id(args.id.as_deref(), &place.profile, "login", &token)?;
     let mut command = Command::RedeemInvitation {
-        // The label of the invitation is the name of its user. Keep it for the credential, so that the audit finds the person
-        // by name also once they were removed.
+        // The label of the invitation is the name of its user. Keep it for the credential, so that
+        // the audit finds the person by name also once they were removed.
         label: build::value("--label", &args.label.clone().unwrap_or(who.label))?,
         secret: secret::hash(&token),
         id: id.clone(),
@@ -178,8 +179,8 @@ fn lock(config: &Path) -> Result<File, CliError> {
     Ok(file)
 }
 
-/// Writes the file again with one more profile, and returns what was added. Everything else stays, and only its owner can read
-/// it.
+/// Writes the file again with one more profile, and returns what was added. Everything else stays,
+/// and only its owner can read it.
 pub(super) fn add(place: &Place) -> Result<String, CliError> {
     let _lock = lock(&place.config)?;
     // Another login may have taken the name meanwhile.

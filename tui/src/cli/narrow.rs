@@ -1,5 +1,5 @@
-//! Narrowed cells (AG-6). `--only` and `--except` narrow the cell of a `--grant` with the same name or, when a group is
-//! edited, a cell that it has already.
+//! Narrowed cells (AG-6). `--only` and `--except` narrow the cell of a `--grant` with the same name
+//! or, when a group is edited, a cell that it has already.
 
 use bailiwick_policy::access::{Class, Grant, Narrow};
 use bailiwick_policy::ids::{EndpointId, ResourceId};
@@ -8,8 +8,8 @@ use super::args::Narrowings;
 use super::exit::CliError;
 use crate::parse::MatrixCell;
 
-/// The cells of a command, with their narrowings. `present` holds the cells of a group that is edited; it is none for a new
-/// group.
+/// The cells of a command, with their narrowings. `present` holds the cells of a group that is
+/// edited; it is none for a new group.
 pub fn cells(
     grants: &[Grant],
     narrowings: &Narrowings,

@@ -1,5 +1,5 @@
-//! Files that subcommands and the console write. One that may replace another gets its name when it is complete: a command that fails
-//! leaves what was there.
+//! Files that subcommands and the console write. One that may replace another gets its name when it
+//! is complete: a command that fails leaves what was there.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -148,8 +148,8 @@ fn lock(file: &File) -> io::Result<()> {
     }
 }
 
-/// Gives a new file the owner and the permissions of the old one. False if that can't be done, or if the old one is no plain
-/// file, or is mounted by itself: such a file has to be written to.
+/// Gives a new file the owner and the permissions of the old one. False if that can't be done, or
+/// if the old one is no plain file, or is mounted by itself: such a file has to be written to.
 fn is_replaceable(old: &File, new: &File) -> bool {
     let (Ok(old), Ok(made)) = (old.metadata(), new.metadata()) else { return false };
     let is_owned = (old.uid(), old.gid()) == (made.uid(), made.gid())

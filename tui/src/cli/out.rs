@@ -22,9 +22,11 @@ pub struct Out<'a> {
     pub json: bool,
     /// Whether standard error is a terminal, so that a progress bar can be drawn.
     pub bars: bool,
-    /// The width of the terminal that results go to. None if they go to a file or another program, which gets them unchanged.
+    /// The width of the terminal that results go to. None if they go to a file or another program,
+    /// which gets them unchanged.
     pub columns: Option<usize>,
-    /// The flags that lead to the same cluster and org again, each with a blank after it. Commands in remarks get them.
+    /// The flags that lead to the same cluster and org again, each with a blank after it. Commands
+    /// in remarks get them.
     pub again: String,
     /// What the exit code says if the reader of the results ends before all are printed.
     pub verdict: Exit,
@@ -78,7 +80,8 @@ impl Out<'_> {
         Ok(writeln!(self.stdout, "{}", safe_json(value))?)
     }
 
-    /// A remark beside the result. That nobody reads remarks, or that their terminal is gone, is no reason to end in the middle of a change.
+    /// A remark beside the result. That nobody reads remarks, or that their terminal is gone, is no
+    /// reason to end in the middle of a change.
     pub fn note(&mut self, text: &str) -> Result<(), CliError> {
         let _unread = writeln!(self.stderr, "{}", for_output(&self.leading_here(text), self.bars));
         Ok(())
@@ -93,7 +96,8 @@ impl Out<'_> {
         })
     }
 
-    /// Prints the content of a file. A terminal gets it with escapes, so that nothing in it acts there.
+    /// Prints the content of a file. A terminal gets it with escapes, so that nothing in it acts
+    /// there.
     pub fn raw(&mut self, bytes: &[u8]) -> Result<(), CliError> {
         if self.columns.is_none() {
             return Ok(self.stdout.write_all(bytes)?);
@@ -149,13 +153,15 @@ pub(crate) fn to_lines(
     Ok(lines)
 }
 
-/// The width of a text on a terminal. Characters that are drawn together are counted as the console counts them.
+/// The width of a text on a terminal. Characters that are drawn together are counted as the console
+/// counts them.
 pub(super) fn width(text: &str) -> usize {
     text.graphemes(true).map(UnicodeWidthStr::width).sum()
 }
 
-/// Formats rows under a header. Columns are as wide as their widest cell; the last one isn't padded. If the table is wider
-/// than the terminal, cells with several words are wrapped. A word is never broken, so that ids can be copied.
+/// Formats rows under a header. Columns are as wide as their widest cell; the last one isn't
+/// padded. If the table is wider than the terminal, cells with several words are wrapped. A word is
+/// never broken, so that ids can be copied.
 fn table(header: &[impl AsRef<str>], rows: &[Vec<String>], room: Option<usize>) -> Vec<String> {
     const GAP: usize = 2;
     let head: Vec<String> = header.iter().map(|h| h.as_ref().to_uppercase()).collect();
@@ -246,7 +252,8 @@ mod tests {
 
     #[test]
     fn columns_hold_whatever_names_are_written_in() {
-        // Wide characters; a base with a mark beside it; an emoji of several; letters that join; a control character as its escape.
+        // Wide characters; a base with a mark beside it; an emoji of several; letters that join; a
+        // control character as its escape.
         for (name, columns) in [
             ("北京店", 6),
             ("Zoe\u{308}", 3),

@@ -256,7 +256,8 @@ pub fn may_be_valid(outcome: &SubmitOutcome) -> bool {
     }
 }
 
-/// Returns when a signal asks the program to end. From the first call on, no such signal ends it by itself.
+/// Returns when a signal asks the program to end. From the first call on, no such signal ends it by
+/// itself.
 #[cfg(not(test))]
 async fn interrupted() -> std::io::Result<()> {
     use tokio::signal::unix::{SignalKind, signal};

@@ -1,5 +1,5 @@
-//! The entry point of the binary: parses the arguments, reads the settings, starts a runtime, and runs the console or one
-//! subcommand.
+//! The entry point of the binary: parses the arguments, reads the settings, starts a runtime, and
+//! runs the console or one subcommand.
 
 use std::ffi::OsString;
 use std::io::{IsTerminal, Write};
@@ -38,7 +38,8 @@ const COLUMNS: usize = 80;
 /// Parses the arguments, runs the command, and reports errors.
 pub fn main() -> ExitCode {
     completion::serve_request(Cli::command);
-    // Arguments that can't be parsed end the program here, with code 2; `--help` and `--version` with 0.
+    // Arguments that can't be parsed end the program here, with code 2; `--help` and `--version`
+    // with 0.
     let cli = Cli::try_parse().unwrap_or_else(|error| refuse(&error));
     let (mut stdout, mut stderr) = (std::io::stdout().lock(), std::io::stderr());
     let bars = stderr.is_terminal();
@@ -107,8 +108,9 @@ pub(crate) fn width(size: std::io::Result<(u16, u16)>) -> usize {
     }
 }
 
-/// Reports a usage error and ends the program. clap's message repeats the arguments. If these contain characters that a
-/// terminal would act on, the message is printed without them and without colours.
+/// Reports a usage error and ends the program. clap's message repeats the arguments. If these
+/// contain characters that a terminal would act on, the message is printed without them and without
+/// colours.
 fn refuse(error: &clap::Error) -> ! {
     if let Some(trouble) = wrong_for_json(error, std::env::args_os()) {
         let (mut stdout, mut stderr) = (std::io::stdout(), std::io::stderr());
@@ -134,7 +136,8 @@ fn refuse(error: &clap::Error) -> ! {
     std::process::exit(error.exit_code())
 }
 
-/// The usage error of a command line that asks for JSON; none if it doesn't, or if it asks for help.
+/// The usage error of a command line that asks for JSON; none if it doesn't, or if it asks for
+/// help.
 pub(crate) fn wrong_for_json(
     error: &clap::Error,
     words: impl IntoIterator<Item = OsString>,
@@ -196,8 +199,8 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
     })
 }
 
-/// A warning if the caller's certificate expires soon, with what to do. Errors in the file are reported when the certificate
-/// is used.
+/// A warning if the caller's certificate expires soon, with what to do. Errors in the file are
+/// reported when the certificate is used.
 pub(crate) fn reminder(credential: &Credential, now: SystemTime) -> Option<String> {
     let Credential::Certificate(files) = credential else { return None };
     let expiry = Expiry::of_file(&files.certificate).ok()?;
@@ -216,7 +219,8 @@ pub(crate) fn reminder(credential: &Credential, now: SystemTime) -> Option<Strin
     })
 }
 
-/// Signs in with a code. Flags, profile and `dev.json` only say where the cluster is; the code says who calls.
+/// Signs in with a code. Flags, profile and `dev.json` only say where the cluster is; the code says
+/// who calls.
 fn login_of(cli: &Cli, args: &Login, code: &str, out: &mut Out<'_>) -> Result<Exit, CliError> {
     let mut common = cli.common.clone();
     let profile = login::profile(args, &common);
@@ -273,7 +277,8 @@ pub(super) fn redeem(
     })
 }
 
-/// Whether this is a job of continuous integration. It may have a terminal, but nobody there who answers.
+/// Whether this is a job of continuous integration. It may have a terminal, but nobody there who
+/// answers.
 pub(crate) fn is_ci_job(lookup: Lookup<'_>) -> bool {
     lookup("CI").is_some_and(|ci| !matches!(ci.to_ascii_lowercase().as_str(), "" | "0" | "false"))
 }
@@ -284,8 +289,8 @@ fn terminal() -> Option<ReadLine> {
     is_there.then(|| reader(std::io::stderr().is_terminal()))
 }
 
-/// The function that reads an answer to a question on standard error. If that isn't a terminal, nobody sees the question: then it fails,
-/// and demands `--yes`.
+/// The function that reads an answer to a question on standard error. If that isn't a terminal,
+/// nobody sees the question: then it fails, and demands `--yes`.
 pub(crate) fn reader(is_seen: bool) -> ReadLine {
     if !is_seen {
         return || {
@@ -329,13 +334,15 @@ pub(super) fn block_on<T>(
 ) -> Result<T, CliError> {
     let runtime = runtime(builder)?;
     let done = runtime.block_on(work);
-    // What was broken off tidies up. A name that is being looked up would keep it for as long as the system's resolver likes.
+    // What was broken off tidies up. A name that is being looked up would keep it for as long as
+    // the system's resolver likes.
     runtime.shutdown_timeout(TIDYING_MAX);
     done
 }
 
 fn runtime(mut builder: Builder) -> Result<Runtime, CliError> {
-    // The futures of commands are deep, above all in a debug build. As much as a main thread has; it is only reserved.
+    // The futures of commands are deep, above all in a debug build. As much as a main thread has;
+    // it is only reserved.
     builder
         .thread_stack_size(8 << 20)
         .enable_all()

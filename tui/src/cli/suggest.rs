@@ -1,5 +1,5 @@
-//! Suggests an access group from a log of calls (AG-33). The log is read here; the cluster, which knows the catalogue,
-//! derives the group.
+//! Suggests an access group from a log of calls (AG-33). The log is read here; the cluster, which
+//! knows the catalogue, derives the group.
 
 use bailiwick_admin::results::suggest::SuggestedGroup;
 use bailiwick_admin::suggest::{CallLog, read_log};
@@ -161,7 +161,8 @@ impl Render for SuggestionView {
     }
 }
 
-/// The command line that creates the group. `again` has the flags that lead to the same cluster and org.
+/// The command line that creates the group. `again` has the flags that lead to the same cluster and
+/// org.
 fn create_command(again: &str, name: &str, grants: &[Grant]) -> String {
     let words: Vec<String> =
         std::iter::once(name.to_owned()).chain(grants.iter().flat_map(cell_words)).collect();

@@ -5,7 +5,8 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, ResourceId};
 use bailiwick_policy::object::CredentialKind;
 
-/// The arguments after `bailiwick`, without the organisation. None if the command has no subcommand of its own.
+/// The arguments after `bailiwick`, without the organisation. None if the command has no subcommand
+/// of its own.
 pub fn to_words(command: &Command) -> Option<Vec<String>> {
     let mut line = Vec::new();
     let mut say = |words: &[&str]| line.extend(words.iter().map(|word| (*word).to_owned()));

@@ -1,4 +1,5 @@
-//! Prints changes as they come: long polls, one after the other, through failovers, until interrupted or until nobody reads them.
+//! Prints changes as they come: long polls, one after the other, through failovers, until
+//! interrupted or until nobody reads them.
 
 use std::os::fd::AsFd;
 use std::time::Instant;
@@ -80,7 +81,8 @@ pub(crate) async fn watch<A: Api>(
     Ok(Exit::Done)
 }
 
-/// Waits, but no longer than somebody reads the output. A program that has ended is otherwise noticed only by the next line.
+/// Waits, but no longer than somebody reads the output. A program that has ended is otherwise
+/// noticed only by the next line.
 pub(crate) async fn while_read<T>(waiting: impl Future<Output = T>) -> Result<T, CliError> {
     tokio::select! {
         biased;
@@ -111,7 +113,8 @@ impl Patience {
         Self { bound, silent_since: None }
     }
 
-    /// Returns the answer. After a temporary error, waits and returns none, so that the caller repeats the request.
+    /// Returns the answer. After a temporary error, waits and returns none, so that the caller
+    /// repeats the request.
     pub async fn hear<T>(&mut self, heard: Result<T, CallError>) -> Result<Option<T>, CliError> {
         let fault = match heard {
             Ok(answer) => {

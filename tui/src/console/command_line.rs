@@ -33,7 +33,8 @@ pub struct Asked {
     about: Option<ObjectId>,
     /// The form that the command comes from. It opens again if the command has an error.
     form: Option<Box<Form>>,
-    /// The last key before. One that was pressed since may have been meant for something else than a question that opens.
+    /// The last key before. One that was pressed since may have been meant for something else than
+    /// a question that opens.
     last_key: Option<(u64, KeyCode)>,
 }
 
@@ -198,7 +199,8 @@ pub fn of_org(org: Option<&OrgCode>, words: &[&str]) -> Vec<String> {
     org.into_iter().flatten().chain(words.iter().map(|word| (*word).to_owned())).collect()
 }
 
-/// The arguments that print a list, filtered by a text; none if no subcommand does. `noun` names the rows.
+/// The arguments that print a list, filtered by a text; none if no subcommand does. `noun` names
+/// the rows.
 pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<Vec<String>> {
     if let Some((inner, selector)) = list.as_selection() {
         let mut words = list_words(model, noun, inner, "")?;
@@ -258,8 +260,8 @@ pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<
     Some(words)
 }
 
-/// Splits a line into arguments as a shell does, without a leading `bailiwick`, and without the flags that lead to the cluster that the
-/// console is connected to.
+/// Splits a line into arguments as a shell does, without a leading `bailiwick`, and without the
+/// flags that lead to the cluster that the console is connected to.
 pub fn parsed(line: &str, flags: &[String]) -> Result<Vec<String>, String> {
     let words =
         shell_words::split(line).map_err(|_| "the command has an unclosed quote".to_owned())?;

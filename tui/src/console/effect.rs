@@ -1,5 +1,5 @@
-//! The input and output of `update`. A `Msg` reports something that happened outside the model; an `Effect` is something that
-//! the runtime must do.
+//! The input and output of `update`. A `Msg` reports something that happened outside the model; an
+//! `Effect` is something that the runtime must do.
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::report::list::{Item, ListQuery};
@@ -108,7 +108,8 @@ pub enum Response {
 }
 
 impl Response {
-    /// The revision that was read, 0 if the answer has none, and how stale that could be, in milliseconds.
+    /// The revision that was read, 0 if the answer has none, and how stale that could be, in
+    /// milliseconds.
     pub fn state(&self) -> (Revision, u64) {
         match self {
             Self::List(reply) => (reply.revision, reply.staleness_ms),

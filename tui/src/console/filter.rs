@@ -1,5 +1,5 @@
-//! The language of the filter line: `zone:north status:active kingston`. The server filters the lists. The console uses the
-//! same filter to count the marked rows that it hides.
+//! The language of the filter line: `zone:north status:active kingston`. The server filters the
+//! lists. The console uses the same filter to count the marked rows that it hides.
 
 use std::collections::BTreeMap;
 
@@ -18,8 +18,9 @@ pub const STORE_COLUMNS: &str = "LABEL:VALUE name:TEXT code:CODE zone:CODE conce
     Values can be A,B or PREFIX* or LOW..HIGH or * (any), and ! negates a term, as in \
     zip:75000..79999,733* !franchisee:*";
 
-/// Splits a filter into the values of its columns and free text. `columns` names the columns that exist, as in `zone:CODE
-/// status:…`. A column without a value is an error: a blank behind the colon must not widen the filter.
+/// Splits a filter into the values of its columns and free text. `columns` names the columns that
+/// exist, as in `zone:CODE status:…`. A column without a value is an error: a blank behind the
+/// colon must not widen the filter.
 pub fn split<'a>(
     text: &'a str,
     columns: &str,
@@ -107,7 +108,8 @@ pub fn matches((list, text): &(List, String), row: &Item, model: &Model) -> bool
         && (has_words(store.code.as_str(), text) || has_words(store.name.as_str(), text))
 }
 
-/// Parses `active` or its opposite. Prefixes count, so that the list narrows while the word is typed.
+/// Parses `active` or its opposite. Prefixes count, so that the list narrows while the word is
+/// typed.
 pub fn status(word: &str, opposite: &str) -> Result<bool, String> {
     let words = [("active", true), ("inactive", false), ("suspended", false)];
     let found = words.into_iter().find(|(name, _)| name.starts_with(word));

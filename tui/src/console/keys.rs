@@ -1,5 +1,5 @@
-//! Key bindings: what each key does, when it is available, and what it is called. Dispatch, key bar, help and palette read
-//! them, and the user's configuration can remap them by name.
+//! Key bindings: what each key does, when it is available, and what it is called. Dispatch, key
+//! bar, help and palette read them, and the user's configuration can remap them by name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,7 +48,8 @@ const ALIASES: [(&str, &str); 8] = [
     ("words", "command"),
 ];
 
-/// The name of a key, as bindings and the configuration write it: `ctrl-l`, `pgdn`, `a`, `A`. Shift is in the character.
+/// The name of a key, as bindings and the configuration write it: `ctrl-l`, `pgdn`, `a`, `A`. Shift
+/// is in the character.
 pub fn name_of(key: &KeyEvent) -> String {
     let name = match key.code {
         KeyCode::Char(' ') => "space".to_owned(),
@@ -87,7 +88,8 @@ pub struct Binding {
     writes: bool,
     /// Whether the action only moves a cursor. The palette leaves it out.
     pub moves: bool,
-    /// Whether the action works without a row under the cursor, so that it doesn't wait for a list that is loading.
+    /// Whether the action works without a row under the cursor, so that it doesn't wait for a list
+    /// that is loading.
     pub rowless: bool,
     /// Whether the action is available now; the error says why not.
     can: fn(&Model) -> Result<(), &'static str>,
@@ -175,7 +177,8 @@ impl Binding {
         Self { moves: true, ..self }
     }
 
-    /// Whether the action is available now; the error says why not. Key bar, help and dispatch all follow this answer.
+    /// Whether the action is available now; the error says why not. Key bar, help and dispatch all
+    /// follow this answer.
     pub fn availability(&self, model: &Model) -> Result<(), &'static str> {
         match self.writes {
             true if model.read_only => Err("read-only"),
@@ -186,8 +189,8 @@ impl Binding {
         }
     }
 
-    /// Whether the user may perform the action in a view at all, whatever is selected. Other actions
-    /// are left out of the key bar, the help and the palette.
+    /// Whether the user may perform the action in a view at all, whatever is selected. Other
+    /// actions are left out of the key bar, the help and the palette.
     pub fn is_offered(&self, model: &Model, view: View) -> bool {
         !self.writes || (!model.read_only && abilities::allows(model, view, self.name))
     }
@@ -446,7 +449,8 @@ pub static EVERYWHERE: &[Binding] = &[
 /// All key bindings, with the changes from the configuration.
 #[derive(Clone, Debug)]
 pub struct Keymap {
-    /// The view where a binding applies (none means everywhere), the binding, and its keys, separated by spaces.
+    /// The view where a binding applies (none means everywhere), the binding, and its keys,
+    /// separated by spaces.
     rows: Vec<(Option<View>, &'static Binding, String)>,
 }
 
@@ -534,7 +538,8 @@ impl Keymap {
             .map(|(_, row, _)| row)
     }
 
-    /// The bindings that apply in a view, its own first: whether it is the view's own, the action, and its keys.
+    /// The bindings that apply in a view, its own first: whether it is the view's own, the action,
+    /// and its keys.
     pub fn of_view(&self, view: View) -> impl Iterator<Item = (bool, &'static Binding, &str)> {
         let rows = |of: Option<View>| self.rows.iter().filter(move |(view, ..)| *view == of);
         rows(Some(view))
@@ -544,7 +549,8 @@ impl Keymap {
 
     /// Like `of_view`, without the actions whose keys do something else in the view.
     pub fn pressed_in(&self, view: View) -> impl Iterator<Item = (bool, &'static Binding, &str)> {
-        // The first action with a key has it. `any` would stop before an action has taken all of its keys.
+        // The first action with a key has it. `any` would stop before an action has taken all of
+        // its keys.
         let mut taken = BTreeMap::new();
         let mut has = move |row: &Binding, key| *taken.entry(key).or_insert(row.name) == row.name;
         self.of_view(view).filter(move |(_, row, keys)| {

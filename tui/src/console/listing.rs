@@ -1,7 +1,9 @@
-//! A list in the console: the few pages around the cursor that are loaded, out of perhaps a million rows.
+//! A list in the console: the few pages around the cursor that are loaded, out of perhaps a million
+//! rows.
 //!
-//! Invariants: the cursor is on a row unless there are none; the loaded rows are contiguous, and in the order of their keys
-//! unless the whole list is loaded; of a longer one, no more than `ROWS_HELD_MAX` are loaded, or a page if that is more.
+//! Invariants: the cursor is on a row unless there are none; the loaded rows are contiguous, and in
+//! the order of their keys unless the whole list is loaded; of a longer one, no more than
+//! `ROWS_HELD_MAX` are loaded, or a page if that is more.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -14,8 +16,9 @@ use bailiwick_policy::report::list::{Anchor, Item, ListQuery, Window};
 pub const PAGE_ROWS: usize = 100;
 /// Maximum number of rows kept. Beyond it, the rows farthest from the cursor are dropped.
 const ROWS_HELD_MAX: usize = 600;
-/// A list of up to this many rows is loaded whole, and can be sorted by its columns. Whether a list is longer, only the answer
-/// tells: so this many rows are asked for at first, though a page of a longer list is enough.
+/// A list of up to this many rows is loaded whole, and can be sorted by its columns. Whether a list
+/// is longer, only the answer tells: so this many rows are asked for at first, though a page of a
+/// longer list is enough.
 const WHOLE_ROWS: usize = PAGE_ROWS_MAX;
 /// Distance from the edge, in rows, at which the cursor causes the next page to be loaded.
 const MARGIN_ROWS: usize = 40;
@@ -27,7 +30,8 @@ enum Seek {
     Start,
     /// They replace all rows, up to the end of the list. The cursor goes to the last one.
     End,
-    /// They replace all rows, from the first loaded one. The cursor stays on its row, or goes to the next one that is left.
+    /// They replace all rows, from the first loaded one. The cursor stays on its row, or goes to
+    /// the next one that is left.
     Again,
     /// They go before the first loaded row.
     Before,
@@ -40,7 +44,8 @@ pub struct Listing {
     /// What is listed, and what text it is filtered by.
     pub query: ListQuery,
     pub rows: Vec<Item>,
-    /// Whether the rows of the query are still to come. Until then those of an earlier one are shown.
+    /// Whether the rows of the query are still to come. Until then those of an earlier one are
+    /// shown.
     outdated: bool,
     pub more_before: bool,
     pub more_after: bool,
@@ -78,7 +83,8 @@ impl Listing {
         }
     }
 
-    /// Changes what is listed. If `stays` is true, the rows stay on the screen until the new ones come.
+    /// Changes what is listed. If `stays` is true, the rows stay on the screen until the new ones
+    /// come.
     pub fn aim(&mut self, query: &ListQuery, stays: bool) {
         if self.query == *query {
             return;
@@ -106,8 +112,8 @@ impl Listing {
         !self.outdated && !self.more_before && !self.more_after
     }
 
-    /// The query for the page that must be read now, if any. `due` says that the loaded rows have aged, `failed` that the last read
-    /// has failed: the next one then waits until it is due.
+    /// The query for the page that must be read now, if any. `due` says that the loaded rows have
+    /// aged, `failed` that the last read has failed: the next one then waits until it is due.
     pub fn next_query(&mut self, due: bool, failed: bool) -> Option<ListQuery> {
         let page = self.query.limit;
         let margin = MARGIN_ROWS.min(page / 2);
@@ -202,7 +208,8 @@ impl Listing {
         })
     }
 
-    /// Moves the cursor within the loaded rows. At their edge it stops until the next page has come.
+    /// Moves the cursor within the loaded rows. At their edge it stops until the next page has
+    /// come.
     pub fn step(&mut self, by: isize) {
         let last = self.rows.len().saturating_sub(1);
         self.cursor = self.cursor.saturating_add_signed(by).min(last);
@@ -227,8 +234,8 @@ impl Listing {
         }
     }
 
-    /// The place of the row that was under the cursor. If it is gone: of the next one, in the order in which the rows were
-    /// shown, that is still there, else of the one before.
+    /// The place of the row that was under the cursor. If it is gone: of the next one, in the order
+    /// in which the rows were shown, that is still there, else of the one before.
     fn place_after(&self, shown: &[Item]) -> usize {
         let places: BTreeMap<String, usize> = self.rows.iter().map(Item::key).zip(0..).collect();
         let (before, after) = shown.split_at(self.cursor.min(shown.len()));
@@ -239,7 +246,8 @@ impl Listing {
             .unwrap_or(self.cursor)
     }
 
-    /// The rows from the one with this key to the cursor, whichever comes first; none if that row isn't loaded.
+    /// The rows from the one with this key to the cursor, whichever comes first; none if that row
+    /// isn't loaded.
     pub fn range_from(&self, key: &str) -> Option<RangeInclusive<usize>> {
         let start = self.place_of(key)?;
         Some(start.min(self.cursor)..=start.max(self.cursor))
@@ -249,8 +257,8 @@ impl Listing {
         self.rows.iter().position(|row| row.key() == key)
     }
 
-    /// Where the cursor goes when the list is read from its start: to the row whose key matches the filter text best. If the filter
-    /// was cleared, the cursor stays on its row.
+    /// Where the cursor goes when the list is read from its start: to the row whose key matches the
+    /// filter text best. If the filter was cleared, the cursor stays on its row.
     fn first_place(&self, here: Option<&Item>) -> usize {
         let text = fold(&self.query.text);
         if text.is_empty() {

@@ -1,9 +1,11 @@
-//! The console: a terminal application in which an operator sees and changes who may do what, and watches the cluster.
+//! The console: a terminal application in which an operator sees and changes who may do what, and
+//! watches the cluster.
 //!
-//! It is built like an Elm program: `model` is a plain value, `update` is the one pure function that changes it, and
-//! `runtime` owns the connection to the cluster, the clock and the terminal. Each screen is a value in a file of its own
-//! (`screen`, `screens`). `query` asks for the data that a screen shows and keeps it fresh. `stage` holds, previews and sends
-//! the changes that are made on a screen. Read the modules in this order: `screen`, `keys`, `query`, `stage`, `model`,
+//! It is built like an Elm program: `model` is a plain value, `update` is the one pure function
+//! that changes it, and `runtime` owns the connection to the cluster, the clock and the terminal.
+//! Each screen is a value in a file of its own (`screen`, `screens`). `query` asks for the data
+//! that a screen shows and keeps it fresh. `stage` holds, previews and sends the changes that are
+//! made on a screen. Read the modules in this order: `screen`, `keys`, `query`, `stage`, `model`,
 //! `update`, one of `screens`, `runtime`.
 
 mod abilities;

@@ -1,4 +1,5 @@
-//! The state of the console, as one plain value. Only `update` changes it; the code that draws only reads it.
+//! The state of the console, as one plain value. Only `update` changes it; the code that draws only
+//! reads it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -69,7 +70,8 @@ pub struct Model {
     pub size: (u16, u16),
     /// The monotonic clock, in milliseconds.
     pub now_ms: u64,
-    /// The cluster's clock, in milliseconds since 1970; this machine's until the cluster has said what its own says.
+    /// The cluster's clock, in milliseconds since 1970; this machine's until the cluster has said
+    /// what its own says.
     pub wall_ms: u64,
     pub theme: Theme,
     pub keymap: Keymap,
@@ -112,7 +114,8 @@ pub struct Model {
     pub toast: Option<Toast>,
     pub stage: Stage,
     pub pending: pending::Pending,
-    /// The staged edit that is to be confirmed as soon as its preview is there, unless another key is pressed before.
+    /// The staged edit that is to be confirmed as soon as its preview is there, unless another key
+    /// is pressed before.
     pub confirming: Option<StagedId>,
     /// The last change made from this console, which can be undone, and its title.
     pub last_commit: Option<(Revision, String)>,
@@ -138,8 +141,8 @@ pub struct Model {
     pub jobs: answers::Output,
     /// The command lines whose answers are awaited, by their queries.
     pub asked: BTreeMap<QueryKey, Asked>,
-    /// The forms that staged edits come from, and the one that was left last. If an edit is refused or discarded, its form opens
-    /// again with its texts.
+    /// The forms that staged edits come from, and the one that was left last. If an edit is refused
+    /// or discarded, its form opens again with its texts.
     pub forms: BTreeMap<StagedId, Box<Form>>,
     /// Secrets that are in force. The first one is shown until it is closed.
     pub secrets: VecDeque<Secret>,
@@ -220,7 +223,8 @@ impl Model {
         self.who.as_ref().and_then(|who| who.sees_all) != Some(false)
     }
 
-    /// The message for a list without rows, and a hint: `empty`, unless there may be rows that the caller doesn't see.
+    /// The message for a list without rows, and a hint: `empty`, unless there may be rows that the
+    /// caller doesn't see.
     pub fn none<'a>(&self, empty: (&'a str, &'a str)) -> (&'a str, &'a str) {
         if self.sees_all() {
             empty
@@ -300,7 +304,8 @@ impl Model {
         self.cursors.get(&view).copied().unwrap_or_default()
     }
 
-    /// The text of a view's filter. While it is being typed, a column at its end that has no value yet is left out.
+    /// The text of a view's filter. While it is being typed, a column at its end that has no value
+    /// yet is left out.
     pub fn filter_text(&self, view: View) -> &str {
         let text = self.filters.get(&view).map_or("", |filter| filter.value().trim());
         if self.is_filtering && text.ends_with(':') {

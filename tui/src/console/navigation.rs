@@ -47,8 +47,8 @@ pub fn step(model: &mut Model, by: isize) {
     }
 }
 
-/// The last line from which the view's text can start, and the first and the last from which its chosen line can be seen. Drawing the
-/// view tells them.
+/// The last line from which the view's text can start, and the first and the last from which its
+/// chosen line can be seen. Drawing the view tells them.
 fn scroll_lines(model: &Model) -> (usize, (usize, usize)) {
     let mut buffer = Buffer::empty(model.body());
     let mut canvas = Canvas::new(&mut buffer, &model.theme);

@@ -1,4 +1,5 @@
-//! Zones and concepts of the org. The tree shows them, and a filter by a place covers all places below it (AG-37).
+//! Zones and concepts of the org. The tree shows them, and a filter by a place covers all places
+//! below it (AG-37).
 
 use std::iter::successors;
 
@@ -32,14 +33,15 @@ pub fn loaded(model: &Model, key: QueryKey) -> Option<&[Item]> {
     if let (_, Response::ListAll(rows, _)) = model.requests.reply(key)? { Some(rows) } else { None }
 }
 
-/// A zone or a concept by its code. Somebody with few rights may see a place but not the one that it lies in.
+/// A zone or a concept by its code. Somebody with few rights may see a place but not the one that
+/// it lies in.
 pub fn place<'a>(model: &'a Model, key: QueryKey, code: &str) -> Option<&'a Item> {
     let rows = loaded(model, key)?;
     rows.get(rows.binary_search_by(|row| codes(row).0.cmp(code)).ok()?)
 }
 
-/// Zones directly below a zone, or directly under the org. To somebody with few rights, a zone may be shown though the one
-/// above it isn't: it counts as directly under the org.
+/// Zones directly below a zone, or directly under the org. To somebody with few rights, a zone may
+/// be shown though the one above it isn't: it counts as directly under the org.
 pub fn zones_below<'a>(model: &'a Model, zone: Option<&'a str>) -> impl Iterator<Item = &'a Item> {
     loaded(model, QueryKey::Zones).into_iter().flatten().filter(move |below| {
         match (zone, codes(below).1) {

@@ -1,7 +1,9 @@
-//! Reads from the cluster: when they are sent, repeated, refreshed and given up. No other module decides this.
+//! Reads from the cluster: when they are sent, repeated, refreshed and given up. No other module
+//! decides this.
 //!
-//! A screen names the queries whose answers it shows. After each message `sync` compares them with the reads that were sent,
-//! and sends only the difference. Each key has at most one read in progress; the answers to older reads are dropped.
+//! A screen names the queries whose answers it shows. After each message `sync` compares them with
+//! the reads that were sent, and sends only the difference. Each key has at most one read in
+//! progress; the answers to older reads are dropped.
 
 use std::collections::BTreeMap;
 
@@ -20,21 +22,25 @@ use super::widgets::{dialog, picker};
 use super::{abilities, command_line};
 use crate::api::CallError;
 
-/// Milliseconds that a query waits for the next key while something is being typed, and a detail for the cursor to rest.
+/// Milliseconds that a query waits for the next key while something is being typed, and a detail
+/// for the cursor to rest.
 pub const REST_MS: u64 = 100;
 /// Milliseconds before a read that failed is sent again.
 const RETRY_EVERY_MS: u64 = 2_000;
 /// Least time in milliseconds between answers to the same query, however fast changes come.
 const REFRESH_EVERY_MS: u64 = 500;
-/// Milliseconds after which a list is read again even if no change is known. Otherwise the age in the header would only grow.
+/// Milliseconds after which a list is read again even if no change is known. Otherwise the age in
+/// the header would only grow.
 const LISTS_EVERY_MS: u64 = 5_000;
 /// Milliseconds between reads of the nodes' status: while a screen shows it, and otherwise.
 const STATUS_EVERY_MS: (u64, u64) = (1_000, 5_000);
 /// Milliseconds that a watch waits for a change.
 const WATCH_WAIT_MS: u64 = 20_000;
-/// Milliseconds between watches that return at once without a change, as those of a node that is shutting down may.
+/// Milliseconds between watches that return at once without a change, as those of a node that is
+/// shutting down may.
 const WATCH_REST_MS: u64 = 500;
-/// Milliseconds without an answer after which a watch skips the changes that it has missed: the console was frozen, or cut off.
+/// Milliseconds without an answer after which a watch skips the changes that it has missed: the
+/// console was frozen, or cut off.
 const WATCH_PAUSE_MS: u64 = 60_000;
 
 /// What a query is for.
@@ -185,7 +191,8 @@ impl Requests {
         self.asked.retain(|_, asked| asked.waiting);
     }
 
-    /// Forgets all reads and answers. Answers that are still to come are dropped, and all queries are sent again.
+    /// Forgets all reads and answers. Answers that are still to come are dropped, and all queries
+    /// are sent again.
     pub fn forget_all(&mut self) {
         *self = Self { generation: self.generation, ..Self::default() };
     }
@@ -218,7 +225,8 @@ impl Requests {
         Some(asked.read.clone())
     }
 
-    /// Stops waiting for an answer, until R or another view sends the query again. Returns its read.
+    /// Stops waiting for an answer, until R or another view sends the query again. Returns its
+    /// read.
     pub fn give_up(&mut self, key: QueryKey) -> Option<(Ticket, Read)> {
         let asked = self.asked.get_mut(&key).filter(|asked| asked.waiting)?;
         asked.waiting = false;
@@ -239,7 +247,8 @@ impl Requests {
     }
 }
 
-/// Whether a query must be sent: because it is new, it has changed, its last read failed, or its answer has aged.
+/// Whether a query must be sent: because it is new, it has changed, its last read failed, or its
+/// answer has aged.
 fn is_due(model: &Model, query: &Query) -> bool {
     let Some(asked) = model.requests.asked.get(&query.key) else { return true };
     let rested_ms = model.now_ms.saturating_sub(asked.at_ms);
@@ -254,7 +263,8 @@ fn is_due(model: &Model, query: &Query) -> bool {
             (None, _) if model.frozen => false,
             (None, Fresh::Once) => false,
             (None, Fresh::Every(ms)) => rested_ms >= ms,
-            // What takes long on a slow line is asked for less often, so that there is room for others.
+            // What takes long on a slow line is asked for less often, so that there is room for
+            // others.
             (None, Fresh::OnChange) => {
                 rested_ms >= LISTS_EVERY_MS.max(10 * asked.took_ms)
                     || rested_ms >= REFRESH_EVERY_MS.max(2 * asked.took_ms)
@@ -357,7 +367,8 @@ fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
             ) =>
         {
             let list = model.lists.entry(key).or_insert_with(|| Listing::new(wanted.clone()));
-            // While a new filter loads, the old rows stay on the screen. The list of a pane depends on the cursor of the main one.
+            // While a new filter loads, the old rows stay on the screen. The list of a pane depends
+            // on the cursor of the main one.
             list.aim(wanted, !matches!(key, QueryKey::Rows(_, 1..)));
             list.next_query(due, model.requests.error(key).is_some())
                 .map(|query| Read::List(query, at.clone()))

@@ -1,8 +1,9 @@
-//! The event loop, the same in production and in tests. It does what `update` may not: it uses the cluster, the clock, the
-//! clipboard and files. It makes no decisions.
+//! The event loop, the same in production and in tests. It does what `update` may not: it uses the
+//! cluster, the clock, the clipboard and files. It makes no decisions.
 //!
-//! In each turn the loop waits for a signal, a key, an answer or the clock, in this order of priority, handles everything
-//! that has arrived, and draws: at once after a pause, otherwise at most every 16 ms.
+//! In each turn the loop waits for a signal, a key, an answer or the clock, in this order of
+//! priority, handles everything that has arrived, and draws: at once after a pause, otherwise at
+//! most every 16 ms.
 
 use std::collections::HashMap;
 use std::iter::successors;
@@ -43,10 +44,11 @@ use crate::cli::{attachments, denies, list_all};
 const FRAME: Duration = Duration::from_millis(16);
 /// Time between clock messages while the console is idle.
 const CLOCK: Duration = Duration::from_secs(1);
-/// Time between clock messages in the first second of waiting for an answer, so that the screen soon says that it waits.
+/// Time between clock messages in the first second of waiting for an answer, so that the screen
+/// soon says that it waits.
 const CLOCK_WAITING: Duration = Duration::from_millis(100);
-/// Maximum number of events handled before a frame is drawn, so that a paste without brackets can't keep the screen from
-/// updating.
+/// Maximum number of events handled before a frame is drawn, so that a paste without brackets can't
+/// keep the screen from updating.
 const EVENTS_PER_TURN: usize = 256;
 /// How long a console that ends waits for writes in progress.
 const GRACE: Duration = Duration::from_secs(1);
@@ -61,7 +63,8 @@ pub trait Host {
     fn dump(&mut self, screen: &str) -> Result<String, String>;
     /// Draws a frame, which then appears as a whole.
     fn frame<T>(&mut self, draw: impl FnOnce() -> T) -> T;
-    /// Gives the terminal to the shell, and returns when the shell resumes the console. Fails if there is no such shell.
+    /// Gives the terminal to the shell, and returns when the shell resumes the console. Fails if
+    /// there is no such shell.
     fn suspend(&mut self) -> Result<(), &'static str>;
 }
 
@@ -77,8 +80,8 @@ struct Runtime<'a, B: Backend, A, H> {
     started: Instant,
 }
 
-/// Runs the console until the operator quits, `events` ends, or a signal other than `SUSPEND` comes. The caller can read the
-/// model afterwards.
+/// Runs the console until the operator quits, `events` ends, or a signal other than `SUSPEND`
+/// comes. The caller can read the model afterwards.
 pub async fn run<B: Backend, A: Api, H: Host>(
     terminal: &mut Terminal<B>,
     events: impl Stream<Item = Event>,
@@ -139,8 +142,9 @@ pub async fn run<B: Backend, A: Api, H: Host>(
             runtime.take(msg)?;
         }
         for _ in 0..EVENTS_PER_TURN {
-            // Poll with this task's waker. crossterm's stream keeps the first waker it gets until the next event; one that
-            // wakes nobody would leave that event unseen until something else happens.
+            // Poll with this task's waker. crossterm's stream keeps the first waker it gets until
+            // the next event; one that wakes nobody would leave that event unseen until something
+            // else happens.
             let Poll::Ready(Some(event)) = futures::poll!(events.next()) else { break };
             runtime.take(Msg::Input(event))?;
         }
@@ -218,8 +222,8 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                 Effect::Run(asking) => {
                     let (progress, ended) = (answers.clone(), answers.clone());
                     let emit = move |line| drop(progress.send(Msg::Progress(line)));
-                    // The command line's output can't move between threads, so it gets a thread of its own. It stops
-                    // when the console has ended.
+                    // The command line's output can't move between threads, so it gets a thread of
+                    // its own. It stops when the console has ended.
                     let running = spawn_blocking(move || {
                         Handle::current().block_on(async {
                             tokio::select! {
@@ -237,7 +241,8 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                 }
                 Effect::Copy(text) => self.host.copy(&text),
                 Effect::Dump => {
-                    // A dialog with a token may have opened since the key was pressed. The token must not get into the file.
+                    // A dialog with a token may have opened since the key was pressed. The token
+                    // must not get into the file.
                     self.model.masked = true;
                     let screen = self.draw().map(|frame| text_of(frame.buffer))?;
                     self.model.masked = false;
@@ -272,7 +277,8 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
 
     /// Has every cell drawn again.
     fn redraw(&mut self) -> Result<(), B::Error> {
-        // `clear` would ask the terminal for its cursor's position, and the answer would arrive among the keys.
+        // `clear` would ask the terminal for its cursor's position, and the answer would arrive
+        // among the keys.
         let size = self.terminal.size()?;
         self.terminal.resize(size.into())
     }
@@ -293,7 +299,8 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
     }
 }
 
-/// Sends the message that a task ends with. The console may have ended by then: nobody wants the message any more.
+/// Sends the message that a task ends with. The console may have ended by then: nobody wants the
+/// message any more.
 async fn send_result(answers: UnboundedSender<Msg>, task: impl Future<Output = Msg>) {
     let _unheard = answers.send(task.await);
 }
@@ -386,7 +393,8 @@ fn list_directory(path: &str) -> Vec<String> {
     names
 }
 
-/// Reads pages of usage until there are enough rows. A page can be empty and still have a successor.
+/// Reads pages of usage until there are enough rows. A page can be empty and still have a
+/// successor.
 async fn read_usage<A: Api>(api: &A, request: UsageRequest) -> Result<UsageReply, CallError> {
     let mut all = api.call(request.clone()).await?;
     while all.next.is_some() && all.rows.len() < PAGE_ROWS_MAX {

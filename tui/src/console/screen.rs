@@ -104,7 +104,8 @@ pub enum Focus {
     Rows(usize),
     /// A text that scrolls.
     Text,
-    /// Rows that the view makes itself, with a text below them. Arrows move through the rows, page keys scroll the text.
+    /// Rows that the view makes itself, with a text below them. Arrows move through the rows, page
+    /// keys scroll the text.
     RowsOverText(usize),
 }
 
@@ -113,21 +114,24 @@ pub struct Screen {
     pub title: &'static str,
     /// The view that Esc leads to; none for the root.
     pub parent: fn(&Model) -> Option<View>,
-    /// Whether the screen shows nothing while no org is chosen. Others list the records of all orgs.
+    /// Whether the screen shows nothing while no org is chosen. Others list the records of all
+    /// orgs.
     pub needs_org: bool,
-    /// The screen's own keys, in the order of the help. They take precedence over those that work everywhere.
+    /// The screen's own keys, in the order of the help. They take precedence over those that work
+    /// everywhere.
     pub keys: &'static [Binding],
     /// The columns that a filter can name, as in `zone:north`; none if the screen has no filter.
     pub filter: Option<&'static str>,
-    /// The query whose age the header gives. A screen of records names none: there it is that of its list.
+    /// The query whose age the header gives. A screen of records names none: there it is that of
+    /// its list.
     pub age_query: Option<QueryKey>,
-    /// The query whose answer brings the row that the next key is for; none if that row is there, or in a list that the cluster
-    /// sends. Keys typed ahead wait for the answer.
+    /// The query whose answer brings the row that the next key is for; none if that row is there,
+    /// or in a list that the cluster sends. Keys typed ahead wait for the answer.
     pub awaits: fn(&Model) -> Option<QueryKey>,
     /// The queries whose answers the screen shows, or why its filter can't be parsed.
     pub queries: fn(&Model) -> Result<Vec<Query>, String>,
-    /// Handles the answer to one of the screen's queries. By default it is kept for `Requests::reply`. Answers to lists go to
-    /// `query::on_list` instead.
+    /// Handles the answer to one of the screen's queries. By default it is kept for
+    /// `Requests::reply`. Answers to lists go to `query::on_list` instead.
     pub respond: fn(&mut Model, QueryKey, &Read, Result<Response, CallError>),
     /// Updates what the screen derives from the model. Called after each message.
     pub refresh_derived: fn(&mut Model),
@@ -147,7 +151,8 @@ pub struct Screen {
     /// The path to this screen, as the header shows it.
     pub trail: fn(&Model) -> Vec<String>,
     pub draw: fn(&Model, &mut Canvas<'_>, Rect),
-    /// The arguments of `bailiwick` that print the same on the command line; none if no command does.
+    /// The arguments of `bailiwick` that print the same on the command line; none if no command
+    /// does.
     pub command_line: fn(&Model) -> Option<Vec<String>>,
 
     // The rest is for screens of records.

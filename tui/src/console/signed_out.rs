@@ -13,7 +13,8 @@ fn is_refusal(error: &CallError) -> bool {
     matches!(error, CallError::Refused(_)) || error.code() == ApiError::FORBIDDEN
 }
 
-/// Why the credential is refused, if it was accepted before. Any valid credential may ask who it is.
+/// Why the credential is refused, if it was accepted before. Any valid credential may ask who it
+/// is.
 pub fn cause(model: &Model) -> Option<&CallError> {
     model.who.as_ref()?;
     model.requests.error(QueryKey::WhoAmI).filter(|error| is_refusal(error))

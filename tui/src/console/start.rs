@@ -1,5 +1,5 @@
-//! Starts the console from the binary: takes the terminal, runs the event loop, restores the terminal, and prints what would
-//! be lost with the console.
+//! Starts the console from the binary: takes the terminal, runs the event loop, restores the
+//! terminal, and prints what would be lost with the console.
 
 use std::io::{BufWriter, IsTerminal, stdin, stdout};
 use std::sync::Arc;
@@ -78,7 +78,8 @@ pub async fn start<A: Api>(api: A, opening: Opening) -> Result<Option<SignIn>, C
 }
 
 async fn run_in_terminal<A: Api>(api: A, model: &mut Model) -> std::io::Result<()> {
-    // crossterm drops reverse video and bold along with colours under NO_COLOR. Our monochrome theme has no colours.
+    // crossterm drops reverse video and bold along with colours under NO_COLOR. Our monochrome
+    // theme has no colours.
     crossterm::style::force_color_output(true);
     take()?;
     let mut screen =
@@ -88,8 +89,8 @@ async fn run_in_terminal<A: Api>(api: A, model: &mut Model) -> std::io::Result<(
         .take_while(|event| ready(event.is_ok()))
         .filter_map(|event| ready(event.ok()));
     let mut hangup = signal(SignalKind::hangup())?;
-    // After a hangup crossterm's reader never returns (it reads nothing, again and again), so the event loop, which shares its
-    // thread, can't react any more.
+    // After a hangup crossterm's reader never returns (it reads nothing, again and again), so the
+    // event loop, which shares its thread, can't react any more.
     let gone = tokio::spawn(async move {
         if hangup.recv().await.is_some() {
             // Time for the loop to end by itself, if it still can.
@@ -144,8 +145,8 @@ fn theme_of_terminal(lookup: Lookup<'_>) -> ThemeName {
     }
 }
 
-/// What would be lost with the console: secrets that the operator hasn't closed, the request ids of changes whose outcome is
-/// unknown, and the secrets that these may have brought into force.
+/// What would be lost with the console: secrets that the operator hasn't closed, the request ids of
+/// changes whose outcome is unknown, and the secrets that these may have brought into force.
 pub fn left_open(model: &Model) -> Vec<String> {
     let mut told: Vec<String> = model
         .secrets

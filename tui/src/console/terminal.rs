@@ -1,5 +1,5 @@
-//! Takes the terminal, and restores it however the console ends or pauses: normally, by an error, a panic or Ctrl-Z. Also
-//! gives the event loop access to the clipboard, files and signals.
+//! Takes the terminal, and restores it however the console ends or pauses: normally, by an error, a
+//! panic or Ctrl-Z. Also gives the event loop access to the clipboard, files and signals.
 
 use std::io::{Write, stdout};
 use std::sync::Mutex;
@@ -25,7 +25,8 @@ const CLIPBOARD_BYTES_MAX: usize = 70_000;
 /// The signal that suspends the console. All others that it listens to end it.
 pub const SUSPEND: SignalKind = SignalKind::from_raw(Signal::TSTP.as_raw());
 
-/// Panics of other threads, to be printed when the terminal is given back: printing them at once would garble the screen.
+/// Panics of other threads, to be printed when the terminal is given back: printing them at once
+/// would garble the screen.
 static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Turns reports of mouse buttons and the wheel on, in SGR encoding. Crossterm's own command would
@@ -78,7 +79,8 @@ impl Host for SystemHost {
     fn copy(&mut self, text: &str) {
         if text.len() <= CLIPBOARD_BYTES_MAX {
             let encoded = base64::engine::general_purpose::STANDARD.encode(text);
-            // OSC 52: the terminal puts the text on its clipboard, over ssh too. Terminals without this feature ignore it.
+            // OSC 52: the terminal puts the text on its clipboard, over ssh too. Terminals without
+            // this feature ignore it.
             let mut out = stdout();
             let _copied = write!(out, "\x1b]52;c;{encoded}\x07").and_then(|()| out.flush());
         }
@@ -104,16 +106,17 @@ impl Host for SystemHost {
             return Err("cannot suspend: the console was not started by a shell with job control");
         }
         give_back();
-        // If only this process stopped, a script that started it would go on waiting, and the shell with it. Not by SIGTSTP, which the
-        // console listens to.
+        // If only this process stopped, a script that started it would go on waiting, and the shell
+        // with it. Not by SIGTSTP, which the console listens to.
         let _resumed = kill_current_process_group(Signal::STOP);
         let _again = take();
         Ok(())
     }
 }
 
-/// Whether a shell runs this process as a job, and so can resume it. A shell gives each job a group of processes of its own. In
-/// the group of the session's leader are the shell itself, and programs that `ssh` or a terminal runs without one.
+/// Whether a shell runs this process as a job, and so can resume it. A shell gives each job a group
+/// of processes of its own. In the group of the session's leader are the shell itself, and programs
+/// that `ssh` or a terminal runs without one.
 fn is_job() -> bool {
     getsid(None).is_ok_and(|leader| leader != getpgrp())
 }

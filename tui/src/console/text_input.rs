@@ -1,7 +1,7 @@
 //! A line of text that is being typed.
 //!
-//! A text that was there before is selected, as in the forms of a browser: the first character typed replaces it, and moving
-//! the cursor keeps it.
+//! A text that was there before is selected, as in the forms of a browser: the first character
+//! typed replaces it, and moving the cursor keeps it.
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 use tui_input::backend::crossterm::to_input_request;
@@ -33,8 +33,8 @@ impl TextInput {
         self.selected = !self.value().is_empty();
     }
 
-    /// Inserts a text at the cursor. Returns false if the line has no room for all of it, and then inserts nothing: a part might
-    /// name something else.
+    /// Inserts a text at the cursor. Returns false if the line has no room for all of it, and then
+    /// inserts nothing: a part might name something else.
     pub fn insert(&mut self, text: &str) -> bool {
         let kept = if self.selected { 0 } else { self.value().chars().count() };
         if kept + text.chars().count() > LINE_CHARS_MAX {

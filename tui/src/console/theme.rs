@@ -49,7 +49,8 @@ pub struct Theme {
 
 impl Theme {
     pub fn new(name: ThemeName) -> Self {
-        // Okabe and Ito's colours, lightened where they stand on a dark ground, each with one of the sixteen.
+        // Okabe and Ito's colours, lightened where they stand on a dark ground, each with one of
+        // the sixteen.
         let colour = |rgb: u32, of_sixteen: Color| match name {
             ThemeName::Default => Color::from_u32(rgb),
             ThemeName::Sixteen => of_sixteen,
@@ -100,9 +101,9 @@ impl Theme {
     }
 }
 
-/// The console's own signs, and below each what stands for it in ASCII. A sign stands beside a word, never instead of one: `✓` good,
-/// `▲` warning, `✗` bad, `◌` waiting, `±` staged, `●` marked, `★` the default, `◑` in part. Names keep their letters: there is no
-/// other way to write them.
+/// The console's own signs, and below each what stands for it in ASCII. A sign stands beside a
+/// word, never instead of one: `✓` good, `▲` warning, `✗` bad, `◌` waiting, `±` staged, `●` marked,
+/// `★` the default, `◑` in part. Names keep their letters: there is no other way to write them.
 const SIGNS: (&str, &str) = (
     "▸→›●±…★◑✓╭╮╰╯▲✗◌·─│▅▆▁▂▃▄▇█µ↑↓▾◦×▏▎▍▌▋▊▉░┃┼┬┴├┤↳←",
     ">>>*~~=%+++++!x?--|||..::##u^vvox|||####.|+++++><",

@@ -1,5 +1,5 @@
-//! The tour: two lines at the bottom of the screen that suggest what to try next. A step stays until
-//! all that it suggests has been done.
+//! The tour: two lines at the bottom of the screen that suggest what to try next. A step stays
+//! until all that it suggests has been done.
 
 use ratatui::layout::Rect;
 

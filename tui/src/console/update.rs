@@ -1,8 +1,9 @@
-//! `update`: the one function that changes the model. It is pure and synchronous: the same model and message always give the
-//! same model and effects.
+//! `update`: the one function that changes the model. It is pure and synchronous: the same model
+//! and message always give the same model and effects.
 //!
-//! Keys go to the overlay if there is one, else to a filter that is being typed, else to the view. After each message the
-//! view updates its derived data, and `query::sync` asks for data that is missing.
+//! Keys go to the overlay if there is one, else to a filter that is being typed, else to the view.
+//! After each message the view updates its derived data, and `query::sync` asks for data that is
+//! missing.
 
 use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{ApiError, At};
@@ -26,7 +27,8 @@ use crate::api::{CallError, Health};
 /// Maximum number of keys and pastes that wait for a list.
 const TYPEAHEAD_MAX: usize = 64;
 
-/// Maximum number of milliseconds between the pieces of an escape sequence that come as keys: each piece has a turn of its own.
+/// Maximum number of milliseconds between the pieces of an escape sequence that come as keys: each
+/// piece has a turn of its own.
 const SEQUENCE_MS: u64 = 25;
 
 /// Handles a message: changes the model and returns the effects that the runtime must perform.
@@ -205,11 +207,13 @@ fn on_event(model: &mut Model, event: &Event, fx: &mut Effects) {
 }
 
 fn on_key(model: &mut Model, key: &KeyEvent, fx: &mut Effects) {
-    // Terminals send a quick Esc and another key as that key with Alt: neither was meant as one key. With Backspace, Alt is meant.
+    // Terminals send a quick Esc and another key as that key with Alt: neither was meant as one
+    // key. With Backspace, Alt is meant.
     if key.modifiers.contains(KeyModifiers::ALT) && key.code != KeyCode::Backspace {
         return;
     }
-    // Alt and an arrow, or Esc and then F1, may come as Esc, `[` or `O`, digits and a letter: only the Esc counts. `Null` is the middle.
+    // Alt and an arrow, or Esc and then F1, may come as Esc, `[` or `O`, digits and a letter: only
+    // the Esc counts. `Null` is the middle.
     let last = model
         .last_key
         .replace((model.now_ms, key.code))
@@ -246,11 +250,12 @@ fn on_key(model: &mut Model, key: &KeyEvent, fx: &mut Effects) {
     }
 }
 
-/// Keeps a key back if it needs a list that is still loading, so that it applies to the row it was meant for. All later keys
-/// wait too, since the first may open a form that they are typed into. Esc drops all of them. Returns true if the key waits.
+/// Keeps a key back if it needs a list that is still loading, so that it applies to the row it was
+/// meant for. All later keys wait too, since the first may open a form that they are typed into.
+/// Esc drops all of them. Returns true if the key waits.
 ///
-/// Where a screen's own rows are late, no more keys wait: they are for what is there. The rows of a list may be those of an earlier
-/// filter, so there they wait until Esc.
+/// Where a screen's own rows are late, no more keys wait: they are for what is there. The rows of a
+/// list may be those of an earlier filter, so there they wait until Esc.
 fn waits(model: &mut Model, key: &KeyEvent, binding: Option<&Binding>) -> bool {
     if key.code == KeyCode::Esc {
         model.typeahead.clear();
@@ -281,7 +286,8 @@ fn drop_typeahead(model: &mut Model, why: &str) {
     }
 }
 
-/// Handles the keys and pastes that waited for a list once it has loaded. If the list fails or takes too long, they are dropped.
+/// Handles the keys and pastes that waited for a list once it has loaded. If the list fails or
+/// takes too long, they are dropped.
 fn release(model: &mut Model, fx: &mut Effects) {
     model.typeahead.truncate(TYPEAHEAD_MAX);
     if model.typeahead.is_empty() {

@@ -96,12 +96,14 @@ impl Fake {
         }
     }
 
-    /// The operator's default organisation, which spares tests an `--org` on every command line. A node has no such default.
+    /// The operator's default organisation, which spares tests an `--org` on every command line. A
+    /// node has no such default.
     fn first_org(&self) -> Option<OrgCode> {
         self.state.borrow().orgs.keys().next().cloned()
     }
 
-    /// The cluster knows neither `verify_audit` nor `check_assuming`, like a node of release 4a0de200.
+    /// The cluster knows neither `verify_audit` nor `check_assuming`, like a node of release
+    /// 4a0de200.
     async fn dispatch(&self, request: Message) -> Result<Message, CallError> {
         macro_rules! serve {
             ($kind:ty, |$request:pat_param| $reply:expr) => {

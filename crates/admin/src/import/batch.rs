@@ -30,7 +30,8 @@ pub fn batches(rows: &Rows, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
     let without_rows = |commands: Vec<Command>, at: usize| {
         commands.into_iter().map(move |command| Batch { command, rows: at..at })
     };
-    // Leavers lose their access before a row can extend it, and users exist before they join groups.
+    // Leavers lose their access before a row can extend it, and users exist before they join
+    // groups.
     Ok(without_rows(status::separate_commands(users, org, false), 0)
         .chain(split(users.len(), BATCH_BYTES_MAX, &command)?)
         .chain(without_rows(status::separate_commands(users, org, true), users.len()))

@@ -66,7 +66,8 @@ impl OptionSyntax {
         }
     }
 
-    /// An option with its value, in backticks. The value is quoted for a shell or encoded for a URL.
+    /// An option with its value, in backticks. The value is quoted for a shell or encoded for a
+    /// URL.
     pub(super) fn option(self, flag: &str, value: &str) -> String {
         let (name, value) = (self.name(flag), abbreviate(value));
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "=:._-".contains(c);

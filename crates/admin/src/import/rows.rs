@@ -206,7 +206,8 @@ impl Row for AllocationImport {
     const KEY: &'static [&'static str] = &["store"];
     const KEY_COLUMN: &'static str = "store";
 
-    /// A store with a blank group inherits the default, and so does one that is marked as inheriting.
+    /// A store with a blank group inherits the default, and so does one that is marked as
+    /// inheriting.
     fn read(cells: &mut Cells<'_>) -> Option<Self> {
         let (store, group) = (cells.parse_required("store"), cells.short_text("access_group"));
         let inherits =

@@ -21,7 +21,8 @@ pub(super) struct Round<'a> {
     rounds: u32,
 }
 
-/// The longest pause between two rounds, in milliseconds. Without a quorum every call retries, so the pause limits the load.
+/// The longest pause between two rounds, in milliseconds. Without a quorum every call retries, so
+/// the pause limits the load.
 const PAUSE_MS_MAX: u64 = 250;
 
 impl<'a> Round<'a> {
@@ -29,7 +30,8 @@ impl<'a> Round<'a> {
         Self { inner, tried: Vec::new(), failing_over: false, overloaded: 0, rounds: 0 }
     }
 
-    /// Returns the next node to try, or `None` if the time is up or every node has failed permanently.
+    /// Returns the next node to try, or `None` if the time is up or every node has failed
+    /// permanently.
     pub async fn next(&mut self, purpose: Purpose, left: Duration) -> Option<Place> {
         let until = Instant::now() + left;
         loop {
@@ -62,8 +64,8 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Notes that a node has refused the call. If the node is overloaded, waits before the next try, longer each time, since
-    /// trying again at once would make it worse.
+    /// Notes that a node has refused the call. If the node is overloaded, waits before the next
+    /// try, longer each time, since trying again at once would make it worse.
     pub async fn refused(&mut self, no: &ApiError, until: Instant) {
         if no.code == ApiError::OVERLOADED {
             self.overloaded = self.overloaded.saturating_add(1);
@@ -76,7 +78,8 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Returns the next node without pausing. Failed nodes are included, because only a call can detect their recovery.
+    /// Returns the next node without pausing. Failed nodes are included, because only a call can
+    /// detect their recovery.
     pub fn next_at_once(&mut self) -> Option<Place> {
         let Decision::Use(place) =
             self.inner.lock().failover.pick(self.inner.now_ms(), Purpose::Read, &self.tried)

@@ -415,7 +415,8 @@ async fn a_long_poll_outlives_the_usual_patience() {
     );
 }
 
-/// A call that failed at one node and waits for an answer from another isn't looking for a node any more.
+/// A call that failed at one node and waits for an answer from another isn't looking for a node any
+/// more.
 #[tokio::test]
 async fn a_long_poll_that_has_found_another_node_is_not_failing_over() {
     let mut fakes = Fakes::start(2).await;

@@ -49,8 +49,8 @@ pub enum Mood {
     CutOff,
     /// Decides checks from a policy that is ten seconds old for each unit of its ID.
     Stale,
-    /// Lacks the revision of every receipt: waits until shortly before a check's deadline, and then can't decide it. Answers
-    /// other requests.
+    /// Lacks the revision of every receipt: waits until shortly before a check's deadline, and then
+    /// can't decide it. Answers other requests.
     Behind,
     /// Holds questions about its status. Answers other requests.
     HidesStatus,

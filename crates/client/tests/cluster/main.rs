@@ -1,5 +1,6 @@
-//! The client against fake nodes. Their connections are real (TLS, preface, tarpc over loopback), but their behaviour
-//! is a few lines. They die, hang, refuse requests and lose answers, and the client must still report the truth.
+//! The client against fake nodes. Their connections are real (TLS, preface, tarpc over loopback),
+//! but their behaviour is a few lines. They die, hang, refuse requests and lose answers, and the
+//! client must still report the truth.
 
 #![expect(
     clippy::unwrap_used,

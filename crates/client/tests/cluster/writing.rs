@@ -1,5 +1,5 @@
-//! Writes are committed, rejected or of unknown outcome, and nothing else. A write keeps its id, however often it is
-//! sent.
+//! Writes are committed, rejected or of unknown outcome, and nothing else. A write keeps its id,
+//! however often it is sent.
 
 use std::time::Duration;
 
@@ -143,7 +143,8 @@ async fn while_no_leader_is_there_it_is_tried_until_there_is_one() {
 #[tokio::test]
 async fn what_nobody_took_is_an_error_and_certainly_not_made() {
     let fakes = Fakes::start(2).await;
-    // Each node is asked once, and time runs out in the pause after that. In the middle of a call, the outcome would be unknown.
+    // Each node is asked once, and time runs out in the pause after that. In the middle of a call,
+    // the outcome would be unknown.
     let failover = Settings { retry_ms_min: 10_000, retry_ms_max: 10_000, ..Settings::default() };
     let client = Client::connect(ClientConfig { failover, ..fakes.config() }).unwrap();
     fakes.nodes.iter().for_each(|node| node.set(Mood::Unavailable));

@@ -177,8 +177,9 @@ fn credentials<'a>(
     by_token.into_iter().chain(named).chain(registered)
 }
 
-/// Whether the registration of a certificate, even a revoked one, excludes a name in it. Certificates
-/// are public, so an owner's registration must not affect a name outside the owner's organisation.
+/// Whether the registration of a certificate, even a revoked one, excludes a name in it.
+/// Certificates are public, so an owner's registration must not affect a name outside the owner's
+/// organisation.
 fn overrides(registered: &Credential, named: &Credential) -> bool {
     !registered.meta.created_by.starts_with("user:") || registered.kind.org() == named.kind.org()
 }

@@ -14,7 +14,8 @@ use crate::Error;
 
 /// The deepest nesting of objects and arrays.
 const DEPTH_MAX: usize = 32;
-/// The longest string in a known field: a path of the maximum size, and as much again for its query.
+/// The longest string in a known field: a path of the maximum size, and as much again for its
+/// query.
 pub(super) const STRING_BYTES_MAX: usize = 8 * 1_024;
 /// The most items in a known array.
 const ITEMS_MAX: usize = 1_000;

@@ -65,7 +65,8 @@ impl Pdp {
     }
 }
 
-/// Explains a decision on a view. Calls `count` with the reason, unless the decision is hypothetical.
+/// Explains a decision on a view. Calls `count` with the reason, unless the decision is
+/// hypothetical.
 pub fn explain_at(
     viewer: &Viewer,
     request: &CheckRequest,

@@ -1,4 +1,5 @@
-//! The HTTP routes for gateways, applications and health probes, and the listeners that serve a router.
+//! The HTTP routes for gateways, applications and health probes, and the listeners that serve a
+//! router.
 //!
 //! | Route | Module |
 //! |---|---|

@@ -47,7 +47,8 @@ impl Default for UsageRecorder {
 }
 
 impl UsageRecorder {
-    /// Decides and counts a request, and queues it if it uses a grant for the first time this minute.
+    /// Decides and counts a request, and queues it if it uses a grant for the first time this
+    /// minute.
     #[inline]
     pub(crate) fn decide(&self, view: &PolicyView, request: &Request<'_>) -> Decision {
         let (decision, is_new) = decide_noting(&view.index, request, &self.filter);

@@ -1,13 +1,16 @@
-//! Measures the index beside a floor: a flat foldhash map of the same keys and a bit set, with the same matcher.
+//! Measures the index beside a floor: a flat foldhash map of the same keys and a bit set, with the
+//! same matcher.
 //!
 //! `cargo run --release -p bailiwick-policy --example index_probe -- [--json] [--samples N] [--places | --people] [STORES …]`
 //!
-//! Then users and applications: see `people`. `--places` and `--people` measure the one or the other.
+//! Then users and applications: see `people`. `--places` and `--people` measure the one or the
+//! other.
 //!
-//! Each store has one till, half of them inherit their group, and calls are drawn at random over some 340 endpoints,
-//! half of which a group permits. Index and floor take turns in one run, on the same requests. The text of a request
-//! is fresh in the cache, as it is when it has just been read from a connection. The cost of reading the clock is
-//! measured and taken off. Nothing is cached between calls.
+//! Each store has one till, half of them inherit their group, and calls are drawn at random over
+//! some 340 endpoints, half of which a group permits. Index and floor take turns in one run, on the
+//! same requests. The text of a request is fresh in the cache, as it is when it has just been read
+//! from a connection. The cost of reading the clock is measured and taken off. Nothing is cached
+//! between calls.
 
 #![expect(clippy::disallowed_types, reason = "this is no policy: it measures it")]
 
@@ -107,7 +110,8 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
     let (mut of_index, mut of_floor, mut permitted) = (Vec::new(), Vec::new(), 0usize);
     let mut key = String::new();
     for sample in 0..samples {
-        // The index answers for one store, the floor for another: neither warms the memory for the other.
+        // The index answers for one store, the floor for another: neither warms the memory for the
+        // other.
         for turn in 0..2 {
             let (method, path) = chance.choose(&calls).ok_or("no calls")?;
             set_key(&mut key, chance.below(stores));
@@ -280,7 +284,8 @@ fn batches(
     BATCH as f64 * 1e9 / percentiles(&mut took).0
 }
 
-/// What it takes to advance a private copy of a published index by one change and let the old one go.
+/// What it takes to advance a private copy of a published index by one change and let the old one
+/// go.
 fn publishes(
     figures: &mut Figures,
     state: &State,
@@ -327,7 +332,8 @@ fn publishes(
     new_defaults(figures, state, published)
 }
 
-/// A new default for all that inherit: the whole of what a log entry does, and its preview with the exact impact.
+/// A new default for all that inherit: the whole of what a log entry does, and its preview with the
+/// exact impact.
 fn new_defaults(figures: &mut Figures, state: &State, mut index: Index) -> Fallible<()> {
     let mut state = state.clone();
     let begin = Tick(1_750_000_000_000);

@@ -1,5 +1,6 @@
-//! What it costs a check that its permit is noted as a use: the same requests decided with and without, in turns. All of
-//! them have been noted before, as all but the first of a minute have. What it says of deciding plainly twice is noise.
+//! What it costs a check that its permit is noted as a use: the same requests decided with and
+//! without, in turns. All of them have been noted before, as all but the first of a minute have.
+//! What it says of deciding plainly twice is noise.
 
 use std::cell::Cell;
 use std::hint::black_box;
@@ -15,7 +16,8 @@ use crate::{Fallible, Figures, named, timed};
 pub const REQUESTS: usize = 16_384;
 const ROUNDS: usize = 99;
 
-/// Mean times of a round, the median of all rounds; and of the pairs, the median difference. Only permits count.
+/// Mean times of a round, the median of all rounds; and of the pairs, the median difference. Only
+/// permits count.
 pub fn measure<'a>(
     figures: &mut Figures,
     what: &str,

@@ -1,5 +1,5 @@
-//! Users and applications: 5,000 stores in a hundred zones, 20,000 tills, 3,000 users of whom every tenth has fifty
-//! assignments, 200 applications, 300 bundles, 600 scopes.
+//! Users and applications: 5,000 stores in a hundred zones, 20,000 tills, 3,000 users of whom every
+//! tenth has fifty assignments, 200 applications, 300 bundles, 600 scopes.
 
 use std::hint::black_box;
 use std::sync::Arc;

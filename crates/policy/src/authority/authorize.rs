@@ -1,6 +1,6 @@
-//! Decides who may run a command. This happens when the command is applied, on the state at that moment: the table in
-//! `requirements` says what a command needs, and `rights` says what the actor holds. An actor who may not see an object gets
-//! the same refusal as if the object didn't exist.
+//! Decides who may run a command. This happens when the command is applied, on the state at that
+//! moment: the table in `requirements` says what a command needs, and `rights` says what the actor
+//! holds. An actor who may not see an object gets the same refusal as if the object didn't exist.
 
 use std::sync::Arc;
 
@@ -20,7 +20,8 @@ use crate::model::sign_in::{SignInCommand, has_node_prefix};
 use crate::model::state::State;
 use crate::model::stored::Delta;
 
-/// The actor in words, if it may submit the mutation: `user:ID`, or the label of another credential.
+/// The actor in words, if it may submit the mutation: `user:ID`, or the label of another
+/// credential.
 pub(crate) fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc<str>, Rejection> {
     let Submission { actor, mutation, .. } = submission;
     let Operation { name, sender, .. } = mutation.operation();
@@ -92,7 +93,8 @@ fn label_of_node(state: &State, mutation: &Mutation) -> Arc<str> {
 }
 
 /// An expired operator credential that creates another operator. No client can authenticate with
-/// it, so only a node's recovery command gets here, which must work when all operators have expired.
+/// it, so only a node's recovery command gets here, which must work when all operators have
+/// expired.
 fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) -> Option<Viewer> {
     let Command::CreateCredential { kind: CredentialKind::Operator, .. } = mutation.command()?
     else {
@@ -150,7 +152,8 @@ pub(crate) fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bo
 fn in_own_org(state: &State, mutation: &Mutation, own: &OrgCode) -> Result<(), Rejection> {
     let operation = mutation.operation();
     let named = match mutation {
-        // All changes are checked, not only the first one: an entry about one org must not name another.
+        // All changes are checked, not only the first one: an entry about one org must not name
+        // another.
         Mutation::Revert { changes, .. } => {
             match changes.iter().find(|change| change.org() != Some(own)) {
                 None => return Ok(()),
@@ -207,7 +210,8 @@ impl Authorizer<'_> {
         }
     }
 
-    /// Returns the refusal for a command that only owners may run. Users who don't administer anything aren't told that.
+    /// Returns the refusal for a command that only owners may run. Users who don't administer
+    /// anything aren't told that.
     fn owner_only(&self) -> Rejection {
         if self.rights.is_admin() {
             Rejection::new(
@@ -259,8 +263,9 @@ impl Authorizer<'_> {
                 && sees(&self.rights, &place.id(&self.rights.org.org.org)))
     }
 
-    /// Checks that the actor may manage a user. An admin manages standard users whose places all lie within the admin's own
-    /// (UM-3). Holding the sub-module `or` at all of a standard user's places is enough too.
+    /// Checks that the actor may manage a user. An admin manages standard users whose places all
+    /// lie within the admin's own (UM-3). Holding the sub-module `or` at all of a standard user's
+    /// places is enough too.
     fn manages(&self, user: &UserId, or: Option<AdminModule>) -> Result<(), Rejection> {
         use crate::model::permission::Action::Edit;
         let may_any =
@@ -328,7 +333,8 @@ impl Authorizer<'_> {
         Ok(())
     }
 
-    /// Users may revoke their own credentials. Those who may edit applications may also revoke applications' credentials.
+    /// Users may revoke their own credentials. Those who may edit applications may also revoke
+    /// applications' credentials.
     fn revokes(&self, id: &CredentialId) -> Result<(), Rejection> {
         let Some(credential) = self.state.credentials.get(id) else {
             return Err(not_found::credential(id));
@@ -357,8 +363,9 @@ impl Authorizer<'_> {
     }
 }
 
-/// Checks the changes of a user's plan, whatever the command. Users can't grant what they don't hold (UM-4), nor move places
-/// or take access away where they have no right to. `after` is the state after the plan.
+/// Checks the changes of a user's plan, whatever the command. Users can't grant what they don't
+/// hold (UM-4), nor move places or take access away where they have no right to. `after` is the
+/// state after the plan.
 pub(crate) fn check_plan(
     state: &State,
     after: &State,
@@ -382,8 +389,9 @@ pub(crate) fn check_plan(
     super::delegation::check(&rights, after, changes)
 }
 
-/// Checks that actors don't take away their own last right to administer, by whatever change; suspending or removing oneself
-/// is included. Another person must do it. An owner who gives up ownership leaves another one who can sign in (UM-6).
+/// Checks that actors don't take away their own last right to administer, by whatever change;
+/// suspending or removing oneself is included. Another person must do it. An owner who gives up
+/// ownership leaves another one who can sign in (UM-6).
 pub(crate) fn check_self_lockout(
     state: &State,
     after: &State,

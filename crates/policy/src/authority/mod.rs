@@ -1,4 +1,5 @@
-//! Decides who may see an object, who may run a command, and which access an administrator may grant to others.
+//! Decides who may see an object, who may run a command, and which access an administrator may
+//! grant to others.
 
 mod attachments;
 pub(crate) mod authorize;

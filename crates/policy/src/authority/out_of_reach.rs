@@ -1,4 +1,5 @@
-//! Finds access controls without effect, because their places lie outside those where their user may act (UM-2).
+//! Finds access controls without effect, because their places lie outside those where their user
+//! may act (UM-2).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,13 +14,14 @@ use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
 
-/// Maximum number of users and user groups that are looked at. The warnings of a larger change are examples anyway.
+/// Maximum number of users and user groups that are looked at. The warnings of a larger change are
+/// examples anyway.
 const CHANGES_MAX: usize = 100;
 /// Maximum number of places that a warning names.
 const PLACES_NAMED: usize = 3;
 
-/// Returns warnings about controls without effect that the changes assign. If there are many, only the first ones. They name no
-/// user whom the actor doesn't see.
+/// Returns warnings about controls without effect that the changes assign. If there are many, only
+/// the first ones. They name no user whom the actor doesn't see.
 pub(crate) fn warnings(state: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let is_seen = |user: &&&User| {
         let id = ObjectId::User(user.org.clone(), user.id.clone());

@@ -1,9 +1,9 @@
-//! The table of what each command needs of its actor. Operators and owners may run every command that isn't reserved for
-//! somebody else.
+//! The table of what each command needs of its actor. Operators and owners may run every command
+//! that isn't reserved for somebody else.
 //!
-//! For objects with a location, the right is needed at their places: to allocate a group to a store, an actor must hold
-//! *Access groups* Edit at that store. For objects without one, such as access groups, controls and the catalogue, it is
-//! needed for the whole org.
+//! For objects with a location, the right is needed at their places: to allocate a group to a
+//! store, an actor must hold *Access groups* Edit at that store. For objects without one, such as
+//! access groups, controls and the catalogue, it is needed for the whole org.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,8 @@ pub(crate) enum Requirements<'a> {
     WhenPlanned,
     /// All of these, held by a permission set.
     Holds(Vec<Requirement>),
-    /// The actor must manage these users (UM-3). For standard users, holding the sub-module at all their places is enough.
+    /// The actor must manage these users (UM-3). For standard users, holding the sub-module at all
+    /// their places is enough.
     Manages(Vec<&'a UserId>, Option<AdminModule>),
     /// The actor must be an admin whose own places cover these.
     AdminAt(Vec<Place>),
@@ -73,7 +74,8 @@ fn at_stores<'a, 's>(
     each(stores.into_iter().map(|store| requirement(sub, action, Place::Store(store.clone()))))
 }
 
-/// Combines requirements. A command that names no objects is left to owners, so that others learn nothing from it.
+/// Combines requirements. A command that names no objects is left to owners, so that others learn
+/// nothing from it.
 fn each<'a>(all: impl Iterator<Item = Requirement>) -> Requirements<'a> {
     let all: Vec<Requirement> = all.collect();
     if all.is_empty() { Requirements::Owner } else { Requirements::Holds(all) }
@@ -225,8 +227,8 @@ fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
     }
 }
 
-/// Returns what a row about a place needs: Edit at an existing place, and Create anywhere for a new one. `of_changes` also
-/// checks the places that the object leaves or enters.
+/// Returns what a row about a place needs: Edit at an existing place, and Create anywhere for a new
+/// one. `of_changes` also checks the places that the object leaves or enters.
 fn put(org: &OrgState, sub: AdminModule, place: Place) -> Requirement {
     if place.is_known(org) {
         requirement(sub, Action::Edit, place)
@@ -235,9 +237,9 @@ fn put(org: &OrgState, sub: AdminModule, place: Place) -> Requirement {
     }
 }
 
-/// Returns what changes need, whatever command made them. Creating or moving a place needs the right at each place that it
-/// leaves or enters. Changing the controls of a user group needs the right over user groups wherever a control begins or
-/// ceases to hold.
+/// Returns what changes need, whatever command made them. Creating or moving a place needs the
+/// right at each place that it leaves or enters. Changing the controls of a user group needs the
+/// right over user groups wherever a control begins or ceases to hold.
 pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Delta]) -> Vec<Requirement> {
     let mut all = BTreeSet::new();
     for change in changes {
@@ -274,7 +276,8 @@ pub(crate) fn of_changes(after: &State, org: &OrgState, changes: &[Delta]) -> Ve
     all.into_iter().collect()
 }
 
-/// Returns where a store, a zone or a concept lies in each tree, and the sub-module that governs it.
+/// Returns where a store, a zone or a concept lies in each tree, and the sub-module that governs
+/// it.
 fn site(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
     match object {
         Stored::Store(store) => Some((
@@ -291,8 +294,9 @@ fn site(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
     }
 }
 
-/// Returns the places where controls of one user group hold and those of another don't, or not for as long. Controls and
-/// places that no longer exist are left out: their removal is checked by itself.
+/// Returns the places where controls of one user group hold and those of another don't, or not for
+/// as long. Controls and places that no longer exist are left out: their removal is checked by
+/// itself.
 fn reached_only_by<'a>(
     state: &'a State,
     org: &'a OrgState,
@@ -318,7 +322,8 @@ fn reached_only_by<'a>(
     reached.filter(only).map(|(_, place)| place)
 }
 
-/// The actor must manage the users who become members and, if the list is replaced, the present ones.
+/// The actor must manage the users who become members and, if the list is replaced, the present
+/// ones.
 fn assigns_members<'a>(
     org: &'a OrgState,
     group: &str,
@@ -491,7 +496,8 @@ fn reverts(change: &Delta) -> Requirements<'_> {
         {
             reassigns(before, after)
         }
-        // As with the commands for these: the places of the controls are judged by what the change leaves.
+        // As with the commands for these: the places of the controls are judged by what the change
+        // leaves.
         (Some(Stored::UserGroup(before)), Some(Stored::UserGroup(after)))
             if (&before.name, &before.description) == (&after.name, &after.description) =>
         {
@@ -547,7 +553,8 @@ fn same_store(before: &crate::model::object::Store, after: &crate::model::object
     plain(before) == plain(after)
 }
 
-/// Returns whether two versions of a user differ only by assignments. An admin may change nothing else (UM-3).
+/// Returns whether two versions of a user differ only by assignments. An admin may change nothing
+/// else (UM-3).
 fn only_assignments(before: &User, after: &User) -> bool {
     let plain = |user: &User| {
         let mut more = user.more().clone();

@@ -1,6 +1,7 @@
-//! What a user may do in administration. It depends on their type, and on the actions on the module *Administration* that
-//! their permission sets grant at places. Used when a command is applied, and to decide which objects a user sees.
-//! Permission sets are read in the same way as for access decisions.
+//! What a user may do in administration. It depends on their type, and on the actions on the module
+//! *Administration* that their permission sets grant at places. Used when a command is applied, and
+//! to decide which objects a user sees. Permission sets are read in the same way as for access
+//! decisions.
 
 use crate::model::bundles::{grants_of_set, set_grants};
 use crate::model::ids::{ModuleId, ScopeId};
@@ -67,7 +68,8 @@ impl AdminModule {
         }
     }
 
-    /// Returns whether only admins and owners can hold the sub-module, because it manages people or shows data about them.
+    /// Returns whether only admins and owners can hold the sub-module, because it manages people or
+    /// shows data about them.
     pub fn is_reserved(self) -> bool {
         match self {
             Self::Users | Self::PermissionSets | Self::Roles | Self::Audit => true,
@@ -133,8 +135,8 @@ impl<'a> AdminRights<'a> {
         self.user.user_type == UserType::Owner
     }
 
-    /// Returns whether the user is an admin, who manages standard users and sees what lies within the admin's own places
-    /// (UM-3).
+    /// Returns whether the user is an admin, who manages standard users and sees what lies within
+    /// the admin's own places (UM-3).
     pub fn is_admin(&self) -> bool {
         self.user.user_type == UserType::Admin
     }
@@ -170,8 +172,8 @@ impl<'a> AdminRights<'a> {
                 .is_some_and(|permission| self.holds_permission(&permission, place))
     }
 
-    /// Returns where the user sees objects of a sub-module, apart from the limits of their own places: where they hold View
-    /// on it, and for an admin everywhere (UM-3).
+    /// Returns where the user sees objects of a sub-module, apart from the limits of their own
+    /// places: where they hold View on it, and for an admin everywhere (UM-3).
     pub fn views(&self, sub: AdminModule) -> Reach {
         let held = permission(sub, Action::View).filter(|_| self.may_have(sub));
         let places =
@@ -199,7 +201,8 @@ impl<'a> AdminRights<'a> {
         }
     }
 
-    /// Whether a scope is held at a place: by a group, within the control's places and the user's own.
+    /// Whether a scope is held at a place: by a group, within the control's places and the user's
+    /// own.
     pub fn holds_scope(&self, held: &[HeldScope], scope: &ScopeId, place: &Place) -> bool {
         let reaches =
             |way: &HeldScope| way.places.is_empty() || cover(&way.places, self.org, place);
@@ -220,8 +223,8 @@ impl<'a> AdminRights<'a> {
         }
     }
 
-    /// Returns whether this user manages another one. An admin manages standard users whose places all lie within the
-    /// admin's own (UM-3).
+    /// Returns whether this user manages another one. An admin manages standard users whose places
+    /// all lie within the admin's own (UM-3).
     pub fn manages(&self, other: &User) -> bool {
         let within = || {
             !other.more().places.is_empty()

@@ -1,4 +1,5 @@
-//! Decides what a viewer sees. Every query, count, completion and watch takes a `Viewer` and is filtered by `visible`.
+//! Decides what a viewer sees. Every query, count, completion and watch takes a `Viewer` and is
+//! filtered by `visible`.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -32,8 +33,8 @@ pub struct Viewer {
 }
 
 impl Viewer {
-    /// Returns the viewer for a credential's secret. `None` if the credential is unknown, revoked or out of its time limits,
-    /// or if its holder doesn't exist or is suspended.
+    /// Returns the viewer for a credential's secret. `None` if the credential is unknown, revoked
+    /// or out of its time limits, or if its holder doesn't exist or is suspended.
     pub fn of_secret(state: &State, secret: &Secret) -> Option<Self> {
         Self::of_credential(state, &state.credential_with(secret)?.id)
     }
@@ -70,9 +71,10 @@ impl Viewer {
         }
     }
 
-    /// Returns whether the viewer may ask for decisions about a subject of an org, and for their explanations. An
-    /// enforcement point may ask about any subject of its org, an application about itself, and a user about themselves and
-    /// the users they see (UM-2). If the question names a place, a user must know it too.
+    /// Returns whether the viewer may ask for decisions about a subject of an org, and for their
+    /// explanations. An enforcement point may ask about any subject of its org, an application
+    /// about itself, and a user about themselves and the users they see (UM-2). If the question
+    /// names a place, a user must know it too.
     pub fn may_check(
         &self,
         state: &State,
@@ -97,14 +99,15 @@ impl Viewer {
         }
     }
 
-    /// Returns whether an answer may depend on whether a place exists and is open. For a user, it may if they act there or see
-    /// it (UM-2).
+    /// Returns whether an answer may depend on whether a place exists and is open. For a user, it
+    /// may if they act there or see it (UM-2).
     pub fn knows_place(&self, state: &State, place: &str) -> bool {
         self.admin_rights(state).is_none_or(|rights| knows(&rights, place))
     }
 
-    /// Returns the viewer by whom an older state is judged, since a viewer's present rights say what they may see of the past too.
-    /// An owner sees what its own owners saw. `None` for those who had other rights then.
+    /// Returns the viewer by whom an older state is judged, since a viewer's present rights say
+    /// what they may see of the past too. An owner sees what its own owners saw. `None` for those
+    /// who had other rights then.
     pub fn at(&self, now: &State, then: &State) -> Option<Self> {
         let Principal::User { org, .. } = &self.principal else { return Some(self.clone()) };
         let rights = self.admin_rights(now)?;
@@ -125,7 +128,8 @@ impl Viewer {
         })
     }
 
-    /// Returns the administrative rights of the credential's user; `None` if it has no user, or the user isn't active.
+    /// Returns the administrative rights of the credential's user; `None` if it has no user, or the
+    /// user isn't active.
     pub fn admin_rights<'a>(&self, state: &'a State) -> Option<AdminRights<'a>> {
         match &self.principal {
             Principal::User { org, user } => {
@@ -146,8 +150,8 @@ impl Viewer {
             || self.admin_rights(state).is_some_and(|rights| rights.administers())
     }
 
-    /// Returns whether the viewer sees everything in an org. Only such viewers get answers about the org as a whole: its
-    /// lint, diff, export and feed of denied calls.
+    /// Returns whether the viewer sees everything in an org. Only such viewers get answers about
+    /// the org as a whole: its lint, diff, export and feed of denied calls.
     pub fn sees_all(&self, state: &State, org: &str) -> bool {
         match &self.principal {
             Principal::Operator => true,
@@ -163,8 +167,8 @@ impl Viewer {
         }
     }
 
-    /// Returns whether the viewer sees an org at all. To credentials of other orgs it is unknown, whatever its state. An
-    /// enforcement point can list nothing.
+    /// Returns whether the viewer sees an org at all. To credentials of other orgs it is unknown,
+    /// whatever its state. An enforcement point can list nothing.
     pub fn sees_org(&self, org: &str) -> bool {
         match &self.principal {
             Principal::Operator => true,
@@ -218,7 +222,8 @@ fn checks(rights: &AdminRights<'_>, subject: Subject<'_>) -> bool {
     }
 }
 
-/// Returns whether a user acts at a place or sees it. Whoever acts in the whole org may also learn that a place doesn't exist.
+/// Returns whether a user acts at a place or sees it. Whoever acts in the whole org may also learn
+/// that a place doesn't exist.
 fn knows(rights: &AdminRights<'_>, place: &str) -> bool {
     let is_known = |place: Place| {
         place == Place::Org
@@ -243,8 +248,8 @@ fn is_active(state: &State, principal: &Principal) -> bool {
     }
 }
 
-/// Whether a viewer sees an object. An owner sees all of their org; others themselves, and what their type and their sets
-/// give (UM-2, UM-3).
+/// Whether a viewer sees an object. An owner sees all of their org; others themselves, and what
+/// their type and their sets give (UM-2, UM-3).
 pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
     match &viewer.principal {
         Principal::Operator => match id {
@@ -262,9 +267,9 @@ pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
     }
 }
 
-/// Returns whether a user sees an object. An object at a place needs View on its sub-module there; a bundle, which has no
-/// place, needs View on its sub-module at any place. An admin sees the places within their own, standard users whose places
-/// all lie there, and all bundles.
+/// Returns whether a user sees an object. An object at a place needs View on its sub-module there;
+/// a bundle, which has no place, needs View on its sub-module at any place. An admin sees the
+/// places within their own, standard users whose places all lie there, and all bundles.
 pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
     let own = &rights.org.org.org;
     if id.org().is_some_and(|org| org != own) {
@@ -316,8 +321,8 @@ pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
         ObjectId::Cluster | ObjectId::Platform | ObjectId::Clock | ObjectId::Settings(_) => {
             rights.is_admin()
         }
-        // A proposal is visible to its maker, and to those who could run the proposed command: they may know the objects
-        // that it is about.
+        // A proposal is visible to its maker, and to those who could run the proposed command: they
+        // may know the objects that it is about.
         ObjectId::Proposal(_, id) => rights.org.proposals.get(id).is_some_and(|proposal| {
             proposal.user.as_ref() == Some(&rights.user.id)
                 || crate::authority::authorize::may(rights, &Mutation::from(&**proposal))
@@ -352,8 +357,9 @@ fn sees_user(rights: &AdminRights<'_>, id: &UserId) -> bool {
     user.id == rights.user.id || rights.manages(user) || viewed()
 }
 
-/// Returns a copy of the state that has only what a viewer sees, with counts to match. `None` if the viewer sees everything.
-/// The copy takes time for each object, so it is meant for checking whole files, not for pages of a list.
+/// Returns a copy of the state that has only what a viewer sees, with counts to match. `None` if
+/// the viewer sees everything. The copy takes time for each object, so it is meant for checking
+/// whole files, not for pages of a list.
 pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
     let sight = Sight::new(state, viewer);
     let Cow::Owned(shown) = &sight.state else { return None };
@@ -378,9 +384,9 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
     Some(seen)
 }
 
-/// The part of a state that a viewer sees, for lists. Kinds of objects that the viewer sees either completely or not at all
-/// are shared or left out as a whole. Stores and users are filtered row by row. So the cost of a page depends only on what
-/// it shows.
+/// The part of a state that a viewer sees, for lists. Kinds of objects that the viewer sees either
+/// completely or not at all are shared or left out as a whole. Stores and users are filtered row by
+/// row. So the cost of a page depends only on what it shows.
 pub(crate) struct Sight<'a> {
     /// The state without the objects that are left out as a whole.
     pub state: Cow<'a, State>,
@@ -417,8 +423,8 @@ impl<'a> Sight<'a> {
         matches!(self.state, Cow::Borrowed(_))
     }
 
-    /// Returns the place that closes a store. If that is hidden, the store counts as closed by itself: the reason stays hidden, and
-    /// nobody takes the store for open.
+    /// Returns the place that closes a store. If that is hidden, the store counts as closed by
+    /// itself: the reason stays hidden, and nobody takes the store for open.
     pub fn closed_by(&self, org: &OrgState, store: &Store) -> Option<Place> {
         let place = self.rights.as_ref().map_or(org, |rights| rights.org).closed_by(store)?;
         Some(if place.is_known(org) { place } else { Place::Store(store.code.clone()) })
@@ -445,8 +451,8 @@ impl<'a> Sight<'a> {
         }
     }
 
-    /// Returns whether the viewer sees a store and its tills. Uses the org's complete zones, since a viewer may see a store
-    /// but not its zone.
+    /// Returns whether the viewer sees a store and its tills. Uses the org's complete zones, since
+    /// a viewer may see a store but not its zone.
     pub fn sees_store(&self, code: &StoreCode) -> bool {
         let covers = |org: &OrgState| {
             self.stores.iter().all(|reach| reach.covers(org, &Place::Store(code.clone())))
@@ -470,14 +476,15 @@ impl<'a> Sight<'a> {
             .filter_map(|reach| if let Reach::At(places) = reach { Some(places) } else { None })
     }
 
-    /// Returns sets that contain all visible stores, and maybe others; `None` if all stores are visible.
+    /// Returns sets that contain all visible stores, and maybe others; `None` if all stores are
+    /// visible.
     pub fn store_sets(&self) -> Option<Vec<OrdSet<StoreCode>>> {
         let (rights, places) = self.rights.as_ref().zip(self.limits().next())?;
         Some(places.iter().flat_map(|place| stores_in(rights.org, place)).collect())
     }
 
-    /// Returns the number of visible stores, if it is known without counting them one by one. It isn't if there are both
-    /// zones and concepts, since these may have stores in common.
+    /// Returns the number of visible stores, if it is known without counting them one by one. It
+    /// isn't if there are both zones and concepts, since these may have stores in common.
     pub fn store_total(&self) -> Option<u64> {
         let has = |such: fn(&Place) -> bool| self.limits().flatten().any(such);
         let is_plain = self.limits().count() == 1
@@ -491,8 +498,8 @@ impl<'a> Sight<'a> {
 
 /// Returns the state for a user who doesn't see everything. Stores and users aren't filtered yet.
 fn shared(rights: &AdminRights<'_>) -> State {
-    /// Removes all objects of a kind that a viewer sees either completely or not at all, if the viewer doesn't see the first
-    /// one.
+    /// Removes all objects of a kind that a viewer sees either completely or not at all, if the
+    /// viewer doesn't see the first one.
     fn keep_if_visible<K: Ord + Clone, V: Clone>(
         rights: &AdminRights<'_>,
         all: &mut OrdMap<K, V>,
@@ -568,9 +575,10 @@ fn platform(rights: &AdminRights<'_>) -> Platform {
     seen
 }
 
-/// Returns what a viewer sees of an entry of the audit log; `None` if that is nothing. Owners see all entries of their org,
-/// including those by platform operators. Users with Audit View at a place see the changes of objects there, and nothing that
-/// tells of the entry's other changes. Other users see none.
+/// Returns what a viewer sees of an entry of the audit log; `None` if that is nothing. Owners see
+/// all entries of their org, including those by platform operators. Users with Audit View at a
+/// place see the changes of objects there, and nothing that tells of the entry's other changes.
+/// Other users see none.
 pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<AuditRow> {
     let org = match &viewer.principal {
         Principal::Operator => return Some(row),
@@ -582,7 +590,8 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
         | Principal::Invitation { .. } => return None,
     };
     row.changes = row.changes.into_iter().filter_map(without_issuer_hosts).collect();
-    // A change of the platform's catalogue affects every org. Of such an entry, an org sees what concerns it.
+    // A change of the platform's catalogue affects every org. Of such an entry, an org sees what
+    // concerns it.
     let concerns =
         |change: &Delta| change.org() == Some(org) || change.id() == Some(ObjectId::Platform);
     let of_org = row.org.as_ref() == Some(org)
@@ -613,8 +622,8 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
     (!seen.is_empty()).then_some(AuditRow { reason, changes: seen, ..row })
 }
 
-/// Returns a change as users see it. The hosts of identity providers in the platform's catalogue are left out, since they tell
-/// whose tokens other orgs trust. `None` if nothing else was changed.
+/// Returns a change as users see it. The hosts of identity providers in the platform's catalogue
+/// are left out, since they tell whose tokens other orgs trust. `None` if nothing else was changed.
 pub fn without_issuer_hosts(mut change: Delta) -> Option<Delta> {
     for side in [&mut change.before, &mut change.after] {
         if let Some(Stored::Platform(platform)) = side {
@@ -631,8 +640,8 @@ pub fn without_issuer_hosts(mut change: Delta) -> Option<Delta> {
     is_told.then_some(change)
 }
 
-/// Returns whether the user holds Audit View where the object lies, both before and after the change. An object that was
-/// moved would otherwise reveal something about its other place.
+/// Returns whether the user holds Audit View where the object lies, both before and after the
+/// change. An object that was moved would otherwise reveal something about its other place.
 fn audits(rights: &AdminRights<'_>, change: &Delta) -> bool {
     let holds = |place: &Place| rights.holds(AdminModule::Audit, Action::View, place);
     // An attachment is where its store or user is now. Other targets belong to the organisation.

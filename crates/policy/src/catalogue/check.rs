@@ -1,4 +1,5 @@
-//! Checks a new version of the platform's catalogue for contradictions, before it comes into force (UM-10).
+//! Checks a new version of the platform's catalogue for contradictions, before it comes into force
+//! (UM-10).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -121,7 +122,8 @@ fn entities_differ(platform: &Platform, faults: &mut Vec<String>) {
     }
 }
 
-/// Checks that names are unique among objects of a kind, under folding, and that every text can be displayed.
+/// Checks that names are unique among objects of a kind, under folding, and that every text can be
+/// displayed.
 fn names_differ(platform: &Platform, faults: &mut Vec<String>) {
     let mut unique = |what: &str, names: Vec<Arc<str>>| {
         let mut seen = BTreeSet::new();
@@ -206,7 +208,8 @@ fn bundles_resolve(platform: &Platform, faults: &mut Vec<String>) {
     }
 }
 
-/// Roles hold privileges that are there, of people or of applications but not of both (APP-5, APP-20).
+/// Roles hold privileges that are there, of people or of applications but not of both (APP-5,
+/// APP-20).
 fn roles_resolve(platform: &Platform, faults: &mut Vec<String>) {
     for role in &platform.roles {
         for right in &role.rights {
@@ -236,8 +239,8 @@ fn roles_resolve(platform: &Platform, faults: &mut Vec<String>) {
     faults.extend(inert.map(|id| format!("inert roles: `{id}` is not an internal role")));
 }
 
-/// Checks that endpoints can be matched and have existing privileges, and that an endpoint privilege belongs to one
-/// endpoint.
+/// Checks that endpoints can be matched and have existing privileges, and that an endpoint
+/// privilege belongs to one endpoint.
 fn endpoints_resolve(platform: &Platform, faults: &mut Vec<String>) {
     let mut taken = BTreeSet::new();
     for endpoint in &platform.endpoints {

@@ -1,8 +1,9 @@
-//! Predefined access controls (AC-3): a Viewer and a Manager for every domain, an Editor or an Administrator for a few, and
-//! some for customers.
+//! Predefined access controls (AC-3): a Viewer and a Manager for every domain, an Editor or an
+//! Administrator for a few, and some for customers.
 //!
-//! A Viewer holds the read scopes of its domain; a Manager holds the manage scopes, which include the read scopes. Controls
-//! for customers cover the customer's own instances, except those of Administrators, which cover all.
+//! A Viewer holds the read scopes of its domain; a Manager holds the manage scopes, which include
+//! the read scopes. Controls for customers cover the customer's own instances, except those of
+//! Administrators, which cover all.
 
 use super::scopes::{DOMAINS, name};
 use super::{read, read_all};

@@ -1,8 +1,8 @@
 //! The endpoints of administration that the platform gives every org (APP-2 to APP-6).
 //!
-//! The Advanced Application privilege lets applications call all of them, except those of registrations, roles, profiles and
-//! access rights. Eight endpoints also have a privilege of their own. People call them by the privileges of their internal
-//! roles; administrators may call all.
+//! The Advanced Application privilege lets applications call all of them, except those of
+//! registrations, roles, profiles and access rights. Eight endpoints also have a privilege of their
+//! own. People call them by the privileges of their internal roles; administrators may call all.
 
 use super::privileges::{ADVANCED, ENDPOINT, EXTENSIONS};
 use super::{read, read_all};
@@ -31,7 +31,8 @@ const PUBLISHING: &[&str] = &[ADVANCED, "publishing"];
 const REGISTRATIONS: &[&str] = &[EXTENSIONS];
 const PEOPLE: &[&str] = &[];
 
-/// Method, path below `/ccadmin/v1/`, and the privileges that permit a call besides the administrator's.
+/// Method, path below `/ccadmin/v1/`, and the privileges that permit a call besides the
+/// administrator's.
 pub(super) const ENDPOINTS: &[(&str, &str, &[&str])] = &[
     ("GET", "products", CATALOG_READ),
     ("POST", "products", CATALOG),

@@ -1,8 +1,9 @@
-//! The platform's catalogue with which a cluster begins (UM-10). It is written as tables in this folder.
+//! The platform's catalogue with which a cluster begins (UM-10). It is written as tables in this
+//! folder.
 //!
-//! We chose the contents of the built-in groups, predefined controls and scopes ourselves, since those of the original
-//! products are not published. No decision is made here. A row whose ids can't be parsed would be left out; a test counts
-//! the rows.
+//! We chose the contents of the built-in groups, predefined controls and scopes ourselves, since
+//! those of the original products are not published. No decision is made here. A row whose ids
+//! can't be parsed would be left out; a test counts the rows.
 
 pub mod check;
 mod controls;
@@ -25,8 +26,8 @@ pub const VERSION: u32 = 1;
 /// The creator shown for built-in objects (AG-13).
 pub const VENDOR: &str = "Bailiwick";
 
-/// Returns the catalogue with which a cluster begins. The first log entry depends on it, so a released version is never
-/// edited, only replaced by a later one.
+/// Returns the catalogue with which a cluster begins. The first log entry depends on it, so a
+/// released version is never edited, only replaced by a later one.
 pub fn authored() -> Platform {
     Platform {
         version: VERSION,

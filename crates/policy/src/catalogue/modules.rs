@@ -4,7 +4,8 @@ use super::read;
 use crate::model::permission::Actions;
 use crate::model::platform::Module;
 
-/// Sub-modules by module, with the letters of the actions on offer; a row without a name is the module itself.
+/// Sub-modules by module, with the letters of the actions on offer; a row without a name is the
+/// module itself.
 const MODULES: &[(&str, &[(&str, &str)])] = &[
     ("Administration", ADMINISTRATION),
     (

@@ -1,5 +1,5 @@
-//! Privileges and predefined roles (APP-1, APP-5, APP-6, APP-20). A predefined role but the default one holds the one
-//! privilege of its name.
+//! Privileges and predefined roles (APP-1, APP-5, APP-6, APP-20). A predefined role but the default
+//! one holds the one privilege of its name.
 
 use super::{read, read_all};
 use crate::model::ids::RoleId;
@@ -7,7 +7,8 @@ use crate::model::platform::{PlatformRole, Privilege, PrivilegeKind};
 
 /// The role of an application that is registered without roles (APP-1).
 pub(super) const DEFAULT_ROLE: &str = "ora.advancedApplicationPlusExtensionsRole";
-/// Permits calls to all endpoints except those of registrations, roles, profiles and access rights (APP-2).
+/// Permits calls to all endpoints except those of registrations, roles, profiles and access rights
+/// (APP-2).
 pub(super) const ADVANCED: &str = "ora.advancedApplicationPrivilege";
 /// Permits calls to the endpoints of extensions' registrations (APP-3).
 pub(super) const EXTENSIONS: &str = "ora.extensionsPrivilege";
@@ -76,8 +77,8 @@ pub(super) const INTERNAL: [(&str, &str, &str); 14] = [
     ("settings", "Settings", "Sites, shopper types and item types"),
 ];
 
-/// The privileges of people whose roles an application gets when it is registered without roles, and that grant it nothing
-/// (APP-13).
+/// The privileges of people whose roles an application gets when it is registered without roles,
+/// and that grant it nothing (APP-13).
 pub(super) const INERT: [&str; 6] =
     ["administrator", "catalog", "csAgent", "dashboard", "marketing", "settings"];
 

@@ -1,5 +1,5 @@
-//! Domains, their entities, and the scopes of each (AC-3, AC-11, AC-12). Most predefined controls are derived from this
-//! table too.
+//! Domains, their entities, and the scopes of each (AC-3, AC-11, AC-12). Most predefined controls
+//! are derived from this table too.
 
 use super::{read, read_all};
 use crate::model::people::Audience;
@@ -13,8 +13,8 @@ const STAFF: &[ScopeLevel] = &[Read, Manage];
 /// Levels of entities that customers use too, for their own instances.
 const SHARED: &[ScopeLevel] = &[ReadOwn, ManageOwn, Read, Manage];
 
-/// A domain: the name of its navigation node, its audience, the prefix of its predefined controls, and its entities with
-/// their levels.
+/// A domain: the name of its navigation node, its audience, the prefix of its predefined controls,
+/// and its entities with their levels.
 pub(super) struct Row {
     pub(super) id: &'static str,
     pub(super) node: &'static str,

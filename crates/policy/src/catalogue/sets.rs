@@ -1,5 +1,5 @@
-//! The standard permission sets (UM-10). They may grant actions that custom sets may not: MemberCare Create lets its holder
-//! view cards.
+//! The standard permission sets (UM-10). They may grant actions that custom sets may not:
+//! MemberCare Create lets its holder view cards.
 
 use super::read;
 use crate::model::permission::ModuleGrant;

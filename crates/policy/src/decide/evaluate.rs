@@ -1,7 +1,9 @@
-//! The reference evaluator: it follows the rules of a decision one by one, as they are written down.
+//! The reference evaluator: it follows the rules of a decision one by one, as they are written
+//! down.
 //!
-//! It is simple on purpose, and slow. Tests compare the index that checks use with it on random states. It returns a trace
-//! of what it looked at, which explanations, usage counts and "who can" lists are made from.
+//! It is simple on purpose, and slow. Tests compare the index that checks use with it on random
+//! states. It returns a trace of what it looked at, which explanations, usage counts and "who can"
+//! lists are made from.
 
 use std::sync::Arc;
 
@@ -21,7 +23,8 @@ pub use endpoint::{MatchedEndpoint, OwnReach, Templates, endpoints, matched};
 pub use outcomes::{Attempt, Basis, Outcomes, nearness};
 use people::Principal;
 
-/// What an evaluation looked at, in the order of the rules. Fields of steps after the last one taken are `None`.
+/// What an evaluation looked at, in the order of the rules. Fields of steps after the last one
+/// taken are `None`.
 #[derive(Clone, Debug, Default)]
 pub struct Trace<'a> {
     /// The org, suspended or not.
@@ -38,7 +41,8 @@ pub struct Trace<'a> {
     pub till: Option<&'a Arc<Till>>,
     /// The group in force, if the subject is a store or a till.
     pub group: Option<(&'a Arc<Group>, Via)>,
-    /// For a user or an application: the place that the request names, or the reason why nothing is permitted there.
+    /// For a user or an application: the place that the request names, or the reason why nothing is
+    /// permitted there.
     pub place: Option<Result<Place, Reason>>,
     /// Every grant that was tried. `None` if a store or a till calls an endpoint.
     pub outcomes: Option<Outcomes<'a>>,
@@ -135,8 +139,8 @@ impl<'a> Trace<'a> {
         }
     }
 
-    /// Step 6: the store and the till must exist and be active; the store is checked first. A store as subject is treated
-    /// like one of its tills.
+    /// Step 6: the store and the till must exist and be active; the store is checked first. A store
+    /// as subject is treated like one of its tills.
     fn enter(&mut self, org: &'a OrgState, subject: Subject<'_>) -> Result<&'a Store, Reason> {
         let (store, till) = codes(subject).ok_or(Reason::TillUnknown)?;
         let store = org.stores.get(store).ok_or(Reason::StoreUnknown)?;
@@ -158,7 +162,8 @@ impl<'a> Trace<'a> {
         Ok(store)
     }
 
-    /// Step 7 for a till: checks the store's group, or the org's default group (AG-16, AG-19, AG-24).
+    /// Step 7 for a till: checks the store's group, or the org's default group (AG-16, AG-19,
+    /// AG-24).
     fn check_store(
         &mut self,
         org: &'a OrgState,
@@ -171,8 +176,8 @@ impl<'a> Trace<'a> {
     }
 }
 
-/// Returns the codes of the store and the till that a subject names. `None` for a till's id without a slash, and for users
-/// and applications.
+/// Returns the codes of the store and the till that a subject names. `None` for a till's id without
+/// a slash, and for users and applications.
 pub fn codes(subject: Subject<'_>) -> Option<(&str, Option<&str>)> {
     match subject {
         Subject::Store(store) => Some((store, None)),
@@ -181,8 +186,8 @@ pub fn codes(subject: Subject<'_>) -> Option<(&str, Option<&str>)> {
     }
 }
 
-/// Returns a group's decision about an endpoint. A group that only observes permits what it would deny, and the decision
-/// says so (AG-33).
+/// Returns a group's decision about an endpoint. A group that only observes permits what it would
+/// deny, and the decision says so (AG-33).
 pub fn check_group(
     org: &OrgState,
     group: &Group,
@@ -226,8 +231,8 @@ impl Cell {
     }
 }
 
-/// Step 7 for a cell: the call is permitted if the cell grants any of the needed levels and covers the endpoint. Otherwise
-/// the reason names what is missing (AG-1 to AG-6).
+/// Step 7 for a cell: the call is permitted if the cell grants any of the needed levels and covers
+/// the endpoint. Otherwise the reason names what is missing (AG-1 to AG-6).
 pub fn check_cell(cell: Cell, via: Via) -> Reason {
     let Cell { held, needed, admitted } = cell;
     if held.intersects(needed) {
@@ -237,7 +242,8 @@ pub fn check_cell(cell: Cell, via: Via) -> Reason {
     } else if needed == Levels::R {
         Reason::NeedsRead
     } else {
-        // If Read or Write were enough, any cell with a level would have permitted the call. So Write alone is needed.
+        // If Read or Write were enough, any cell with a level would have permitted the call. So
+        // Write alone is needed.
         Reason::NeedsWrite
     }
 }

@@ -1,25 +1,28 @@
-//! Decides access requests: may this subject do this, here? These steps are taken in order, and the first one that gives an
-//! answer ends the decision:
+//! Decides access requests: may this subject do this, here? These steps are taken in order, and the
+//! first one that gives an answer ends the decision:
 //!
-//! 1. The node has a state that it may answer from. This step is taken by the node, not by this crate.
+//! 1. The node has a state that it may answer from. This step is taken by the node, not by this
+//!    crate.
 //! 2. The org must exist and be active.
-//! 3. So must the user or the application. An application that has keys needs a valid one, unless an identity provider's token
-//!    names it.
-//! 4. The path must be well formed and match an endpoint. An open endpoint is permitted to everybody. A sub-module must be
-//!    in the catalogue.
+//! 3. So must the user or the application. An application that has keys needs a valid one, unless
+//!    an identity provider's token names it.
+//! 4. The path must be well formed and match an endpoint. An open endpoint is permitted to
+//!    everybody. A sub-module must be in the catalogue.
 //! 5. The endpoint must not be one that applications can never call.
 //! 6. The place must exist and be open. Administration goes on at closed places.
-//! 7. Any grant permits: for a till its access group; for users and applications their scopes, permission sets, roles and
-//!    access group.
-//! 8. Otherwise the request is denied, and the reason names the grant that came nearest to permitting it.
+//! 7. Any grant permits: for a till its access group; for users and applications their scopes,
+//!    permission sets, roles and access group.
+//! 8. Otherwise the request is denied, and the reason names the grant that came nearest to
+//!    permitting it.
 //!
-//! `evaluate` takes these steps over the state, slowly, and keeps a trace of them. Checks use `index`, which gives the same
-//! answers without disk access, allocation or locks. It writes nothing except a mark on grants that are used for the first
-//! time in a while.
+//! `evaluate` takes these steps over the state, slowly, and keeps a trace of them. Checks use
+//! `index`, which gives the same answers without disk access, allocation or locks. It writes
+//! nothing except a mark on grants that are used for the first time in a while.
 //!
-//! Most of a check's time is spent waiting for memory. So the memory of the store's bucket is prefetched first, the endpoint
-//! is matched meanwhile, and only then the bucket is read. A batch takes each of these steps for 32 requests before the next
-//! step. That leaves time to prefetch a bucket's head first, and then only the entry that is needed.
+//! Most of a check's time is spent waiting for memory. So the memory of the store's bucket is
+//! prefetched first, the endpoint is matched meanwhile, and only then the bucket is read. A batch
+//! takes each of these steps for 32 requests before the next step. That leaves time to prefetch a
+//! bucket's head first, and then only the entry that is needed.
 
 pub mod evaluate;
 pub mod index;
@@ -33,7 +36,8 @@ use index::{Index, Use};
 use recent_uses::RecentUses;
 use request::{Decision, Request};
 
-/// Requests of a batch that are processed together: enough to hide a memory access behind the work for the others.
+/// Requests of a batch that are processed together: enough to hide a memory access behind the work
+/// for the others.
 const STAGED: usize = 32;
 
 /// Answers one request.
@@ -47,8 +51,8 @@ pub fn decide(index: &Index, request: &Request<'_>) -> Decision {
     index.finish(&check)
 }
 
-/// Answers one request, and returns whether the answer used a grant whose use wasn't recorded lately. The use is then
-/// recorded.
+/// Answers one request, and returns whether the answer used a grant whose use wasn't recorded
+/// lately. The use is then recorded.
 pub fn decide_noting(
     index: &Index,
     request: &Request<'_>,
@@ -66,7 +70,8 @@ pub fn decide_noting(
     (decision, is_new(found, || recent.is_new(request, check.trace())))
 }
 
-/// Returns whether a use is new: by the marks in the index, or by the recent uses if there are no marks.
+/// Returns whether a use is new: by the marks in the index, or by the recent uses if there are no
+/// marks.
 #[inline(always)]
 fn is_new(found: Use, sift: impl FnOnce() -> bool) -> bool {
     match found {

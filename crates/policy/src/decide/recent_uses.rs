@@ -1,12 +1,15 @@
-//! Recently recorded uses: a table of fingerprints that threads share without a lock. Looking up a known request costs a
-//! hash and one cache line, and writes nothing, so threads don't compete for the line.
+//! Recently recorded uses: a table of fingerprints that threads share without a lock. Looking up a
+//! known request costs a hash and one cache line, and writes nothing, so threads don't compete for
+//! the line.
 //!
-//! The table is for credentials, and for the few permits that are based on something without usage marks in the index: open
-//! endpoints, groups that only observe, an application's access group, applications that an identity provider's token names,
-//! several scopes that are all needed, permissions that unmask a profile, and grants at very many places.
+//! The table is for credentials, and for the few permits that are based on something without usage
+//! marks in the index: open endpoints, groups that only observe, an application's access group,
+//! applications that an identity provider's token names, several scopes that are all needed,
+//! permissions that unmask a profile, and grants at very many places.
 //!
-//! The table may forget: a fingerprint can be displaced by others, and its request then counts as new again. It mistakes a
-//! new request for a known one only if their 64-bit fingerprints are equal, under a seed that no caller knows.
+//! The table may forget: a fingerprint can be displaced by others, and its request then counts as
+//! new again. It mistakes a new request for a known one only if their 64-bit fingerprints are
+//! equal, under a seed that no caller knows.
 
 use std::hash::Hasher;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -17,12 +20,14 @@ use foldhash::fast::FoldHasher;
 use crate::decide::index::Trace;
 use crate::decide::request::{Ask, Request, Subject};
 
-/// Fingerprints in a bucket: a cache line. Fewer would push each other out long before the table is full.
+/// Fingerprints in a bucket: a cache line. Fewer would push each other out long before the table is
+/// full.
 const WAYS: usize = 8;
-/// Buckets at most, a power of two: with all ways as many fingerprints as an org's share of the queue, in half a megabyte.
+/// Buckets at most, a power of two: with all ways as many fingerprints as an org's share of the
+/// queue, in half a megabyte.
 const BUCKETS: usize = 1 << 13;
-/// Number of buckets in use at first, a power of two. Most of a lookup's time is spent waiting for memory, so a few
-/// fingerprints should lie close together.
+/// Number of buckets in use at first, a power of two. Most of a lookup's time is spent waiting for
+/// memory, so a few fingerprints should lie close together.
 const BUCKETS_FIRST: usize = 1 << 7;
 
 #[repr(align(64))]
@@ -32,8 +37,9 @@ struct Bucket([AtomicU64; WAYS]);
 /// A table of recently recorded uses.
 pub struct RecentUses {
     seed: SharedSeed,
-    /// Buckets in use, minus one. The number doubles when an eighth of the slots' number has been recorded, so that at most
-    /// a quarter of the slots are taken. Half of the fingerprints then belong to another bucket, and count as new once more.
+    /// Buckets in use, minus one. The number doubles when an eighth of the slots' number has been
+    /// recorded, so that at most a quarter of the slots are taken. Half of the fingerprints then
+    /// belong to another bucket, and count as new once more.
     mask: AtomicUsize,
     /// Uses recorded since then.
     noted: AtomicUsize,
@@ -139,7 +145,8 @@ impl RecentUses {
         Some((ways, ways.get(usize::try_from(print >> 61).unwrap_or(0) % WAYS)?))
     }
 
-    /// Records a fingerprint. Returns whether it was new. An empty slot is 0, which no fingerprint is.
+    /// Records a fingerprint. Returns whether it was new. An empty slot is 0, which no fingerprint
+    /// is.
     fn note(&self, print: u64) -> bool {
         let print = print | 1;
         let Some((ways, home)) = self.place(print) else { return true };

@@ -21,7 +21,8 @@ pub enum Subject<'a> {
 }
 
 impl<'a> Subject<'a> {
-    /// Parses `type:id`. The id isn't checked here: an unknown id leads to a decision, not to an error.
+    /// Parses `type:id`. The id isn't checked here: an unknown id leads to a decision, not to an
+    /// error.
     pub fn parse(text: &'a str) -> Result<Self, String> {
         const KINDS: &str = "`till:STORE/TILL`, `store:STORE`, `user:ID` or `application:ID`";
         match text.split_once(':') {
@@ -65,7 +66,8 @@ pub enum Ask<'a> {
     },
     /// The use of a scope.
     Scope { scope: &'a str },
-    /// An action on an entity: a custom one, the platform's, or, for `view`, a node of the navigation tree.
+    /// An action on an entity: a custom one, the platform's, or, for `view`, a node of the
+    /// navigation tree.
     Entity {
         /// The id of the entity or of a domain.
         entity: &'a str,
@@ -75,9 +77,9 @@ pub enum Ask<'a> {
 }
 
 impl<'a> Ask<'a> {
-    /// Parses an action and its resource, as the APIs of a node receive them. The action may be in upper case, as a method
-    /// has to be. For a scope it is ignored. The text after the colon isn't checked: an unknown one leads to a decision, not
-    /// to an error.
+    /// Parses an action and its resource, as the APIs of a node receive them. The action may be in
+    /// upper case, as a method has to be. For a scope it is ignored. The text after the colon isn't
+    /// checked: an unknown one leads to a decision, not to an error.
     pub fn parse(action: &'a str, resource: &'a str) -> Result<Self, String> {
         const KINDS: &str =
             "`/path`, `endpoint:/path`, `module:MODULE/SUB-MODULE`, `scope:SCOPE` or `entity:ID`";
@@ -139,10 +141,11 @@ impl std::str::FromStr for EntityAction {
 /// Further facts about a request. Decisions about tills and stores need none of them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Context<'a> {
-    /// The place of the action: `org`, `zone:CODE`, `concept:CODE`, `store:CODE` or `till:STORE/TILL`.
+    /// The place of the action: `org`, `zone:CODE`, `concept:CODE`, `store:CODE` or
+    /// `till:STORE/TILL`.
     pub place: Option<&'a str>,
-    /// Whether the request is about a single instance rather than a list. Only used for scopes and entities; endpoints
-    /// define it themselves.
+    /// Whether the request is about a single instance rather than a list. Only used for scopes and
+    /// entities; endpoints define it themselves.
     pub instance: bool,
     /// Who created the instance: a user's id.
     pub created_by: Option<&'a str>,
@@ -150,7 +153,8 @@ pub struct Context<'a> {
     pub assigned_to: Option<&'a str>,
     /// The type in the body of a call about an application's registration (APP-4).
     pub body_type: Option<&'a str>,
-    /// Whether a token of an identity provider names the subject. Then an application needs no valid key.
+    /// Whether a token of an identity provider names the subject. Then an application needs no
+    /// valid key.
     pub by_token: bool,
 }
 
@@ -197,7 +201,8 @@ bitflags! {
         const OMIT_PCI = 1;
         /// Mask sensitive data (UM-21).
         const MASK = 2;
-        /// Limit the result to the places where the permit holds. The enforcement point can ask for these places (AC-22).
+        /// Limit the result to the places where the permit holds. The enforcement point can ask for
+        /// these places (AC-22).
         const PLACES = 4;
         /// Limit the result to the subject's own instances (AC-18).
         const OWN_ONLY = 8;
@@ -207,10 +212,11 @@ bitflags! {
 }
 
 impl Obligations {
-    /// Combines the obligations of two permits. If one permit obliges to less, its obligations apply. If each obliges to
-    /// something else (all instances at some places, or one's own instances everywhere), no single answer covers what both
-    /// permit, so one of them is chosen. The one that is later in the list above is dropped: `own_only` is, if a scope for
-    /// all instances permits.
+    /// Combines the obligations of two permits. If one permit obliges to less, its obligations
+    /// apply. If each obliges to something else (all instances at some places, or one's own
+    /// instances everywhere), no single answer covers what both permit, so one of them is chosen.
+    /// The one that is later in the list above is dropped: `own_only` is, if a scope for all
+    /// instances permits.
     pub fn either(self, other: Self) -> Self {
         // If one set contains the other, the smaller number is the contained set.
         self.min(other)
@@ -288,8 +294,8 @@ codes! {
         OrgSuspended = "org_suspended",
         /// No such store.
         StoreUnknown = "store_unknown",
-        /// The store is suspended, or the zone or the concept that is asked about, or a place above it (AG-37). For a request
-        /// without a place: all places where it would be permitted are.
+        /// The store is suspended, or the zone or the concept that is asked about, or a place above
+        /// it (AG-37). For a request without a place: all places where it would be permitted are.
         StoreInactive = "store_inactive",
         /// No such till.
         TillUnknown = "till_unknown",
@@ -311,7 +317,8 @@ codes! {
         SubjectUnknown = "subject_unknown",
         /// The user or application is suspended.
         SubjectInactive = "subject_inactive",
-        /// The application has keys, but none is valid, and no identity provider's token names it (APP-19).
+        /// The application has keys, but none is valid, and no identity provider's token names it
+        /// (APP-19).
         KeyExpired = "key_expired",
         /// The node has no state, or its state is older than allowed.
         StateUnavailable = "state_unavailable",
@@ -416,7 +423,8 @@ impl Reason {
 pub struct Decision {
     /// Why; the verdict follows from it.
     pub reason: Reason,
-    /// Set on a permit that a group in observe mode would have denied, and why it would have (AG-33).
+    /// Set on a permit that a group in observe mode would have denied, and why it would have
+    /// (AG-33).
     #[serde(default)]
     pub would_deny: Option<Reason>,
     /// Obligations of a permit.

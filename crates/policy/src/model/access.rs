@@ -1,5 +1,5 @@
-//! What an access group grants: Read or Write on a resource's Data or Config API, narrowed to single endpoints if need be
-//! (AG-1 to AG-6).
+//! What an access group grants: Read or Write on a resource's Data or Config API, narrowed to
+//! single endpoints if need be (AG-1 to AG-6).
 
 use std::fmt;
 use std::str::FromStr;
@@ -98,8 +98,9 @@ bitflags::bitflags! {
 }
 
 impl Levels {
-    /// Returns the levels that permit a call to an endpoint of this method and level. One of them is enough. A POST that
-    /// only reads is permitted by Write, as every POST is, and by Read too (AG-4).
+    /// Returns the levels that permit a call to an endpoint of this method and level. One of them
+    /// is enough. A POST that only reads is permitted by Write, as every POST is, and by Read too
+    /// (AG-4).
     pub fn needed(method: &str, level: Level) -> Self {
         match (level, method) {
             (Level::Write, _) => Self::W,
@@ -152,19 +153,22 @@ impl<'de> Deserialize<'de> for Levels {
 /// One cell of a group's matrix.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Grant {
-    /// The resource, whether or not the org's catalogue has it (AG-10: then it is inert and shown so).
+    /// The resource, whether or not the org's catalogue has it (AG-10: then it is inert and shown
+    /// so).
     pub resource: ResourceId,
     /// Data or Config.
     pub class: Class,
     /// The levels granted. A cell without levels isn't stored.
     pub levels: Levels,
-    /// Limits the grant to some endpoints of the resource; `None` means all. This field is last and left out when absent, so
-    /// that a cell without it keeps the bytes that it had before narrowing existed.
+    /// Limits the grant to some endpoints of the resource; `None` means all. This field is last and
+    /// left out when absent, so that a cell without it keeps the bytes that it had before narrowing
+    /// existed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub narrow: Option<Narrow>,
 }
 
-/// Limits a cell to some endpoints (AG-6). Endpoints that the catalogue no longer has stay in the list and have no effect.
+/// Limits a cell to some endpoints (AG-6). Endpoints that the catalogue no longer has stay in the
+/// list and have no effect.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Narrow {

@@ -1,4 +1,5 @@
-//! Looks up what a permission set or a role grants. An org's own bundle wins over the platform's bundle of the same id.
+//! Looks up what a permission set or a role grants. An org's own bundle wins over the platform's
+//! bundle of the same id.
 
 use crate::model::ids::*;
 use crate::model::people::{RoleGrant, SetGrant};
@@ -13,7 +14,8 @@ pub fn grants_of_set<'a>(state: &'a State, org: &'a OrgState, id: &SetId) -> &'a
     }
 }
 
-/// Returns whether a permission set grants a permission. An org's own set grants only what the catalogue still offers.
+/// Returns whether a permission set grants a permission. An org's own set grants only what the
+/// catalogue still offers.
 pub fn set_grants(
     state: &State,
     org: &OrgState,

@@ -21,7 +21,8 @@ pub use parts::*;
 
 pub use crate::model::codec::released::{Compound, Extended};
 
-/// Who sends a command. What the actor may do isn't stored here: `plan` reads it from the state when the command is applied.
+/// Who sends a command. What the actor may do isn't stored here: `plan` reads it from the state
+/// when the command is applied.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Actor {
@@ -31,8 +32,8 @@ pub enum Actor {
     Credential(CredentialId),
 }
 
-/// A command with everything that planning reads besides the state. Time and ids are fields, so that every replica plans the
-/// same changes.
+/// A command with everything that planning reads besides the state. Time and ids are fields, so
+/// that every replica plans the same changes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Envelope {
     /// Chosen by the client; a retry with the same id applies once.
@@ -41,8 +42,8 @@ pub struct Envelope {
     pub actor: Actor,
     /// The leader's clock when it proposed.
     pub proposed_at: Tick,
-    /// The objects that the client had read, each with the revision that changed it last. Checked when the command is
-    /// applied.
+    /// The objects that the client had read, each with the revision that changed it last. Checked
+    /// when the command is applied.
     #[serde(default)]
     pub reads: Vec<(ObjectId, Revision)>,
     /// Why the command is sent, in the actor's words.
@@ -169,7 +170,8 @@ pub enum Command {
         /// The store that gets the till.
         to: StoreCode,
     },
-    /// Removes a zone, a concept, a store, a till, a resource or an endpoint that nothing else refers to.
+    /// Removes a zone, a concept, a store, a till, a resource or an endpoint that nothing else
+    /// refers to.
     Remove {
         target: ObjectId,
         /// Removes a store together with its tills (AG-37).
@@ -195,7 +197,8 @@ pub enum Command {
         /// A new description.
         #[serde(default)]
         description: Option<Arc<str>>,
-        /// Cells to set. A cell without levels is removed; a cell without a narrowing keeps the one it has.
+        /// Cells to set. A cell without levels is removed; a cell without a narrowing keeps the one
+        /// it has.
         #[serde(default)]
         cells: Vec<Grant>,
         /// Cells whose narrowing is removed, so that they cover all endpoints again (AG-6).
@@ -232,7 +235,8 @@ pub enum Command {
     },
     /// Revokes a credential, for good.
     RevokeCredential { id: CredentialId },
-    /// Undoes an entry of the audit log. The node that takes the command reads the entry and inverts its changes.
+    /// Undoes an entry of the audit log. The node that takes the command reads the entry and
+    /// inverts its changes.
     Revert {
         /// Revision of the entry.
         of: Revision,
@@ -245,19 +249,21 @@ pub enum Command {
         /// The differences, ordered so that an object comes before those that refer to it.
         changes: Vec<crate::model::outcome::Change>,
     },
-    /// Retires the id of a node that is being removed from the cluster, so that it is never used again.
+    /// Retires the id of a node that is being removed from the cluster, so that it is never used
+    /// again.
     RetireNode {
         /// The id.
         node: u64,
     },
-    /// Continues the cluster from a backup, or from a single surviving node. No client or node sends this command: it is
-    /// written into the log of a stopped node.
+    /// Continues the cluster from a backup, or from a single surviving node. No client or node
+    /// sends this command: it is written into the log of a stopped node.
     RestoreCluster {
         /// The cluster's new incarnation; at least the next one.
         incarnation: u64,
         /// Ids that no node may have any more.
         retired_nodes: Vec<u64>,
-        /// SHA-256 of the certificate of an additional operator, who may be unknown to the restored state.
+        /// SHA-256 of the certificate of an additional operator, who may be unknown to the restored
+        /// state.
         operator: Option<Secret>,
     },
     /// Defines a scope of the org (AC-11).
@@ -359,7 +365,8 @@ pub enum Command {
         name: Name,
         description: Arc<str>,
         grants: Vec<ModuleGrant>,
-        /// A set to copy. Grants that the catalogue doesn't offer are left out, and listed in a warning.
+        /// A set to copy. Grants that the catalogue doesn't offer are left out, and listed in a
+        /// warning.
         #[serde(default)]
         clone_of: Option<Reference>,
     },
@@ -499,7 +506,8 @@ pub enum Command {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         approval_required: Option<bool>,
     },
-    /// Allocates a group to stores for a limited time, with a reason. The previous allocation comes back by itself.
+    /// Allocates a group to stores for a limited time, with a reason. The previous allocation comes
+    /// back by itself.
     BreakGlass {
         org: OrgCode,
         stores: Vec<StoreCode>,
@@ -518,7 +526,8 @@ pub enum Command {
         /// Milliseconds of replicated time that it lasts.
         lasts_ms: u64,
     },
-    /// Exchanges a one-time code for a credential of its user. The actor is the code's credential; it works once.
+    /// Exchanges a one-time code for a credential of its user. The actor is the code's credential;
+    /// it works once.
     RedeemInvitation {
         /// The credential's id.
         id: CredentialId,
@@ -531,7 +540,8 @@ pub enum Command {
         /// The new catalogue. Its version must be the present version plus one.
         platform: Box<Platform>,
     },
-    /// Advances replicated time. The cluster sends it when the time limit of an object begins or ends.
+    /// Advances replicated time. The cluster sends it when the time limit of an object begins or
+    /// ends.
     Tick {
         /// The new time.
         to: Tick,

@@ -1,8 +1,8 @@
 //! Directories: external systems, such as Entra ID or Okta, that provision users and user groups.
 //!
 //! A directory is an application with a [`Directory`] attachment, so it has an application's keys,
-//! suspension and removal. A [`Link`] attachment hands some fields of a user or a user group over to
-//! one directory. The JSON forms of both are stored, so they must never change.
+//! suspension and removal. A [`Link`] attachment hands some fields of a user or a user group over
+//! to one directory. The JSON forms of both are stored, so they must never change.
 
 use std::sync::Arc;
 

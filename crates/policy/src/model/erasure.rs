@@ -31,8 +31,8 @@ pub struct Erasure {
     pub revision: Revision,
     /// The user's position among those of that revision.
     pub position: usize,
-    /// The redacted form of the objects that mention values which only the audit log still has, such
-    /// as a removed user's name. Nodes retain different entries, so the leader supplies these.
+    /// The redacted form of the objects that mention values which only the audit log still has,
+    /// such as a removed user's name. Nodes retain different entries, so the leader supplies these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rewritten: Vec<Stored>,
 }

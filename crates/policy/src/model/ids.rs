@@ -1,4 +1,5 @@
-//! Identifiers. Each is checked once, when it is parsed; a value of type `StoreCode` is always a valid store code.
+//! Identifiers. Each is checked once, when it is parsed; a value of type `StoreCode` is always a
+//! valid store code.
 //!
 //! Ids and codes are ASCII, case-sensitive and never change; names do, and live in `name`.
 
@@ -66,7 +67,8 @@ fn check_code(what: &'static str, text: &str, upper: bool) -> Result<(), BadId> 
     Ok(())
 }
 
-/// Checks a free-text identifier: at most 100 characters, without control characters and without blanks at its ends.
+/// Checks a free-text identifier: at most 100 characters, without control characters and without
+/// blanks at its ends.
 fn check_text_id(what: &'static str, text: &str) -> Result<(), BadId> {
     if text.trim() != text || text.is_empty() {
         return Err(bad(what, text, "must not be empty, or start or end with whitespace"));
@@ -230,11 +232,13 @@ text_id!(
     EntityId, "entity ID", |what, text| check_code(what, text, true)
 );
 text_id!(
-    /// A domain of the platform: a node of the navigation tree, and the beginning of its scopes' names.
+    /// A domain of the platform: a node of the navigation tree, and the beginning of its scopes'
+    /// names.
     DomainId, "domain ID", |what, text| check_code(what, text, true)
 );
 text_id!(
-    /// A scope, spelled exactly as its source spells it. Real scopes contain blanks; the lint reports those.
+    /// A scope, spelled exactly as its source spells it. Real scopes contain blanks; the lint
+    /// reports those.
     ScopeId, "scope", |what, text| check_text_id(what, text)
 );
 text_id!(
@@ -242,8 +246,8 @@ text_id!(
     ModuleId, "module", |what, text| check_text_id(what, text)
 );
 text_id!(
-    /// A resource of an org's API catalogue, spelled exactly as its source spells it. Case matters: "User groups" and "User
-    /// Groups" are two resources, and the lint reports them.
+    /// A resource of an org's API catalogue, spelled exactly as its source spells it. Case matters:
+    /// "User groups" and "User Groups" are two resources, and the lint reports them.
     ResourceId, "resource name", |what, text| check_text_id(what, text)
 );
 text_id!(
@@ -398,8 +402,8 @@ pub enum ObjectId {
 }
 
 impl ObjectId {
-    /// Returns the org that the object belongs to. The cluster's objects have none, and neither do credentials: their
-    /// `CredentialKind` names the org.
+    /// Returns the org that the object belongs to. The cluster's objects have none, and neither do
+    /// credentials: their `CredentialKind` names the org.
     pub fn org(&self) -> Option<&OrgCode> {
         match self {
             Self::Cluster | Self::Credential(_) | Self::Platform | Self::Clock => None,

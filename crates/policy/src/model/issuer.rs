@@ -1,7 +1,8 @@
-//! Issuers: the identity providers whose tokens (JWT) an org trusts, and how a token names the caller.
+//! Issuers: the identity providers whose tokens (JWT) an org trusts, and how a token names the
+//! caller.
 //!
-//! A gateway forwards its caller's token. The records here say which tokens are valid; a node verifies them. Only public
-//! keys can be stored, so nothing here could sign a token.
+//! A gateway forwards its caller's token. The records here say which tokens are valid; a node
+//! verifies them. Only public keys can be stored, so nothing here could sign a token.
 
 mod key_set;
 mod options;
@@ -16,15 +17,16 @@ use crate::model::name::abbreviate;
 pub use key_set::KeySet;
 pub use options::*;
 
-/// An identity provider of an org. A token is valid if it has the issuer's signature and name, one of the audiences, and an
-/// expiry time in the future.
+/// An identity provider of an org. A token is valid if it has the issuer's signature and name, one
+/// of the audiences, and an expiry time in the future.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Issuer {
     pub id: IssuerId,
     /// Value of the claim `iss`, compared exactly.
     pub issuer: Arc<str>,
-    /// Accepted values of the claim `aud`, sorted. Without them, tokens made for other services would be accepted.
+    /// Accepted values of the claim `aud`, sorted. Without them, tokens made for other services
+    /// would be accepted.
     pub audiences: Vec<Arc<str>>,
     /// Where its public keys are.
     pub keys: KeySource,
@@ -61,8 +63,8 @@ impl Issuer {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum KeySource {
-    /// The HTTPS URL of a JSON Web Key Set or of an OpenID Connect discovery document, on a host that
-    /// the platform allows. Nodes fetch it periodically.
+    /// The HTTPS URL of a JSON Web Key Set or of an OpenID Connect discovery document, on a host
+    /// that the platform allows. Nodes fetch it periodically.
     Url(Arc<str>),
     /// Keys given in the command, valid until another command replaces them.
     Fixed(Vec<PublicKey>),
@@ -73,7 +75,8 @@ pub enum KeySource {
 pub struct PublicKey {
     /// The key's id, which tokens name in the header `kid`.
     pub id: Option<Arc<str>>,
-    /// The only algorithm that the key may be used with; `None` allows every algorithm that fits the key.
+    /// The only algorithm that the key may be used with; `None` allows every algorithm that fits
+    /// the key.
     pub algorithm: Option<Algorithm>,
     pub numbers: KeyNumbers,
     /// Whose it is, if the set says so. Microsoft has keys of several tenants in one.
@@ -189,15 +192,17 @@ const SELF_DESCRIBED: [&str; 8] = [
     "website",
 ];
 
-/// Claims that people can change at some issuers, so that the value may be another user's id or address.
+/// Claims that people can change at some issuers, so that the value may be another user's id or
+/// address.
 const CHOSEN: [&str; 2] = ["preferred_username", "username"];
 
-/// The claims in which Entra ID and Okta put a user's immutable ID. `sub` is not among them, because
-/// it holds the user's login in Okta's access tokens.
+/// The claims in which Entra ID and Okta put a user's immutable ID. `sub` is not among them,
+/// because it holds the user's login in Okta's access tokens.
 const OPAQUE_IDS: [&str; 2] = ["oid", "uid"];
 
-/// The kind of caller that an issuer's tokens name, and the claims that identify the caller. An issuer has exactly one kind.
-/// If a missing claim turned a user into an application, users could choose whose access they have.
+/// The kind of caller that an issuer's tokens name, and the claims that identify the caller. An
+/// issuer has exactly one kind. If a missing claim turned a user into an application, users could
+/// choose whose access they have.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TokenSubject {
@@ -218,8 +223,8 @@ impl TokenSubject {
         }
     }
 
-    /// Returns a claim that is to identify the caller, but holds what people say about themselves. With it, anybody could call as
-    /// anybody else.
+    /// Returns a claim that is to identify the caller, but holds what people say about themselves.
+    /// With it, anybody could call as anybody else.
     pub fn self_described_claim(&self) -> Option<&str> {
         self.claims().into_iter().map(|claim| &**claim).find(|claim| SELF_DESCRIBED.contains(claim))
     }
@@ -250,8 +255,8 @@ impl std::fmt::Display for TokenSubject {
     }
 }
 
-/// Returns the host of a key set's address, with its port if it has one. The address must be so plain that every program
-/// reads the same host from it.
+/// Returns the host of a key set's address, with its port if it has one. The address must be so
+/// plain that every program reads the same host from it.
 pub fn host_of(url: &str) -> Result<&str, &'static str> {
     let rest = url.strip_prefix("https://").ok_or("the URL must start with `https://`")?;
     let host = rest.split('/').next().unwrap_or_default();
@@ -269,8 +274,8 @@ pub fn host_of(url: &str) -> Result<&str, &'static str> {
 }
 
 impl PublicKey {
-    /// Whether it may sign tokens of an issuer, given by the value of `iss`. A key of one tenant, whose id is in the address, may not sign
-    /// those of another.
+    /// Whether it may sign tokens of an issuer, given by the value of `iss`. A key of one tenant,
+    /// whose id is in the address, may not sign those of another.
     pub fn signs_for(&self, issuer: &str) -> bool {
         let is_id = |part: &&str| {
             part.len() == 36 && part.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-')

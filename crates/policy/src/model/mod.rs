@@ -1,5 +1,5 @@
-//! The objects of the policy, the commands that change them, and the state that holds them. The rules are in `plan` and
-//! `decide`.
+//! The objects of the policy, the commands that change them, and the state that holds them. The
+//! rules are in `plan` and `decide`.
 //!
 //! Read in this order: `ids`, `name`, `access`, `path`, `place`, `object` and `stored` define what
 //! exists; `mutation` defines the requests, `outcome` their results, and `state` the data that they

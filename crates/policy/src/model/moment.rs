@@ -1,5 +1,5 @@
-//! Moments, as people write them and as they are shown. Pure: a moment relative to now is computed from a time that the
-//! caller gives, which is the cluster's.
+//! Moments, as people write them and as they are shown. Pure: a moment relative to now is computed
+//! from a time that the caller gives, which is the cluster's.
 
 mod days;
 
@@ -38,7 +38,8 @@ impl Moment {
     }
 }
 
-/// A date, a time as in RFC 3339 (without an offset it is UTC), or how long ago: `90s`, `30m`, `2h`, `7d`, `2w`.
+/// A date, a time as in RFC 3339 (without an offset it is UTC), or how long ago: `90s`, `30m`,
+/// `2h`, `7d`, `2w`.
 pub fn parse_past(text: &str) -> Result<Moment, String> {
     let wrong = || {
         format!(
@@ -66,7 +67,8 @@ pub fn parse_ahead(text: &str) -> Result<Moment, String> {
         .ok_or_else(wrong)
 }
 
-/// Like [`parse_ahead`], but a date without a time means the end of that day: `--until 2026-12-31` includes the 31st.
+/// Like [`parse_ahead`], but a date without a time means the end of that day: `--until 2026-12-31`
+/// includes the 31st.
 pub fn parse_until(text: &str) -> Result<Moment, String> {
     parse_ahead(text).map(|moment| end_of_day(text, moment))
 }

@@ -1,5 +1,6 @@
-//! Names. They are displayed as given, and compared by Unicode case folding with pinned tables. Decoding accepts every name
-//! that earlier versions accepted; `plan` applies the stricter rules for new names.
+//! Names. They are displayed as given, and compared by Unicode case folding with pinned tables.
+//! Decoding accepts every name that earlier versions accepted; `plan` applies the stricter rules
+//! for new names.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -26,7 +27,8 @@ impl fmt::Display for BadName {
 
 impl std::error::Error for BadName {}
 
-/// A name as shown: trimmed, not blank, at most 100 characters, no control or bidirectional characters.
+/// A name as shown: trimmed, not blank, at most 100 characters, no control or bidirectional
+/// characters.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "Arc<str>", into = "Arc<str>")]
 pub struct Name(Arc<str>);
@@ -43,8 +45,8 @@ impl Name {
     }
 }
 
-/// Returns a text's form for comparison, equal for texts that an operator would call the same name: Unicode's NFKC_Casefold,
-/// which drops invisible characters, without blanks at the ends.
+/// Returns a text's form for comparison, equal for texts that an operator would call the same name:
+/// Unicode's NFKC_Casefold, which drops invisible characters, without blanks at the ends.
 pub fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.trim().to_ascii_lowercase();
@@ -53,7 +55,8 @@ pub fn fold(text: &str) -> String {
     caseless::default_case_fold_str(&shown).nfkc().collect::<String>().trim().to_owned()
 }
 
-/// Returns a text's form for searches: folded, without accents, and with a plain apostrophe for each typographic one.
+/// Returns a text's form for searches: folded, without accents, and with a plain apostrophe for
+/// each typographic one.
 pub fn search_form(text: &str) -> String {
     let folded = fold(text);
     if folded.is_ascii() {
@@ -65,13 +68,15 @@ pub fn search_form(text: &str) -> String {
         .collect()
 }
 
-/// Returns whether a text contains each word of a search. The words are in their form for searches, separated by spaces.
+/// Returns whether a text contains each word of a search. The words are in their form for searches,
+/// separated by spaces.
 pub fn has_words(text: &str, words: &str) -> bool {
     if !text.is_ascii() {
         let text = search_form(text);
         return words.split(' ').all(|word| text.contains(word));
     }
-    // Most texts are ASCII. They are compared as they are, since a search may go through a million of them.
+    // Most texts are ASCII. They are compared as they are, since a search may go through a million
+    // of them.
     let has = |word: &str| {
         word.is_empty()
             || text
@@ -82,8 +87,8 @@ pub fn has_words(text: &str, words: &str) -> bool {
     words.split(' ').all(has)
 }
 
-/// Returns whether a character is invisible by itself (Default_Ignorable_Code_Point). Such characters are absent from a
-/// skeleton by UTS 39.
+/// Returns whether a character is invisible by itself (Default_Ignorable_Code_Point). Such
+/// characters are absent from a skeleton by UTS 39.
 fn is_ignorable(c: char) -> bool {
     !c.is_ascii() && skeleton(c.encode_utf8(&mut [0; 4])).next().is_none()
 }
@@ -93,7 +98,8 @@ fn is_blank(c: char) -> bool {
     c.is_whitespace() || c.is_control() || is_ignorable(c) || BLANKS.contains(&c)
 }
 
-/// Returns whether a text has a visible character: one that is neither blank nor only a mark on the character before it.
+/// Returns whether a text has a visible character: one that is neither blank nor only a mark on the
+/// character before it.
 pub fn is_visible(text: &str) -> bool {
     text.chars().any(|c| !is_blank(c) && !is_combining_mark(c))
 }
@@ -103,7 +109,8 @@ pub use abbreviate as shown;
 
 /// Shortens a text for a message. Invisible characters other than spaces become escapes.
 ///
-/// What `escape_debug` escapes depends on the version of the compiler, and nodes must store the same messages.
+/// What `escape_debug` escapes depends on the version of the compiler, and nodes must store the
+/// same messages.
 pub fn abbreviate(text: &str) -> String {
     let mut shown = String::new();
     for c in text.chars().take(SHOWN_CHARS_MAX) {
@@ -115,9 +122,9 @@ pub fn abbreviate(text: &str) -> String {
     shown
 }
 
-/// Returns the keys under which a name is indexed: the folded name and, if it has letters of other scripts than Latin, the
-/// Latin text that it looks like. A letter that is a single stroke may look like an `i` or an `l`, so there is a key for
-/// each.
+/// Returns the keys under which a name is indexed: the folded name and, if it has letters of other
+/// scripts than Latin, the Latin text that it looks like. A letter that is a single stroke may look
+/// like an `i` or an `l`, so there is a key for each.
 pub fn lookup_keys(name: &str) -> BTreeSet<String> {
     let mut keys = BTreeSet::from([fold(name)]);
     if !name.is_ascii() {
@@ -143,8 +150,8 @@ fn latinised(name: &str, stroke: &str) -> String {
     text
 }
 
-/// Returns whether two names can't be told apart. Either they are equal after folding, or they only differ by letters of
-/// another script (UTS 39: mixed-script and whole-script confusables).
+/// Returns whether two names can't be told apart. Either they are equal after folding, or they only
+/// differ by letters of another script (UTS 39: mixed-script and whole-script confusables).
 pub fn confusable(left: &str, right: &str) -> bool {
     let folded = (fold(left), fold(right));
     folded.0 == folded.1
@@ -325,7 +332,8 @@ mod tests {
                 lookup_keys(alike)
             );
         }
-        // Letters of one script are different to their readers, and a name in another language is a different name.
+        // Letters of one script are different to their readers, and a name in another language is a
+        // different name.
         for (left, right) in [
             ("Kiosk1", "Kioskl"),
             ("Rn", "m"),

@@ -1,5 +1,5 @@
-//! Rejections for objects that don't exist. Objects that the caller may not see get the same rejections, so that a refusal
-//! doesn't reveal whether an object exists.
+//! Rejections for objects that don't exist. Objects that the caller may not see get the same
+//! rejections, so that a refusal doesn't reveal whether an object exists.
 
 use crate::model::ids::*;
 use crate::model::name::abbreviate;

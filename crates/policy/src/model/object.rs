@@ -1,7 +1,7 @@
 //! The objects of the state. An object is the unit that is stored, replicated, audited and undone.
 //!
-//! Every object has its org, so that its id can be computed from it, and a `Meta`. Links between objects, such as the stores
-//! of a zone, are not stored here: `state` derives them.
+//! Every object has its org, so that its id can be computed from it, and a `Meta`. Links between
+//! objects, such as the stores of a zone, are not stored here: `state` derives them.
 
 use std::sync::Arc;
 
@@ -21,13 +21,15 @@ pub use crate::model::proposal::Proposal;
 /// Who last touched an object, and when.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Meta {
-    /// Who created it: `user:ID`, the label of an operator's credential, or the vendor for built-ins (AG-13).
+    /// Who created it: `user:ID`, the label of an operator's credential, or the vendor for
+    /// built-ins (AG-13).
     pub created_by: Arc<str>,
     pub created_at: Tick,
     /// Who changed it last.
     pub updated_by: Arc<str>,
     pub updated_at: Tick,
-    /// The revision that changed the object last. An edit staged in the console conflicts only if this has changed since.
+    /// The revision that changed the object last. An edit staged in the console conflicts only if
+    /// this has changed since.
     pub revision: Revision,
 }
 
@@ -41,7 +43,8 @@ pub struct Cluster {
     /// Version of the platform catalogue in force.
     pub catalogue: u32,
     pub meta: Meta,
-    /// Ids of removed nodes, which are never used again. Added at the end, like `Org::default_observe`.
+    /// Ids of removed nodes, which are never used again. Added at the end, like
+    /// `Org::default_observe`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub retired_nodes: Vec<u64>,
 }
@@ -56,8 +59,9 @@ pub struct Org {
     /// What stores without an explicit group inherit (AG-19).
     pub default_group: Option<GroupId>,
     pub meta: Meta,
-    /// Whether the default group only observes: calls that it would deny are permitted and marked (AG-33). This field is
-    /// last and left out when not set. Records are encoded by position, so new fields can only be added at the end.
+    /// Whether the default group only observes: calls that it would deny are permitted and marked
+    /// (AG-33). This field is last and left out when not set. Records are encoded by position, so
+    /// new fields can only be added at the end.
     #[serde(default, skip_serializing_if = "is_unset")]
     pub default_observe: bool,
 }
@@ -71,8 +75,8 @@ pub struct Zone {
     /// The zone above; none for one directly under the org.
     pub parent: Option<ZoneCode>,
     pub meta: Meta,
-    /// Set by `suspend`: all stores in the zone and below it are closed (AG-37). Added at the end, like
-    /// `Org::default_observe`.
+    /// Set by `suspend`: all stores in the zone and below it are closed (AG-37). Added at the end,
+    /// like `Org::default_observe`.
     #[serde(default, skip_serializing_if = "is_unset")]
     pub suspended: bool,
 }
@@ -120,15 +124,16 @@ pub struct Store {
     pub zone: Option<ZoneCode>,
     /// Its concept, at most one.
     pub concept: Option<ConceptCode>,
-    /// Cleared by `suspend`. Whether the store is open depends on its zone and concept too: `OrgState::closed_by`.
+    /// Cleared by `suspend`. Whether the store is open depends on its zone and concept too:
+    /// `OrgState::closed_by`.
     pub active: bool,
     /// The group allocated explicitly; none inherits the org's default (AG-16, AG-17).
     pub group: Option<GroupId>,
     /// Further details; `None` if all of them are blank.
     pub details: Option<Arc<StoreDetails>>,
     pub meta: Meta,
-    /// Whether the explicit group only observes: calls that it would deny are permitted and marked (AG-33). Added at the
-    /// end, like `Org::default_observe`.
+    /// Whether the explicit group only observes: calls that it would deny are permitted and marked
+    /// (AG-33). Added at the end, like `Org::default_observe`.
     #[serde(default, skip_serializing_if = "is_unset")]
     pub observe: bool,
 }
@@ -169,15 +174,16 @@ pub struct Endpoint {
     /// False if no request can match the template. Such an endpoint is kept all the same.
     pub matchable: bool,
     pub name: Option<Name>,
-    /// The resource it belongs to. A call to an endpoint that has neither a resource nor other routes is refused as
-    /// `endpoint_unmapped`.
+    /// The resource it belongs to. A call to an endpoint that has neither a resource nor other
+    /// routes is refused as `endpoint_unmapped`.
     pub resource: Option<ResourceId>,
     /// Data or Config.
     pub class: Class,
     /// Read or Write.
     pub level: Level,
     pub meta: Meta,
-    /// Other ways to get access than by the resource. Added at the end, like `Org::default_observe`.
+    /// Other ways to get access than by the resource. Added at the end, like
+    /// `Org::default_observe`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub routes: Option<Arc<Routes>>,
 }
@@ -193,8 +199,8 @@ pub struct Routes {
     pub all_scopes: bool,
     /// Any of these permissions, sorted.
     pub permissions: Vec<Permission>,
-    /// Whether the endpoint is about a single instance; own scopes then apply only to the holder's instances (AC-18).
-    /// Otherwise it lists instances or creates one.
+    /// Whether the endpoint is about a single instance; own scopes then apply only to the holder's
+    /// instances (AC-18). Otherwise it lists instances or creates one.
     pub instance: bool,
 }
 
@@ -204,7 +210,8 @@ impl Endpoint {
         Levels::needed(&self.method, self.level)
     }
 
-    /// Returns whether a cell is the one for this endpoint: it has the endpoint's resource and class.
+    /// Returns whether a cell is the one for this endpoint: it has the endpoint's resource and
+    /// class.
     pub fn is_of(&self, cell: &Grant) -> bool {
         self.resource.as_ref() == Some(&cell.resource) && self.class == cell.class
     }
@@ -258,7 +265,8 @@ impl Group {
             .and_then(|at| self.grants.get(at))
     }
 
-    /// Returns the levels granted on a resource and class (AG-1). Without a cell no level is granted.
+    /// Returns the levels granted on a resource and class (AG-1). Without a cell no level is
+    /// granted.
     pub fn levels(&self, resource: &ResourceId, class: Class) -> Levels {
         if self.wildcard {
             return Levels::all();
@@ -266,8 +274,8 @@ impl Group {
         self.cell(resource, class).map_or(Levels::empty(), |g| g.levels)
     }
 
-    /// Returns whether a narrowed cell covers an endpoint (AG-6). Also true for a wildcard group, and if there is no cell to
-    /// be narrowed.
+    /// Returns whether a narrowed cell covers an endpoint (AG-6). Also true for a wildcard group,
+    /// and if there is no cell to be narrowed.
     pub fn admits(&self, resource: &ResourceId, class: Class, endpoint: &EndpointId) -> bool {
         self.wildcard || self.cell(resource, class).is_none_or(|g| g.admits(endpoint))
     }
@@ -326,7 +334,8 @@ pub struct User {
     /// Cleared by `suspend`.
     pub active: bool,
     pub meta: Meta,
-    /// Further details; `None` if all of them are blank. Added at the end, like `Org::default_observe`.
+    /// Further details; `None` if all of them are blank. Added at the end, like
+    /// `Org::default_observe`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub more: Option<Arc<UserMore>>,
 }
@@ -361,7 +370,8 @@ pub enum CredentialKind {
     Operator,
     /// A user of an org.
     User { org: OrgCode, user: UserId },
-    /// An enforcement point of an org, such as a gateway. It may check any subject of the org, and list nothing.
+    /// An enforcement point of an org, such as a gateway. It may check any subject of the org, and
+    /// list nothing.
     EnforcementPoint { org: OrgCode },
     /// An application of an org. The credential is the application's key.
     Application { org: OrgCode, application: ApplicationId },
@@ -370,8 +380,8 @@ pub enum CredentialKind {
 }
 
 impl CredentialKind {
-    /// Returns who holds such a credential: a user, an application, the org for its enforcement points, the cluster for its
-    /// operators. An invitation belongs to its user.
+    /// Returns who holds such a credential: a user, an application, the org for its enforcement
+    /// points, the cluster for its operators. An invitation belongs to its user.
     pub fn holder(&self) -> ObjectId {
         match self {
             Self::Operator => ObjectId::Cluster,
@@ -425,8 +435,8 @@ pub struct Credential {
     pub bounds: Bounds,
 }
 
-/// The id of a deleted object. No other object of the org can get it, so that a new object can't inherit what still refers
-/// to the old one. The content hash leaves these records out.
+/// The id of a deleted object. No other object of the org can get it, so that a new object can't
+/// inherit what still refers to the old one. The content hash leaves these records out.
 ///
 /// On disk and on the wire, this type also encodes attachments and records.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -1,4 +1,5 @@
-//! What became of a command: committed with a revision, or rejected with a reason. Both are replicated.
+//! What became of a command: committed with a revision, or rejected with a reason. Both are
+//! replicated.
 
 use std::fmt;
 use std::sync::Arc;
@@ -128,7 +129,8 @@ codes! {
         CredentialUnknown = "credential_unknown",
         /// A credential with this id or this secret exists.
         CredentialExists = "credential_exists",
-        /// Actors can't take their own last credential or their own last administrative right; another person must do it.
+        /// Actors can't take their own last credential or their own last administrative right;
+        /// another person must do it.
         SelfLockout = "self_lockout",
         /// The group is allocated to stores (AG-27).
         GroupAllocated = "group_allocated",
@@ -226,7 +228,8 @@ codes! {
         ProposalUnknown = "proposal_unknown",
         /// The person who proposed a change can't approve or decline it.
         SelfApproval = "self_approval",
-        /// Approval needs two people who can approve each other's changes; otherwise nothing could be changed any more.
+        /// Approval needs two people who can approve each other's changes; otherwise nothing could
+        /// be changed any more.
         ApproversRequired = "approvers_required",
         /// No such issuer of tokens.
         IssuerUnknown = "issuer_unknown",

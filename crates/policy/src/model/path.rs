@@ -1,5 +1,5 @@
-//! Paths: the templates of endpoints, the paths of requests (step 4 of a decision), and the other ways in which a server may
-//! read a request's path.
+//! Paths: the templates of endpoints, the paths of requests (step 4 of a decision), and the other
+//! ways in which a server may read a request's path.
 
 use std::borrow::Cow;
 
@@ -15,9 +15,9 @@ pub use template::{
     parts_meet, takes_calls, template, unheard_of,
 };
 
-/// Returns the value of a query parameter that occurs exactly once, as it is written. Names are decoded, and their case is
-/// ignored: a server may take another spelling for the same parameter. Some servers take a `;` for a `&`,
-/// so the value has to be the same for them.
+/// Returns the value of a query parameter that occurs exactly once, as it is written. Names are
+/// decoded, and their case is ignored: a server may take another spelling for the same parameter.
+/// Some servers take a `;` for a `&`, so the value has to be the same for them.
 pub fn query_once<'a>(path: &'a str, name: &str) -> Option<&'a str> {
     let (_, query) = path.split_once('?')?;
     let query = query.split('#').next()?;
@@ -31,13 +31,15 @@ pub fn query_once<'a>(path: &'a str, name: &str) -> Option<&'a str> {
     once(&['&']).filter(|value| once(&['&', ';']) == Some(value))
 }
 
-/// Returns whether every server reads an id in the same way. Some cut off what follows a `;` or a dot.
+/// Returns whether every server reads an id in the same way. Some cut off what follows a `;` or a
+/// dot.
 pub fn is_plain(id: &str) -> bool {
     id.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'))
 }
 
-/// The checked path of a request. It starts with a slash; has no `.`, `..` or empty segment; has no `#`, backslash, encoded
-/// slash or control character; and is valid UTF-8 after decoding. One trailing slash and the query are removed.
+/// The checked path of a request. It starts with a slash; has no `.`, `..` or empty segment; has no
+/// `#`, backslash, encoded slash or control character; and is valid UTF-8 after decoding. One
+/// trailing slash and the query are removed.
 #[derive(Clone, Copy, Debug)]
 pub struct RequestPath<'a> {
     body: &'a str,
@@ -148,8 +150,8 @@ fn byte_of(high: u8, low: u8) -> Option<u8> {
     Some(digit(high)? * 16 + digit(low)?)
 }
 
-/// Checks byte by byte that a text is UTF-8 without control characters. It needs no buffer for the text, so it doesn't
-/// allocate and has no length limit.
+/// Checks byte by byte that a text is UTF-8 without control characters. It needs no buffer for the
+/// text, so it doesn't allocate and has no length limit.
 #[derive(Default)]
 struct Utf8Check {
     pending: [u8; 4],

@@ -1,5 +1,5 @@
-//! Users, their group memberships and assignments; the bundles that are assigned: access controls, permission sets, roles;
-//! and applications, which hold roles as users do.
+//! Users, their group memberships and assignments; the bundles that are assigned: access controls,
+//! permission sets, roles; and applications, which hold roles as users do.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use crate::model::object::Meta;
 use crate::model::permission::ModuleGrant;
 use crate::model::place::{Bounds, Place, PlaceLevel};
 
-/// The people that a control or a group is for (AC-5): those who work for the org, or its customers (business buyers,
-/// partners).
+/// The people that a control or a group is for (AC-5): those who work for the org, or its customers
+/// (business buyers, partners).
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
@@ -36,8 +36,8 @@ impl fmt::Display for Audience {
     }
 }
 
-/// A scope that an org defined (AC-11). Platform scopes are in the platform's catalogue, those of custom entities follow
-/// from the entity.
+/// A scope that an org defined (AC-11). Platform scopes are in the platform's catalogue, those of
+/// custom entities follow from the entity.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Scope {
     pub org: OrgCode,
@@ -164,8 +164,8 @@ pub struct Membership {
     pub bounds: Bounds,
 }
 
-/// A designation from a bulk import (UM-17). It grants nothing. Its level limits the kind of place at which the user can
-/// have assignments.
+/// A designation from a bulk import (UM-17). It grants nothing. Its level limits the kind of place
+/// at which the user can have assignments.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Designation {
     /// What it is called.
@@ -181,12 +181,14 @@ pub struct UserMore {
     pub email: Option<Arc<str>>,
     /// Employee or customer.
     pub audience: Audience,
-    /// The places where the user may act, sorted. No assignment of the user holds anywhere else (UM-2).
+    /// The places where the user may act, sorted. No assignment of the user holds anywhere else
+    /// (UM-2).
     pub places: Vec<Place>,
     pub designation: Option<Designation>,
     /// Its groups, sorted, each once.
     pub groups: Vec<Membership>,
-    /// The user's permission sets, sorted. The same set may occur more than once, with other places or times.
+    /// The user's permission sets, sorted. The same set may occur more than once, with other places
+    /// or times.
     pub sets: Vec<SetGrant>,
     /// Its internal roles, sorted, each once (APP-5).
     pub roles: Vec<RoleGrant>,
@@ -262,8 +264,8 @@ pub struct Application {
     pub active: bool,
     /// Its roles, sorted, each once.
     pub roles: Arc<Vec<RoleGrant>>,
-    /// Internal roles that came with a registration without roles. They grant nothing (APP-13), and any later assignment
-    /// removes them (APP-15).
+    /// Internal roles that came with a registration without roles. They grant nothing (APP-13), and
+    /// any later assignment removes them (APP-15).
     pub inert_roles: Arc<Vec<RoleId>>,
     /// Scopes of its credential, sorted (AC-6).
     pub scopes: Arc<Vec<ScopeId>>,
@@ -276,8 +278,8 @@ pub struct Application {
     pub meta: Meta,
 }
 
-/// A break-glass allocation, which ends by itself. The tick that passes its end restores the previous allocation, unless
-/// another group has been allocated since.
+/// A break-glass allocation, which ends by itself. The tick that passes its end restores the
+/// previous allocation, unless another group has been allocated since.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Override {
     pub org: OrgCode,
@@ -291,8 +293,8 @@ pub struct Override {
     pub meta: Meta,
 }
 
-/// The settings of an org, and the issuers whose tokens it trusts. An org whose settings all have their defaults has no such
-/// record: planning removes a blank one.
+/// The settings of an org, and the issuers whose tokens it trusts. An org whose settings all have
+/// their defaults has no such record: planning removes a blank one.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 pub struct Settings {
     pub org: OrgCode,
@@ -301,7 +303,8 @@ pub struct Settings {
     /// Whether applications registered without roles get no role at all (APP-13).
     pub least_privilege_registration: bool,
     pub meta: Meta,
-    /// Whether a change takes effect only when a second person approves it. Added at the end, like `Org::default_observe`.
+    /// Whether a change takes effect only when a second person approves it. Added at the end, like
+    /// `Org::default_observe`.
     #[serde(default)]
     pub approval_required: bool,
     /// Identity providers whose tokens name callers, sorted by id. Added after `approval_required`.
@@ -310,8 +313,8 @@ pub struct Settings {
 }
 
 impl Serialize for Settings {
-    /// Records are encoded by position and can't have gaps. So a field that was added later is written if it, or a field
-    /// behind it, is set.
+    /// Records are encoded by position and can't have gaps. So a field that was added later is
+    /// written if it, or a field behind it, is set.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Self { org, contact, least_privilege_registration, meta, approval_required, issuers } =
             self;

@@ -1,4 +1,5 @@
-//! Places, at which an assignment can hold: the org, a zone, a concept or a store. Also the time limits of an assignment.
+//! Places, at which an assignment can hold: the org, a zone, a concept or a store. Also the time
+//! limits of an assignment.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,7 +11,8 @@ use crate::model::ids::*;
 use crate::model::name::abbreviate;
 use crate::model::state::OrgState;
 
-/// The place at which an assignment holds. A zone or a concept includes everything below it, now and later (UM-9).
+/// The place at which an assignment holds. A zone or a concept includes everything below it, now
+/// and later (UM-9).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "Arc<str>", into = "Arc<str>")]
 pub enum Place {
@@ -88,8 +90,8 @@ impl Place {
         }
     }
 
-    /// Returns whether two places may have a store in common, now or after a store is moved. This holds if one lies in the
-    /// other, or if one is a zone and the other a concept.
+    /// Returns whether two places may have a store in common, now or after a store is moved. This
+    /// holds if one lies in the other, or if one is a zone and the other a concept.
     pub fn may_meet(&self, org: &OrgState, other: &Self) -> bool {
         let crossing = matches!(
             (self, other),

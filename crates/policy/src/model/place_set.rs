@@ -1,5 +1,5 @@
-//! A list of places that is asked about many others. A user or a user group can name thousands of places, so two such lists are
-//! never compared pair by pair.
+//! A list of places that is asked about many others. A user or a user group can name thousands of
+//! places, so two such lists are never compared pair by pair.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -75,7 +75,8 @@ impl<'a> PlaceSet<'a> {
             || self.org.concepts_above(concept).any(|above| self.concepts.contains(above))
     }
 
-    /// Returns whether one of the places may have a store in common with another place: see [`Place::may_meet`].
+    /// Returns whether one of the places may have a store in common with another place: see
+    /// [`Place::may_meet`].
     pub fn may_meet(&self, place: &Place) -> bool {
         let above = || self.above.get_or_init(|| self.above());
         self.covers(place)
@@ -87,7 +88,8 @@ impl<'a> PlaceSet<'a> {
             }
     }
 
-    /// Returns whether one of the places may have a store in common with another place, also once a store is moved.
+    /// Returns whether one of the places may have a store in common with another place, also once a
+    /// store is moved.
     pub fn may_come_to_meet(&self, place: &Place) -> bool {
         let other_kind = match place {
             Place::Store(_) => {

@@ -1,5 +1,6 @@
-//! The platform's catalogue: what every org gets, as one versioned value (UM-10). A platform operator replaces the whole
-//! catalogue. What a new version drops stays in the orgs' bundles without effect, until they are edited.
+//! The platform's catalogue: what every org gets, as one versioned value (UM-10). A platform
+//! operator replaces the whole catalogue. What a new version drops stays in the orgs' bundles
+//! without effect, until they are edited.
 
 use std::sync::Arc;
 
@@ -44,8 +45,9 @@ pub struct Platform {
     pub endpoints: Vec<PlatformEndpoint>,
     #[serde(default)]
     pub meta: Meta,
-    /// Hosts that nodes may call to fetch issuers' keys, each with its port unless that is 443. Without this list an org
-    /// could make a node call any address, even an internal one. Added at the end, like `Org::default_observe`.
+    /// Hosts that nodes may call to fetch issuers' keys, each with its port unless that is 443.
+    /// Without this list an org could make a node call any address, even an internal one. Added at
+    /// the end, like `Org::default_observe`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub issuer_hosts: Vec<Arc<str>>,
 }
@@ -108,8 +110,8 @@ impl ScopeLevel {
         }
     }
 
-    /// Returns the levels for all instances that include this one. Empty unless this level is for one's own instances
-    /// (AC-17).
+    /// Returns the levels for all instances that include this one. Empty unless this level is for
+    /// one's own instances (AC-17).
     pub fn wider(self) -> &'static [Self] {
         match self {
             Self::ReadOwn => &[Self::Read, Self::Manage],
@@ -267,7 +269,8 @@ impl Platform {
         self.endpoints.iter().find(|endpoint| endpoint.id == *id)
     }
 
-    /// Returns method and template of the endpoints that leave out card data when an application calls (APP-9).
+    /// Returns method and template of the endpoints that leave out card data when an application
+    /// calls (APP-9).
     pub fn without_card_data(&self) -> Vec<(&str, Vec<Part<'_>>)> {
         let those = self.endpoints.iter().filter(|endpoint| endpoint.endpoint_privilege.is_some());
         those.map(|endpoint| method_and_parts(endpoint.id.as_str())).collect()

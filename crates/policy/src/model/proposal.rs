@@ -9,12 +9,13 @@ use crate::model::credential::Principal;
 use crate::model::ids::{CredentialId, OrgCode, RequestId, Revision, Tick, UserId};
 use crate::model::object::{CredentialKind, Meta, Secret};
 
-/// A proposed command. A proposal never changes. It is removed when it is approved, declined or withdrawn, or when its time
-/// ends. `Meta` says when it was made, and by whom.
+/// A proposed command. A proposal never changes. It is removed when it is approved, declined or
+/// withdrawn, or when its time ends. `Meta` says when it was made, and by whom.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Proposal {
     pub org: OrgCode,
-    /// The id of the request that proposed it. It is never used again, so an approval by id can't hit a different proposal.
+    /// The id of the request that proposed it. It is never used again, so an approval by id can't
+    /// hit a different proposal.
     pub id: RequestId,
     /// The credential that proposed it.
     pub maker: CredentialId,
@@ -33,8 +34,8 @@ pub struct Proposal {
 }
 
 impl Proposal {
-    /// Returns whether the holder of a credential made the proposal. All credentials of a user count as one person. So do
-    /// all operators, since an operator can create another one.
+    /// Returns whether the holder of a credential made the proposal. All credentials of a user
+    /// count as one person. So do all operators, since an operator can create another one.
     pub fn is_by(&self, kind: &CredentialKind) -> bool {
         self.is_made_by(&kind.into())
     }

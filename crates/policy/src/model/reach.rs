@@ -1,4 +1,5 @@
-//! Reaches: the part of an org where an assignment or a user's access holds, with union and intersection.
+//! Reaches: the part of an org where an assignment or a user's access holds, with union and
+//! intersection.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +11,9 @@ use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
 use crate::model::state::OrgState;
 
-/// The part of an org where something holds. In stored lists of places, an empty list means the whole org for an assignment,
-/// and nowhere for a user's own places. Converting them to a `Reach` removes that ambiguity.
+/// The part of an org where something holds. In stored lists of places, an empty list means the
+/// whole org for an assignment, and nowhere for a user's own places. Converting them to a `Reach`
+/// removes that ambiguity.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reach {
     /// In the whole org.
@@ -91,8 +93,8 @@ impl Reach {
         }
     }
 
-    /// Converts the reach to an assignment's list of places, where an empty list means the whole org. Returns `None` if the
-    /// reach is nowhere.
+    /// Converts the reach to an assignment's list of places, where an empty list means the whole
+    /// org. Returns `None` if the reach is nowhere.
     pub fn into_grant(self) -> Option<Vec<Place>> {
         match self {
             Self::Everywhere => Some(Vec::new()),
@@ -100,7 +102,8 @@ impl Reach {
         }
     }
 
-    /// Returns the places of the reach, without those that lie in another one; the org itself if the reach is everywhere.
+    /// Returns the places of the reach, without those that lie in another one; the org itself if
+    /// the reach is everywhere.
     pub fn places(&self, org: &OrgState) -> Vec<Place> {
         match self {
             Self::Everywhere => vec![Place::Org],
@@ -109,8 +112,8 @@ impl Reach {
     }
 }
 
-/// Returns the places that lie in both lists, without those that lie in another one. For a zone and a concept, these are the
-/// stores that lie in both.
+/// Returns the places that lie in both lists, without those that lie in another one. For a zone and
+/// a concept, these are the stores that lie in both.
 pub fn intersection(org: &OrgState, left: &[Place], right: &[Place]) -> Vec<Place> {
     let (in_left, in_right) = (PlaceSet::new(org, left), PlaceSet::new(org, right));
     let here = left.iter().filter(|place| in_right.covers(place));
@@ -127,8 +130,8 @@ fn largest(org: &OrgState, all: BTreeSet<Place>) -> Vec<Place> {
     all.iter().filter(|place| !set.has_above(place)).cloned().collect()
 }
 
-/// Returns the stores that lie in a place, as disjoint sets. The sets are shared with the state; only for the org they are
-/// copied.
+/// Returns the stores that lie in a place, as disjoint sets. The sets are shared with the state;
+/// only for the org they are copied.
 pub fn stores_in(org: &OrgState, place: &Place) -> Vec<OrdSet<StoreCode>> {
     let of = |inner: Place, stores: &OrdSet<StoreCode>| {
         place.covers(org, &inner).then(|| stores.clone())

@@ -1,4 +1,5 @@
-//! Scopes: which exist, which others they include, and which ones a user or an application holds (the AC rules).
+//! Scopes: which exist, which others they include, and which ones a user or an application holds
+//! (the AC rules).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,7 +30,8 @@ pub enum Tier {
 pub struct ScopeInfo {
     /// Where it comes from.
     pub tier: Tier,
-    /// The domain it belongs to: declared, the custom entity, or what its name has before the first dot.
+    /// The domain it belongs to: declared, the custom entity, or what its name has before the first
+    /// dot.
     pub domain: String,
     /// The entity it is about; none for one that the org defined.
     pub entity: Option<EntityId>,
@@ -91,7 +93,8 @@ pub fn generated(entity: &EntityId, level: ScopeLevel) -> Option<ScopeId> {
 
 /// Returns the custom entity and the level of a generated scope. The id must be canonical.
 fn of_entity(org: &OrgState, id: &ScopeId) -> Option<(EntityId, ScopeLevel)> {
-    // The name is the entity, a dot, the entity again, and a suffix. The entity may contain dots itself.
+    // The name is the entity, a dot, the entity again, and a suffix. The entity may contain dots
+    // itself.
     let named = |level: ScopeLevel| {
         let twice = id.as_str().strip_suffix(level.suffix())?;
         let (entity, _) = org.entities.get_key_value(twice.get(..twice.len() / 2)?)?;
@@ -100,8 +103,8 @@ fn of_entity(org: &OrgState, id: &ScopeId) -> Option<(EntityId, ScopeLevel)> {
     ScopeLevel::ALL.into_iter().find_map(named)
 }
 
-/// Returns the canonical name of a scope. For scopes of a custom entity, `_read_own` and `_manage_own` are accepted as other
-/// spellings (AC-13).
+/// Returns the canonical name of a scope. For scopes of a custom entity, `_read_own` and
+/// `_manage_own` are accepted as other spellings (AC-13).
 pub fn canonical(org: &OrgState, id: &ScopeId) -> ScopeId {
     let spelt = [("_read_own", "_readOwn"), ("_manage_own", "_manageOwn")];
     spelt
@@ -114,7 +117,8 @@ pub fn canonical(org: &OrgState, id: &ScopeId) -> ScopeId {
         .unwrap_or_else(|| id.clone())
 }
 
-/// Returns the scopes that a scope includes directly (AC-12): by its level, and by declaration in the platform's catalogue.
+/// Returns the scopes that a scope includes directly (AC-12): by its level, and by declaration in
+/// the platform's catalogue.
 fn included(platform: &Platform, org: &OrgState, id: &ScopeId) -> Vec<ScopeId> {
     let Some(info) = find(platform, org, id) else { return Vec::new() };
     let declared =
@@ -144,16 +148,18 @@ fn at_level(platform: &Platform, info: &ScopeInfo, level: ScopeLevel) -> Option<
     }
 }
 
-/// For a scope that covers one's own instances, returns the scopes of the same entity that cover all instances and include
-/// it. The holder of one of those isn't limited to their own instances (AC-15, AC-17). Empty for any other scope.
+/// For a scope that covers one's own instances, returns the scopes of the same entity that cover
+/// all instances and include it. The holder of one of those isn't limited to their own instances
+/// (AC-15, AC-17). Empty for any other scope.
 pub fn wider(platform: &Platform, org: &OrgState, id: &ScopeId) -> Vec<ScopeId> {
     let Some(info) = find(platform, org, id) else { return Vec::new() };
     let levels = info.level.map_or(&[][..], ScopeLevel::wider);
     levels.iter().filter_map(|level| at_level(platform, &info, *level)).collect()
 }
 
-/// Returns the given scopes and all that they include, directly or not. Each is mapped to the scope that includes it, or to
-/// `None` if it was given itself. Unknown scopes have no effect and are left out.
+/// Returns the given scopes and all that they include, directly or not. Each is mapped to the scope
+/// that includes it, or to `None` if it was given itself. Unknown scopes have no effect and are
+/// left out.
 pub fn closure<'a>(
     platform: &Platform,
     org: &OrgState,
@@ -177,7 +183,8 @@ pub fn closure<'a>(
     all
 }
 
-/// A scope that a user or an application holds, with the assignment that grants it and the places where it holds.
+/// A scope that a user or an application holds, with the assignment that grants it and the places
+/// where it holds.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize)]
 pub struct HeldScope {
     pub scope: ScopeId,
@@ -187,10 +194,12 @@ pub struct HeldScope {
     /// The user group that grants it; `None` for applications and owners.
     #[serde(default)]
     pub group: Option<UserGroupId>,
-    /// The access control that grants it; `None` for applications and for the platform's default scopes (AC-4).
+    /// The access control that grants it; `None` for applications and for the platform's default
+    /// scopes (AC-4).
     #[serde(default)]
     pub control: Option<ControlId>,
-    /// Where it holds; empty means the whole org (AC-22). All scopes of an assignment share the list, which can be long.
+    /// Where it holds; empty means the whole org (AC-22). All scopes of an assignment share the
+    /// list, which can be long.
     #[serde(default)]
     pub places: Arc<[Place]>,
     /// The intersection of all time limits that apply.
@@ -198,7 +207,8 @@ pub struct HeldScope {
     pub bounds: Bounds,
 }
 
-/// Returns the scopes of a control. The org's own control wins over a predefined one of the same id.
+/// Returns the scopes of a control. The org's own control wins over a predefined one of the same
+/// id.
 pub fn of_control<'a>(
     platform: &'a Platform,
     org: &'a OrgState,
@@ -210,8 +220,8 @@ pub fn of_control<'a>(
     }
 }
 
-/// Returns the scopes that a user may use, once for each assignment that grants them, at the user's own places that are open
-/// (AC-23). An owner may use every scope without an assignment (UM-5).
+/// Returns the scopes that a user may use, once for each assignment that grants them, at the user's
+/// own places that are open (AC-23). An owner may use every scope without an assignment (UM-5).
 pub fn of_user(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> {
     if user.user_type == UserType::Owner {
         return all(&state.platform, org).into_iter().map(|scope| unbound(scope, None)).collect();
@@ -220,14 +230,16 @@ pub fn of_user(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> {
     ways(state, org, user, |places| Reach::of_grant(places).and(org, &own).open(org).into_grant())
 }
 
-/// Like [`of_user`], but wherever the assignments hold, also at closed places and beyond the user's own.
+/// Like [`of_user`], but wherever the assignments hold, also at closed places and beyond the user's
+/// own.
 pub fn granted_to(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> {
     ways(state, org, user, |places| Some(places.to_vec()))
 }
 
-/// Returns the scopes that a user's groups grant now, with the scopes that these include (AC-4, AC-8). A user with any
-/// control also has the platform's default scopes for the user's audience, from the first group with a control. `narrowed`
-/// limits the places of a grant, and returns `None` if it holds nowhere.
+/// Returns the scopes that a user's groups grant now, with the scopes that these include (AC-4,
+/// AC-8). A user with any control also has the platform's default scopes for the user's audience,
+/// from the first group with a control. `narrowed` limits the places of a grant, and returns `None`
+/// if it holds nowhere.
 fn ways(
     state: &State,
     org: &OrgState,

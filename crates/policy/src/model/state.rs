@@ -1,8 +1,11 @@
-//! The state: one immutable, cheaply cloned value. A snapshot is a clone; a preview is a clone with changes.
+//! The state: one immutable, cheaply cloned value. A snapshot is a clone; a preview is a clone with
+//! changes.
 //!
 //! Invariants. `put` and `remove` are the only functions that change objects, and keep these:
-//! - Everything in an org besides its objects (names, members, counts) is derived from the objects alone.
-//! - Applying a change twice, or applying changes again in their order after a crash, gives the same state.
+//! - Everything in an org besides its objects (names, members, counts) is derived from the objects
+//!   alone.
+//! - Applying a change twice, or applying changes again in their order after a crash, gives the
+//!   same state.
 //! - Nothing here can fail. Whatever could be wrong was rejected by `plan`.
 
 use std::sync::Arc;
@@ -49,13 +52,15 @@ pub struct State {
     pub orgs: OrdMap<OrgCode, Arc<OrgState>>,
     /// Credentials, revoked ones too.
     pub credentials: OrdMap<CredentialId, Arc<Credential>>,
-    /// Derived: credentials by secret, those that aren't revoked first. Read by [`State::credential_with`].
+    /// Derived: credentials by secret, those that aren't revoked first. Read by
+    /// [`State::credential_with`].
     pub by_secret: OrdSet<(Secret, bool, Arc<str>)>,
     /// Derived: credentials by holder. Read by [`State::credentials_of`].
     pub by_holder: OrdSet<(ObjectId, Arc<str>)>,
     /// Outcomes of requests, by id. Written by [`State::remember`] and [`State::forget`] only.
     pub requests: OrdMap<RequestId, Arc<Recorded>>,
-    /// Derived: ids of these requests, by the actor's org. Requests of the platform are under `None`.
+    /// Derived: ids of these requests, by the actor's org. Requests of the platform are under
+    /// `None`.
     pub org_requests: OrdMap<Option<OrgCode>, OrdSet<RequestId>>,
     /// Derived: IDs of these requests, by credential and hashed idempotency key.
     pub keyed_requests: OrdMap<(CredentialId, u128), RequestId>,
@@ -67,8 +72,8 @@ pub struct State {
     pub audit_rows: u64,
     /// The platform's catalogue.
     pub platform: Arc<Platform>,
-    /// The time up to which time limits have taken effect. It only moves when a replicated tick makes a time limit begin or
-    /// end, so that this happens at the same revision on every replica.
+    /// The time up to which time limits have taken effect. It only moves when a replicated tick
+    /// makes a time limit begin or end, so that this happens at the same revision on every replica.
     pub clock: Tick,
     /// The record of `clock`; `None` until the first time limit took effect.
     pub clock_record: Option<Arc<Clock>>,
@@ -80,7 +85,8 @@ pub struct State {
     pub failed_schedules: OrdSet<(Tick, ScheduleId, OrgCode)>,
 }
 
-/// Counts of the stores and tills in one class: the stores with the same explicit group, or those that inherit the default.
+/// Counts of the stores and tills in one class: the stores with the same explicit group, or those
+/// that inherit the default.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Members {
     /// Stores, active or not.
@@ -187,8 +193,8 @@ pub struct OrgState {
     pub members: OrdMap<ClassKey, Members>,
 }
 
-/// Identifies a class of stores: their explicit group, and whether it only observes. `None` stands for stores that inherit
-/// the default.
+/// Identifies a class of stores: their explicit group, and whether it only observes. `None` stands
+/// for stores that inherit the default.
 pub type ClassKey = Option<(GroupId, bool)>;
 
 /// How a store gets its group.
@@ -244,8 +250,8 @@ impl OrgState {
         }
     }
 
-    /// Returns every object of the org. An object comes after those that it refers to, so that they can be loaded in this
-    /// order.
+    /// Returns every object of the org. An object comes after those that it refers to, so that they
+    /// can be loaded in this order.
     pub fn objects(&self) -> impl Iterator<Item = Stored> + '_ {
         std::iter::once(Stored::Org(self.org.clone()))
             .chain(self.zones.values().cloned().map(Stored::Zone))
@@ -282,9 +288,10 @@ impl OrgState {
         self.groups.get(id).map(|group| (group, via))
     }
 
-    /// Returns the group that the store has apart from a running break-glass allocation, and whether it only observes. This
-    /// is what the store gets back when break-glass ends. If that group has been deactivated since, the store inherits the
-    /// default, rather than keep the group of the emergency.
+    /// Returns the group that the store has apart from a running break-glass allocation, and
+    /// whether it only observes. This is what the store gets back when break-glass ends. If that
+    /// group has been deactivated since, the store inherits the default, rather than keep the group
+    /// of the emergency.
     pub fn group_after_break_glass(&self, store: &Store) -> (Option<GroupId>, bool) {
         let running = self
             .overrides
@@ -298,7 +305,8 @@ impl OrgState {
         }
     }
 
-    /// Returns each store with a running break-glass allocation, and the group that it gets back, or inherits again, when that ends.
+    /// Returns each store with a running break-glass allocation, and the group that it gets back,
+    /// or inherits again, when that ends.
     pub fn groups_awaited(&self) -> impl Iterator<Item = (&GroupId, &StoreCode)> {
         let default = self.org.default_group.as_ref();
         self.overrides.values().filter_map(move |running| {
@@ -342,13 +350,14 @@ impl OrgState {
             .filter_map(|issuer| Some((issuer, self.issuer_options(&issuer.id).sign_in.as_ref()?)))
     }
 
-    /// Returns whether tokens of an identity provider can name applications. Reports then count an application as let in even if no
-    /// key of it is in force.
+    /// Returns whether tokens of an identity provider can name applications. Reports then count an
+    /// application as let in even if no key of it is in force.
     pub fn tokens_name_applications(&self) -> bool {
         self.issuers().iter().any(|issuer| matches!(issuer.subject, TokenSubject::Application(_)))
     }
 
-    /// Returns whether the group in force only observes: calls that it would deny are permitted and marked (AG-33).
+    /// Returns whether the group in force only observes: calls that it would deny are permitted and
+    /// marked (AG-33).
     pub fn observes(&self, store: &Store) -> bool {
         if store.group.is_some() { store.observe } else { self.org.default_observe }
     }
@@ -438,7 +447,8 @@ impl State {
         }
     }
 
-    /// Returns every object, in an order in which they can be loaded: an org before its objects, a store before its tills.
+    /// Returns every object, in an order in which they can be loaded: an org before its objects, a
+    /// store before its tills.
     pub fn objects(&self) -> impl Iterator<Item = Stored> + '_ {
         let cluster = self.cluster.clone().map(Stored::Cluster).into_iter();
         let cluster =
@@ -448,7 +458,8 @@ impl State {
         cluster.chain(orgs).chain(credentials)
     }
 
-    /// Returns the objects whose time limits begin or end between the present clock and a later moment.
+    /// Returns the objects whose time limits begin or end between the present clock and a later
+    /// moment.
     pub fn flipping(&self, to: Tick) -> impl Iterator<Item = &ObjectId> {
         let after = (Tick(self.clock.0.saturating_add(1)), ObjectId::Cluster);
         self.moments.range(after..).take_while(move |(moment, _)| *moment <= to).map(|(_, id)| id)

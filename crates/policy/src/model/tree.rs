@@ -1,5 +1,6 @@
-//! The trees of zones and concepts (AG-37). There are few of these places compared with stores, and the trees are shallow,
-//! so ancestors and descendants are computed on demand. A place counts as its own ancestor and descendant.
+//! The trees of zones and concepts (AG-37). There are few of these places compared with stores, and
+//! the trees are shallow, so ancestors and descendants are computed on demand. A place counts as
+//! its own ancestor and descendant.
 
 use std::collections::BTreeSet;
 
@@ -12,8 +13,8 @@ use crate::model::place::Place;
 use crate::model::state::OrgState;
 
 impl OrgState {
-    /// Returns a zone and those above it, the nearest first. The limit keeps damaged data with a cycle from causing an
-    /// endless loop.
+    /// Returns a zone and those above it, the nearest first. The limit keeps damaged data with a
+    /// cycle from causing an endless loop.
     pub fn zones_above<'a>(
         &'a self,
         zone: Option<&'a ZoneCode>,
@@ -31,8 +32,8 @@ impl OrgState {
             .take(TREE_LEVELS_MAX + 1)
     }
 
-    /// Returns the place that closes a store: the store itself if it is suspended, else the nearest suspended zone or
-    /// concept above it. `None` means that the store is open.
+    /// Returns the place that closes a store: the store itself if it is suspended, else the nearest
+    /// suspended zone or concept above it. `None` means that the store is open.
     pub fn closed_by(&self, store: &Store) -> Option<Place> {
         if !store.active {
             return Some(Place::Store(store.code.clone()));
@@ -69,7 +70,8 @@ impl OrgState {
         }
     }
 
-    /// Whether a place is open: it and all above it are active. A store that the org doesn't have is closed.
+    /// Whether a place is open: it and all above it are active. A store that the org doesn't have
+    /// is closed.
     pub fn is_place_open(&self, place: &Place) -> bool {
         let is_gone = matches!(place, Place::Store(code) if !self.stores.contains_key(code));
         !is_gone && self.place_closed_by(place).is_none()
@@ -137,7 +139,8 @@ impl OrgState {
     }
 }
 
-/// Returns a place and all places below it. Each round finds one more level, and there are at most five.
+/// Returns a place and all places below it. Each round finds one more level, and there are at most
+/// five.
 fn below<K: Ord + Clone>(top: &K, parents: &[(&K, Option<&K>)]) -> BTreeSet<K> {
     let mut found = BTreeSet::from([top.clone()]);
     loop {

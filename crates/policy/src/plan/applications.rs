@@ -17,9 +17,9 @@ use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
 use crate::model::{not_found, scopes};
 
-/// Registers an application (APP-1, APP-12, APP-13). If roles are given, it gets exactly these. Otherwise it gets the
-/// default role and, for compatibility, internal roles that grant it nothing, unless the org's settings say that it gets
-/// none.
+/// Registers an application (APP-1, APP-12, APP-13). If roles are given, it gets exactly these.
+/// Otherwise it gets the default role and, for compatibility, internal roles that grant it nothing,
+/// unless the org's settings say that it gets none.
 pub(super) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejection> {
     let Command::RegisterApplication {
         org,
@@ -127,8 +127,8 @@ pub(super) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejec
     Ok(())
 }
 
-/// Changes the roles of an application. In any case this removes the internal roles that came with the registration (APP-14
-/// to APP-16).
+/// Changes the roles of an application. In any case this removes the internal roles that came with
+/// the registration (APP-14 to APP-16).
 pub(super) fn assign(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -228,7 +228,8 @@ fn put_key(
     Ok(())
 }
 
-/// A new key; the older ones are revoked at once, or end when the overlap does if they don't end before (APP-19).
+/// A new key; the older ones are revoked at once, or end when the overlap does if they don't end
+/// before (APP-19).
 pub(super) fn rotate_key(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -293,8 +294,8 @@ pub(super) fn remove(
     Ok(())
 }
 
-/// Checks that an application holds existing scopes (AC-6, AC-11) and roles for applications, and that its type hasn't
-/// changed.
+/// Checks that an application holds existing scopes (AC-6, AC-11) and roles for applications, and
+/// that its type hasn't changed.
 pub(super) fn validate(org: Transition<'_>, application: &Application) -> Result<(), Rejection> {
     let no = |code: RejectionCode, message: String| Err(Rejection::new(code, message));
     let platform = &org.after.platform;

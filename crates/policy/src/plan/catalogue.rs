@@ -51,8 +51,8 @@ pub(super) fn create_resource(
     Ok(())
 }
 
-/// Tells which custom access groups have cells on a resource that is created. Cells stay when a resource is removed, and open the
-/// next one of its name.
+/// Tells which custom access groups have cells on a resource that is created. Cells stay when a
+/// resource is removed, and open the next one of its name.
 pub(super) fn warn_of_cells(draft: &mut Draft<'_>) {
     let state = draft.state;
     let created = |change: &Delta| match (&change.before, &change.after) {
@@ -116,7 +116,8 @@ pub(super) fn put_endpoints(
             .filter(|scope| !was_named(state, &id, scope))
             .collect();
         for scope in unknown.into_iter().filter(|scope| defined.insert(scope.clone())) {
-            // `warranty_read_own` and `warranty_readOwn` are for one's own instances, as the platform's scopes of such names are.
+            // `warranty_read_own` and `warranty_readOwn` are for one's own instances, as the
+            // platform's scopes of such names are.
             let own = ["_own", "Own"].iter().any(|end| scope.as_str().ends_with(end));
             let scope = Scope {
                 org: org.clone(),
@@ -135,8 +136,8 @@ pub(super) fn put_endpoints(
                 .for_each(|note| draft.warn(format!("{}: {}", template.shown, note.text())));
         }
         let mut endpoint = match state.endpoints.get(&id) {
-            // The endpoint was created when templates were read differently. It takes the template by which it is matched
-            // now.
+            // The endpoint was created when templates were read differently. It takes the template
+            // by which it is matched now.
             Some(endpoint)
                 if rows::endpoint_id(&endpoint.method, &endpoint.template)
                     .is_ok_and(|(today, _)| today != id) =>

@@ -1,5 +1,5 @@
-//! Access controls: named sets of scopes (AC-1, AC-3, AC-5, AC-7, AC-9). Those of the platform can be assigned, not
-//! changed.
+//! Access controls: named sets of scopes (AC-1, AC-3, AC-5, AC-7, AC-9). Those of the platform can
+//! be assigned, not changed.
 
 use std::sync::Arc;
 
@@ -57,7 +57,8 @@ fn own<'a>(
     }
 }
 
-/// Creates a custom control. It needs at least one scope, and all its scopes must exist (AC-1, AC-11).
+/// Creates a custom control. It needs at least one scope, and all its scopes must exist (AC-1,
+/// AC-11).
 pub(super) fn create(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -89,8 +90,8 @@ pub(super) struct Edit<'a> {
     pub(super) audience: Option<Audience>,
 }
 
-/// Edits a custom control. The change affects every group that has the control (AC-7). Scopes that no longer exist stay in
-/// the control until its scopes are edited.
+/// Edits a custom control. The change affects every group that has the control (AC-7). Scopes that
+/// no longer exist stay in the control until its scopes are edited.
 pub(super) fn edit(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -131,8 +132,8 @@ fn sorted(mut scopes: Vec<ScopeId>) -> Vec<ScopeId> {
     scopes
 }
 
-/// Removes a custom control. An assigned control needs `force`, which also removes it from all groups in the same entry
-/// (AC-9).
+/// Removes a custom control. An assigned control needs `force`, which also removes it from all
+/// groups in the same entry (AC-9).
 pub(super) fn remove(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -169,8 +170,8 @@ pub(super) fn unassigned(org: &OrgState, id: &ControlId) -> Result<(), Rejection
     Rejection::new(RejectionCode::ControlAssigned, message).if_any(groups)
 }
 
-/// Checks that a custom control holds at least one scope, and only existing ones by their canonical names without duplicates
-/// (AC-1, AC-11), and that its audience hasn't changed (AC-5).
+/// Checks that a custom control holds at least one scope, and only existing ones by their canonical
+/// names without duplicates (AC-1, AC-11), and that its audience hasn't changed (AC-5).
 pub(super) fn validate(org: Transition<'_>, control: &Control) -> Result<(), Rejection> {
     let no = |code: RejectionCode, message: String| Err(Rejection::new(code, message));
     let old = org.old.controls.get(&control.id);

@@ -103,8 +103,8 @@ pub(super) fn check_new(
     Ok(())
 }
 
-/// Revokes a credential. Actors can't revoke their own last credential; another person must do it. Warns if an application loses its
-/// last key and is still let in.
+/// Revokes a credential. Actors can't revoke their own last credential; another person must do it.
+/// Warns if an application loses its last key and is still let in.
 pub(super) fn revoke(
     draft: &mut Draft<'_>,
     id: &CredentialId,
@@ -136,9 +136,10 @@ pub(super) fn revoke(
     Ok(())
 }
 
-/// Revokes invitations that were made for less than they would give now: those of users who rise in rank, and those of a whole
-/// org that begins to require approval. Whoever made a code can have kept it. They can also have signed in with it, so warnings
-/// name the credentials of users who rise, and of all who are to approve each other's changes.
+/// Revokes invitations that were made for less than they would give now: those of users who rise in
+/// rank, and those of a whole org that begins to require approval. Whoever made a code can have
+/// kept it. They can also have signed in with it, so warnings name the credentials of users who
+/// rise, and of all who are to approve each other's changes.
 pub(super) fn end_invitations(draft: &mut Draft<'_>) {
     let state = draft.state;
     let (mut users, mut trusted) = (BTreeSet::new(), BTreeSet::new());
@@ -154,7 +155,8 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
                 };
                 for user in org.users.values() {
                     let id = ObjectId::User(new.org.clone(), user.id.clone());
-                    // Few people can sign in, and it takes longer to find out what somebody administers.
+                    // Few people can sign in, and it takes longer to find out what somebody
+                    // administers.
                     let approves = state.valid_credentials_of(id.clone()).next().is_some()
                         && AdminRights { state, org, user }.administers();
                     let among = if approves { &mut trusted } else { &mut users };
@@ -178,10 +180,12 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
     warn_of_credentials(draft, trusted);
 }
 
-/// Revokes the invitations that were made by an admin or an owner who is removed, is suspended, falls in rank or has a credential
-/// revoked, and by an operator's credential that is revoked: whoever kept a code would be let in as somebody else. A warning names what
-/// else they made and still lets in, such as keys of applications. What operators made, and people before version 15 of the rules, is
-/// known only by the label of their credential. So invitations by others with the same label end too, if the actor sees them.
+/// Revokes the invitations that were made by an admin or an owner who is removed, is suspended,
+/// falls in rank or has a credential revoked, and by an operator's credential that is revoked:
+/// whoever kept a code would be let in as somebody else. A warning names what else they made and
+/// still lets in, such as keys of applications. What operators made, and people before version 15
+/// of the rules, is known only by the label of their credential. So invitations by others with the
+/// same label end too, if the actor sees them.
 pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     let state = draft.state;
     let stops = |change: &&Delta| match (&change.before, &change.after) {
@@ -280,8 +284,8 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     }
 }
 
-/// Revokes invitations, except those that the plan has changed already: an approved change brings its own. Returns the users who could
-/// still have used one.
+/// Revokes invitations, except those that the plan has changed already: an approved change brings
+/// its own. Returns the users who could still have used one.
 fn revoke_invitations<'a>(
     draft: &mut Draft<'_>,
     open: impl Iterator<Item = &'a Arc<Credential>>,
@@ -327,7 +331,8 @@ pub(super) fn warn_of_credentials(draft: &mut Draft<'_>, users: BTreeSet<ObjectI
     }
 }
 
-/// Tells whoever gives a user more that somebody else has invited that user: who has the code gets it too.
+/// Tells whoever gives a user more that somebody else has invited that user: who has the code gets
+/// it too.
 pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>) {
     let gains = |change: &Delta| match (&change.before, &change.after) {
         (Some(Stored::User(old)), Some(Stored::User(new))) => {

@@ -1,5 +1,5 @@
-//! A plan in progress. Collects the changes to one state, leaves out those without effect, and records who made them and
-//! when.
+//! A plan in progress. Collects the changes to one state, leaves out those without effect, and
+//! records who made them and when.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -44,8 +44,9 @@ impl<'a> Draft<'a> {
         self.now
     }
 
-    /// Returns the moment so many milliseconds from now, for a time limit. Limits are judged by `State::clock`. That is ahead of
-    /// `now` after clocks were wrong and have been set right, and a limit before it would never take effect.
+    /// Returns the moment so many milliseconds from now, for a time limit. Limits are judged by
+    /// `State::clock`. That is ahead of `now` after clocks were wrong and have been set right, and
+    /// a limit before it would never take effect.
     pub(super) fn later(&self, ms: u64) -> Tick {
         Tick(self.now.max(self.state.clock).0.saturating_add(ms))
     }
@@ -66,8 +67,9 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Adds or replaces an object. Does nothing if only its `Meta` differs. Settings that all have their defaults are
-    /// removed instead, whichever command sets them. Otherwise two orgs with the same settings could differ in content.
+    /// Adds or replaces an object. Does nothing if only its `Meta` differs. Settings that all have
+    /// their defaults are removed instead, whichever command sets them. Otherwise two orgs with the
+    /// same settings could differ in content.
     pub(super) fn put(&mut self, mut object: Stored) {
         if let Stored::Settings(settings) = &object
             && settings.is_blank()

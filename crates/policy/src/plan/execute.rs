@@ -28,7 +28,8 @@ pub struct Executed {
     pub changes: Vec<Delta>,
     /// The entry for the audit log; `None` if nothing changed.
     pub row: Option<AuditRow>,
-    /// The request whose outcome was stored; `None` for a repeated request, and for an id that was refused.
+    /// The request whose outcome was stored; `None` for a repeated request, and for an id that was
+    /// refused.
     pub recorded: Option<RequestId>,
     /// What was stored for it.
     pub record: Option<Arc<Recorded>>,
@@ -73,24 +74,28 @@ fn header_of(row: &AuditRow) -> AuditHeader {
 
 /// Executes an envelope. Never fails: a command that can't be done is an outcome too.
 ///
-/// The audit chain (`history`, `audit_rows`) is advanced by storage, which knows the bytes it runs over.
+/// The audit chain (`history`, `audit_rows`) is advanced by storage, which knows the bytes it runs
+/// over.
 pub fn execute(state: &mut State, envelope: &Envelope) -> Executed {
     execute_with(state, envelope, plan_submission)
 }
 
-/// Like [`execute`], with a function that wraps [`plan_submission`], for example to reject a plan that is too
-/// large. If that function panics, only `tick` and `requests_floor` of the state have moved.
+/// Like [`execute`], with a function that wraps [`plan_submission`], for example to reject a plan
+/// that is too large. If that function panics, only `tick` and `requests_floor` of the state have
+/// moved.
 pub fn execute_with(
     state: &mut State,
     envelope: &Envelope,
     plan: impl FnOnce(&State, Submission<'_>, Tick) -> Result<Plan, Rejection>,
 ) -> Executed {
-    // If a stamp is far behind the last one, the last one was wrong. Time then continues from the new stamp.
+    // If a stamp is far behind the last one, the last one was wrong. Time then continues from the
+    // new stamp.
     let is_back = envelope.proposed_at.0.saturating_add(STAMP_BACK_MS) < state.tick.0;
     state.tick = if is_back { envelope.proposed_at } else { state.tick.max(envelope.proposed_at) };
     let now = state.tick;
     if is_back {
-        // Outcomes of the wrong time were the latest, and what they have displaced may be of any time until now.
+        // Outcomes of the wrong time were the latest, and what they have displaced may be of any
+        // time until now.
         let last_of = |at: u64| RequestId(u128::MAX).remade_at(Tick(at));
         state.requests_floor = state
             .requests_floor
@@ -224,8 +229,8 @@ fn on_behalf_of(mutation: &Mutation, changes: &[Delta]) -> Option<CredentialId> 
     }
 }
 
-/// The organisation of an entry. Changes of the platform's catalogue and of time belong to the whole
-/// cluster, whichever organisations they affect.
+/// The organisation of an entry. Changes of the platform's catalogue and of time belong to the
+/// whole cluster, whichever organisations they affect.
 fn org_of(mutation: &Mutation, changes: &[Delta]) -> Option<OrgCode> {
     match mutation.command() {
         Some(
@@ -252,9 +257,9 @@ fn refused_id(code: RejectionCode) -> Outcome {
     Outcome::Rejected(Rejection::new(code, message))
 }
 
-/// Removes outcomes that are too old or too many. The outcomes that the actor's org has beyond its limit go first, so that
-/// no org displaces the outcomes of others. A request whose outcome was removed can't be repeated. Returns the removed IDs, and
-/// the ID up to which all were removed.
+/// Removes outcomes that are too old or too many. The outcomes that the actor's org has beyond its
+/// limit go first, so that no org displaces the outcomes of others. A request whose outcome was
+/// removed can't be repeated. Returns the removed IDs, and the ID up to which all were removed.
 fn evict(state: &mut State, actor: &Actor, now: Tick) -> (Vec<RequestId>, Option<RequestId>) {
     let mut upto = None;
     let mut evicted: Vec<RequestId> = state.excess_request(actor).into_iter().collect();
@@ -291,7 +296,8 @@ pub enum Known {
     Expired,
 }
 
-/// Returns what is known about an actor's request. Requests of other actors are reported as not applied.
+/// Returns what is known about an actor's request. Requests of other actors are reported as not
+/// applied.
 pub fn outcome_of(state: &State, actor: &Actor, id: RequestId) -> Known {
     match state.requests.get(&id) {
         Some(recorded) if recorded.actor == *actor => Known::Applied(recorded.outcome.clone()),

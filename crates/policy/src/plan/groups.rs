@@ -1,4 +1,5 @@
-//! Access groups: creating, editing, allocating, deactivating (AG-6, AG-9 to AG-18, AG-24, AG-27 to AG-29).
+//! Access groups: creating, editing, allocating, deactivating (AG-6, AG-9 to AG-18, AG-24, AG-27 to
+//! AG-29).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -192,8 +193,9 @@ pub(super) fn is_allocatable(org: &OrgState, group: Option<&GroupId>) -> Result<
     }
 }
 
-/// Checks a changed group. Built-in groups must stay as the catalogue defines them (AG-11, AG-12). The cells of a custom
-/// group must be sorted and valid, and it can only be inactive if nobody has it (AG-27).
+/// Checks a changed group. Built-in groups must stay as the catalogue defines them (AG-11, AG-12).
+/// The cells of a custom group must be sorted and valid, and it can only be inactive if nobody has
+/// it (AG-27).
 pub(super) fn validate(org: Transition<'_>, group: &Group) -> Result<(), Rejection> {
     let old = org.old.groups.get(&group.id);
     if old.is_some_and(|old| old.kind == GroupKind::BuiltIn)
@@ -226,7 +228,8 @@ pub(super) fn validate(org: Transition<'_>, group: &Group) -> Result<(), Rejecti
     if group.active { Ok(()) } else { unallocated(org.new, group) }
 }
 
-/// Allocates a group to stores, instead of the one that they have. `None` makes them inherit the default (AG-16, AG-17).
+/// Allocates a group to stores, instead of the one that they have. `None` makes them inherit the
+/// default (AG-16, AG-17).
 pub(super) fn allocate(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -289,8 +292,9 @@ pub(super) fn put_allocations(
             Some(reference) => Some(allocatable(state, reference)?.id.clone()),
             None => None,
         };
-        // A row with the group that a store has already changes nothing: the group may go on observing, and break-glass goes
-        // on. So importing a list that was exported during an emergency, or before it, doesn't end break-glass.
+        // A row with the group that a store has already changes nothing: the group may go on
+        // observing, and break-glass goes on. So importing a list that was exported during an
+        // emergency, or before it, doesn't end break-glass.
         if group == store.group || group == state.group_after_break_glass(store).0 {
             continue;
         }
@@ -320,8 +324,8 @@ pub(super) fn named(org: &OrgState, stores: &[StoreCode]) -> Result<(), Rejectio
     if unknown.is_empty() { Ok(()) } else { Err(not_found::stores(&unknown)) }
 }
 
-/// Merges cells into the present ones. A cell without levels is removed. Resources must exist (AG-9), except for cells that
-/// are removed.
+/// Merges cells into the present ones. A cell without levels is removed. Resources must exist
+/// (AG-9), except for cells that are removed.
 fn merged(org: &OrgState, present: &[Grant], cells: &[Grant]) -> Result<Vec<Grant>, Rejection> {
     let unknown: BTreeSet<&ResourceId> = cells
         .iter()
@@ -345,8 +349,9 @@ fn merged(org: &OrgState, present: &[Grant], cells: &[Grant]) -> Result<Vec<Gran
     Ok(all.into_values().filter(|cell| !cell.levels.is_empty()).collect())
 }
 
-/// Warnings about cells of changed groups that no command would make: their resource is unknown (AG-9), or they are narrowed by
-/// endpoints of others. In a policy file that is a typing error, or what an org has had since these were removed.
+/// Warnings about cells of changed groups that no command would make: their resource is unknown
+/// (AG-9), or they are narrowed by endpoints of others. In a policy file that is a typing error, or
+/// what an org has had since these were removed.
 pub(super) fn invalid_cell_warnings(
     old: &OrgState,
     new: &OrgState,
@@ -375,8 +380,8 @@ pub(super) fn invalid_cell_warnings(
     strange.take(EXAMPLES_MAX).collect()
 }
 
-/// Checks that a narrowing lists endpoints of the cell's own resource and class (AG-6). Endpoints that were listed before
-/// may have been removed since.
+/// Checks that a narrowing lists endpoints of the cell's own resource and class (AG-6). Endpoints
+/// that were listed before may have been removed since.
 fn own_endpoints(
     org: &OrgState,
     cell: &Grant,

@@ -1,8 +1,10 @@
-//! The rules that every org must obey, whatever changed it: a command, an undo, a policy file, an import or an approved
-//! proposal. Commands create objects; `check` then examines the objects after the plan.
+//! The rules that every org must obey, whatever changed it: a command, an undo, a policy file, an
+//! import or an approved proposal. Commands create objects; `check` then examines the objects after
+//! the plan.
 //!
-//! Existing data may stay even if it couldn't be created any more: a name that the present rules refuse, a scope that the
-//! catalogue has dropped, a place that was removed. So each validation compares an object with its earlier version.
+//! Existing data may stay even if it couldn't be created any more: a name that the present rules
+//! refuse, a scope that the catalogue has dropped, a place that was removed. So each validation
+//! compares an object with its earlier version.
 
 use std::collections::BTreeSet;
 

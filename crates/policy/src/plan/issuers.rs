@@ -1,5 +1,5 @@
-//! Issuers of tokens. They are stored and removed as a whole. An issuer lets in everybody whom its tokens name, so only
-//! owners may change issuers.
+//! Issuers of tokens. They are stored and removed as a whole. An issuer lets in everybody whom its
+//! tokens name, so only owners may change issuers.
 
 use std::sync::Arc;
 
@@ -170,8 +170,8 @@ fn fault(issuer: &Issuer) -> Option<String> {
     Some(format!("no key supports {idle}: remove the algorithm, or add a key for it"))
 }
 
-/// Returns warnings for a preview. A changed issuer doesn't change the decisions about a caller, but it changes who counts
-/// as that caller.
+/// Returns warnings for a preview. A changed issuer doesn't change the decisions about a caller,
+/// but it changes who counts as that caller.
 pub(super) fn warnings(changes: &[Delta]) -> impl Iterator<Item = Arc<str>> + '_ {
     let issuers = |object: &Option<Stored>| match object {
         Some(Stored::Settings(settings)) => settings.issuers.clone(),

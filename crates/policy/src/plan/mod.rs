@@ -1,5 +1,6 @@
-//! Plans a command: computes what it would change, or why it is refused. All rules of administration are in this folder.
-//! Each is a function of the state and the envelope, so a preview plans what the leader does.
+//! Plans a command: computes what it would change, or why it is refused. All rules of
+//! administration are in this folder. Each is a function of the state and the envelope, so a
+//! preview plans what the leader does.
 //!
 //! `planned` has the steps: authorize the actor, check that what the actor had read is unchanged,
 //! compute the changes, complete them, and validate the result.
@@ -85,8 +86,8 @@ pub const RULES: u32 = 15;
 pub struct Plan {
     /// The changes, in the order in which they are applied. Empty if the command changes nothing.
     pub changes: Vec<Delta>,
-    /// Objects that the plan depends on, with the revisions that changed them last. A client sends them with the command,
-    /// which is then refused if any of them has changed since.
+    /// Objects that the plan depends on, with the revisions that changed them last. A client sends
+    /// them with the command, which is then refused if any of them has changed since.
     pub reads: Vec<(ObjectId, Revision)>,
     /// Warnings for the actor about a command that isn't refused.
     pub warnings: Vec<Arc<str>>,
@@ -286,8 +287,9 @@ fn deduplicated(mut warnings: Vec<Arc<str>>) -> Vec<Arc<str>> {
     warnings
 }
 
-/// Checks that the objects that the actor had read haven't changed. An object that the actor doesn't see counts as absent.
-/// Otherwise a wrong claim about having read an object would reveal whether it exists.
+/// Checks that the objects that the actor had read haven't changed. An object that the actor
+/// doesn't see counts as absent. Otherwise a wrong claim about having read an object would reveal
+/// whether it exists.
 fn check_reads(state: &State, submission: Submission<'_>) -> Result<(), Rejection> {
     let viewer = Viewer::of_actor(state, submission.actor);
     let seen = |id: &ObjectId| viewer.as_ref().is_none_or(|viewer| visible(viewer, state, id));

@@ -1,5 +1,6 @@
-//! Names and ids (AG-9). New names are checked here, whether they come from a command, an undo or a file. Names of bundles
-//! are unique among bundles of a kind, including the platform's, so that a reference by id or name is never ambiguous.
+//! Names and ids (AG-9). New names are checked here, whether they come from a command, an undo or a
+//! file. Names of bundles are unique among bundles of a kind, including the platform's, so that a
+//! reference by id or name is never ambiguous.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -81,7 +82,8 @@ impl<'a> Bundles<'a> {
         self.folded.get_or_init(by_text).get(folded).map_or(&[], Vec::as_slice)
     }
 
-    /// Finds a bundle's id by a reference. Ids come before names, and the org's own names before the platform's.
+    /// Finds a bundle's id by a reference. Ids come before names, and the org's own names before
+    /// the platform's.
     pub(super) fn find(&self, reference: &str) -> Option<String> {
         let by_id = self
             .ids
@@ -103,7 +105,8 @@ impl<'a> Bundles<'a> {
         self.org.named(self.kind, name).map(|id| id.to_string()).or_else(predefined)
     }
 
-    /// Returns whether a bundle of the org has this id or this name, as its id or as its name. The platform's don't count.
+    /// Returns whether a bundle of the org has this id or this name, as its id or as its name. The
+    /// platform's don't count.
     pub(super) fn is_own(&self, id: &str, name: &str) -> bool {
         // The org has copies of the platform's access groups.
         let is_name = |text: &str| {
@@ -115,8 +118,8 @@ impl<'a> Bundles<'a> {
             || is_name(name)
     }
 
-    /// Returns another bundle with this name, with one that can't be told apart from it, or with this name as its id. Also
-    /// returns which of them it is, `name` or `id`.
+    /// Returns another bundle with this name, with one that can't be told apart from it, or with
+    /// this name as its id. Also returns which of them it is, `name` or `id`.
     fn taken(&self, name: &str, own: &str) -> Option<(&str, &'static str)> {
         let folded = fold(name);
         let named = self.org.confusable(self.kind, name).into_iter().map(|id| (&**id, "name"));
@@ -132,8 +135,8 @@ impl<'a> Bundles<'a> {
         named.chain(by_id).chain(predefined).find(|(id, _)| *id != own)
     }
 
-    /// Creates the id of a new bundle: its name in lower case with dashes, and a number at the end if that id is taken or
-    /// was removed.
+    /// Creates the id of a new bundle: its name in lower case with dashes, and a number at the end
+    /// if that id is taken or was removed.
     pub(super) fn id_for<T: std::str::FromStr<Err = BadId>>(
         &self,
         name: &Name,
@@ -161,7 +164,8 @@ impl<'a> Bundles<'a> {
                 || is_held(self.org, self.kind, id)
         };
         let numbered = |number: u32| format!("{base}-{number}");
-        // The numbers are taken in their order, so the first free one is found by halving. It may be another where some were left out.
+        // The numbers are taken in their order, so the first free one is found by halving. It may
+        // be another where some were left out.
         let (mut last_taken, mut free) = (1, 2);
         let id = if taken(&base) {
             while taken(&numbered(free)) {
@@ -188,8 +192,8 @@ impl<'a> Bundles<'a> {
     }
 }
 
-/// Returns whether somebody holds a bundle of this kind and id. Once the platform has dropped it, it gives them nothing, and a new
-/// bundle of that id would.
+/// Returns whether somebody holds a bundle of this kind and id. Once the platform has dropped it,
+/// it gives them nothing, and a new bundle of that id would.
 fn is_held(org: &OrgState, kind: &str, id: &str) -> bool {
     match kind {
         SET => org.is_set_assigned(id),
@@ -222,7 +226,8 @@ pub(super) fn check_new(
     Err(Rejection::new(RejectionCode::NameTaken, message))
 }
 
-/// Checks the new names in a plan. Unchanged names are not checked, since they may be older than these rules.
+/// Checks the new names in a plan. Unchanged names are not checked, since they may be older than
+/// these rules.
 pub(super) fn check(after: &State, changes: &[Delta]) -> Result<(), Rejection> {
     let mut known = BTreeMap::new();
     for change in changes {
@@ -258,7 +263,8 @@ pub(super) fn check(after: &State, changes: &[Delta]) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Returns the rejection of a name or an e-mail address that another object has. `what` says as what it has it: `name` or `id`.
+/// Returns the rejection of a name or an e-mail address that another object has. `what` says as
+/// what it has it: `name` or `id`.
 pub(super) fn taken(kind: &str, other: &str, what: &str, name: &str) -> Rejection {
     if kind == EMAIL {
         // Whoever isn't shown that user must not learn of them like this.

@@ -1,8 +1,9 @@
-//! Replaces whole objects: to undo an entry of the audit log, and to apply the difference between a policy file and the org.
+//! Replaces whole objects: to undo an entry of the audit log, and to apply the difference between a
+//! policy file and the org.
 //!
-//! The node can't tell whether the changes that a client sends really come from the audit log or from a file. So every
-//! object must still be as the changes say it was, and the result is checked like that of any other plan: by `invariants`, and by
-//! the actor's rights.
+//! The node can't tell whether the changes that a client sends really come from the audit log or
+//! from a file. So every object must still be as the changes say it was, and the result is checked
+//! like that of any other plan: by `invariants`, and by the actor's rights.
 
 use std::collections::BTreeSet;
 
@@ -38,8 +39,8 @@ pub(super) fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&St
     }
 }
 
-/// Returns the org that the changes are about. Fails if there are several orgs, or if a change is about two different
-/// objects.
+/// Returns the org that the changes are about. Fails if there are several orgs, or if a change is
+/// about two different objects.
 pub(super) fn one_org(changes: &[Delta]) -> Result<OrgCode, Rejection> {
     match changes.len() {
         0 => return Err(Rejection::new(RejectionCode::NothingNamed, "no changes specified")),
@@ -85,8 +86,9 @@ pub(super) fn check_unchanged(
     Rejection::new(RejectionCode::Conflict, otherwise).if_any(moved)
 }
 
-/// Warns of new assignments that have ended already, and of those that begin too early, because the clock that judges them is ahead. They
-/// are made all the same: an export can have them, and makes an equal org.
+/// Warns of new assignments that have ended already, and of those that begin too early, because the
+/// clock that judges them is ahead. They are made all the same: an export can have them, and makes
+/// an equal org.
 pub(super) fn warn_of_elapsed_bounds(draft: &mut Draft<'_>, changes: &[Delta]) {
     let limits = |object: &Option<Stored>| object.as_ref().map(bounds_of).unwrap_or_default();
     let (now, clock) = (draft.now(), draft.later(0));
@@ -125,8 +127,8 @@ pub(super) fn list_names(names: &[&str]) -> String {
     }
 }
 
-/// Returns the stores at which break-glass ends: removed stores, and those whose group changes. That ends break-glass
-/// just as allocating a group does.
+/// Returns the stores at which break-glass ends: removed stores, and those whose group changes.
+/// That ends break-glass just as allocating a group does.
 pub(super) fn stores_ending_break_glass(changes: &[Delta]) -> BTreeSet<&StoreCode> {
     let ends = |change: &&Delta| match (&change.before, &change.after) {
         (Some(Stored::Store(before)), Some(Stored::Store(after))) => {

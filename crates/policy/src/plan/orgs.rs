@@ -60,8 +60,9 @@ fn put_operator(draft: &mut Draft<'_>, id: &str, label: &str, secret: &Secret) {
     }
 }
 
-/// Restores the cluster with a new incarnation, so that earlier receipts are refused. An operator who is known already gets
-/// no second credential. Invitations end: some may have been used since the backup was made.
+/// Restores the cluster with a new incarnation, so that earlier receipts are refused. An operator
+/// who is known already gets no second credential. Invitations end: some may have been used since
+/// the backup was made.
 pub(super) fn restore_cluster(
     draft: &mut Draft<'_>,
     incarnation: u64,
@@ -179,8 +180,8 @@ pub(super) fn set_default(
     Ok(())
 }
 
-/// Suspends or resumes an object by its only flag (AG-38). Suspending a zone or a concept closes all stores below it, and
-/// leaves the stores' own flags as they are (AG-37).
+/// Suspends or resumes an object by its only flag (AG-38). Suspending a zone or a concept closes
+/// all stores below it, and leaves the stores' own flags as they are (AG-37).
 pub(super) fn set_active(
     draft: &mut Draft<'_>,
     target: &ObjectId,

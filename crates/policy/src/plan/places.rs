@@ -19,7 +19,8 @@ fn judged(draft: &Draft<'_>, command: &Command, count: usize) -> Result<(), Reje
     rows::reject(&rows::refused(draft.state, command))
 }
 
-/// Returns the name of a new object. The check of the rows has refused rows without one, so the code is only a fallback.
+/// Returns the name of a new object. The check of the rows has refused rows without one, so the
+/// code is only a fallback.
 fn name_or_code(name: Option<&Name>, code: &str) -> Result<Name, Rejection> {
     match name {
         Some(name) => Ok(name.clone()),
@@ -85,7 +86,8 @@ pub(super) fn put_stores(
         draft.put(Stored::Store(Arc::new(store)));
     }
     if state.org.default_group.is_none() {
-        // Several new stores need a default group first; a single one only causes a warning (AG-26).
+        // Several new stores need a default group first; a single one only causes a warning
+        // (AG-26).
         match new {
             0 => {}
             1 => draft.warn(

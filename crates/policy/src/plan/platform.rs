@@ -1,4 +1,5 @@
-//! Replaces the platform's catalogue as a whole. It is in force in every org from the revision of its entry (UM-10).
+//! Replaces the platform's catalogue as a whole. It is in force in every org from the revision of
+//! its entry (UM-10).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,8 +16,8 @@ use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{CONTROL, GROUP, OrgState, ROLE, SET, State};
 use crate::model::stored::Stored;
 
-/// Replaces the catalogue, and every org's built-in groups. What bundles refer to and the catalogue no longer has stays in
-/// them without effect, until they are edited.
+/// Replaces the catalogue, and every org's built-in groups. What bundles refer to and the catalogue
+/// no longer has stays in them without effect, until they are edited.
 pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Rejection> {
     let state = draft.state;
     let next = state.platform.version.saturating_add(1);
@@ -30,7 +31,8 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
     let mut faults = check::faults(platform);
     let kept = |id: &GroupId| platform.groups.iter().any(|group| group.id == *id);
     let dropped = state.platform.groups.iter().filter(|group| !kept(&group.id));
-    // Groups are never deleted (AG-29), and every org has the built-in ones (AG-10), so stores may have them.
+    // Groups are never deleted (AG-29), and every org has the built-in ones (AG-10), so stores may
+    // have them.
     faults.extend(dropped.map(|group| {
         format!("groups: `{}` cannot be removed, because stores may use it", group.id)
     }));
@@ -117,8 +119,8 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
     Ok(())
 }
 
-/// Returns objects of an org that a reference to an object of the new catalogue could also mean, by id or by name. Neither may
-/// hide the other (AC-11, AC-13, UM-11).
+/// Returns objects of an org that a reference to an object of the new catalogue could also mean, by
+/// id or by name. Neither may hide the other (AC-11, AC-13, UM-11).
 fn taken<'a>(
     state: &'a State,
     org: &'a OrgState,

@@ -32,7 +32,8 @@ pub(super) fn apply(
         changes,
         "the policy has changed since the differences were computed: compute them again",
     )?;
-    // Ids of removed objects are retired, except for kinds that nothing refers to after the removal.
+    // Ids of removed objects are retired, except for kinds that nothing refers to after the
+    // removal.
     let unnamed = |gone: &Stored| {
         matches!(
             gone,
@@ -66,8 +67,8 @@ pub(super) fn apply(
     Ok(())
 }
 
-/// Returns the credentials of removed users and applications, revoked. They are revoked as with any other removal. Other
-/// users and applications keep their keys, since no file contains keys.
+/// Returns the credentials of removed users and applications, revoked. They are revoked as with any
+/// other removal. Other users and applications keep their keys, since no file contains keys.
 fn shut_out(state: &State, changes: &[Delta]) -> Vec<Arc<Credential>> {
     let gone = changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id);
     let let_in = gone
@@ -101,13 +102,14 @@ fn warn_of_credentials(draft: &mut Draft<'_>, changes: &[Delta], shut_out: &[Arc
     }
 }
 
-/// Checks that a policy file may contain a change. A file can't create or remove orgs, and contains neither credentials nor
-/// objects that end by themselves.
+/// Checks that a policy file may contain a change. A file can't create or remove orgs, and contains
+/// neither credentials nor objects that end by themselves.
 fn documented(change: &Delta) -> Result<(), Rejection> {
     let both = change.before.is_some() && change.after.is_some();
     match change.after.as_ref().or(change.before.as_ref()) {
         Some(Stored::Org(_)) if both => Ok(()),
-        // The file describes the store with the group from break-glass, so the group stays and break-glass ends.
+        // The file describes the store with the group from break-glass, so the group stays and
+        // break-glass ends.
         Some(Stored::Override(_)) if change.after.is_none() => Ok(()),
         Some(
             Stored::Zone(_)

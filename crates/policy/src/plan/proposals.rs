@@ -1,7 +1,9 @@
-//! Proposals: in an org that requires it, a change takes effect only when a second person approves it.
+//! Proposals: in an org that requires it, a change takes effect only when a second person approves
+//! it.
 //!
-//! A command is planned when it is proposed, so that its proposer learns at once if it would be refused. It is planned again
-//! when it is approved, on the state at that moment, with both the proposer's and the approver's rights (see `patch`).
+//! A command is planned when it is proposed, so that its proposer learns at once if it would be
+//! refused. It is planned again when it is approved, on the state at that moment, with both the
+//! proposer's and the approver's rights (see `patch`).
 
 use std::sync::Arc;
 
@@ -99,8 +101,8 @@ pub(super) fn warn_of_too_few_approvers(
     })
 }
 
-/// Checks that at least two owners can sign in, so that they can approve each other's changes. Applies when an org begins to
-/// require approval.
+/// Checks that at least two owners can sign in, so that they can approve each other's changes.
+/// Applies when an org begins to require approval.
 pub(super) fn check_two_approvers(state: &State, org: &OrgState) -> Result<(), Rejection> {
     let code = &org.org.org;
     let owners = state.owners_who_sign_in(org).take(2).count();
@@ -193,8 +195,8 @@ pub(super) fn outcome(
     Err(Rejection::new(RejectionCode::WrongKind, format!("`{name}` cannot be proposed: {why}")))
 }
 
-/// Approves another person's proposal. The proposed changes, made with the proposer's rights, and the removal of the
-/// proposal are one entry.
+/// Approves another person's proposal. The proposed changes, made with the proposer's rights, and
+/// the removal of the proposal are one entry.
 pub(super) fn approve(
     draft: &mut Draft<'_>,
     submission: Submission<'_>,
@@ -210,7 +212,8 @@ pub(super) fn approve(
     let plan_as = |state: &State, actor: &Actor| {
         plan_pending(state, &proposal, &mutation, actor, draft.now())
     };
-    // The approver must be allowed to run the command too, and sees no more in its warnings than they may.
+    // The approver must be allowed to run the command too, and sees no more in its warnings than
+    // they may.
     let Plan { warnings, .. } = plan_as(draft.state, submission.actor)?;
     let for_proposer = draft.state.for_deferred_change(&proposal.maker, proposal.planned_at);
     let proposer = Actor::Credential(proposal.maker.clone());
@@ -273,7 +276,8 @@ pub(super) fn decline(
     Ok(())
 }
 
-/// Withdraws a proposal of the actor's own. The actor may use another credential than the one that proposed it.
+/// Withdraws a proposal of the actor's own. The actor may use another credential than the one that
+/// proposed it.
 pub(super) fn withdraw(
     draft: &mut Draft<'_>,
     submission: Submission<'_>,

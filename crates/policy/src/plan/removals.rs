@@ -1,5 +1,5 @@
-//! Removes objects that nothing refers to, and moves tills. The ids of removed places are retired, so that a reference that
-//! still exists somewhere can't apply to a new place (AG-25, AG-37).
+//! Removes objects that nothing refers to, and moves tills. The ids of removed places are retired,
+//! so that a reference that still exists somewhere can't apply to a new place (AG-25, AG-37).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -118,7 +118,8 @@ pub(super) fn remove(
     Ok(())
 }
 
-/// Removes a store. A store with tills needs `force`, which removes the tills in the same entry (AG-37).
+/// Removes a store. A store with tills needs `force`, which removes the tills in the same entry
+/// (AG-37).
 fn remove_store(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -140,8 +141,8 @@ fn remove_store(
     Ok(())
 }
 
-/// With `force`, removes a place from all users and assignments. An assignment without any places left is removed too, since
-/// an empty list would mean the whole org (AG-37).
+/// With `force`, removes a place from all users and assignments. An assignment without any places
+/// left is removed too, since an empty list would mean the whole org (AG-37).
 fn forget(draft: &mut Draft<'_>, org: &OrgState, place: &Place, force: bool) {
     if !force {
         return;
@@ -305,7 +306,8 @@ pub(super) fn retired_text(id: &ObjectId) -> String {
     )
 }
 
-/// Moves a till. From the next check on, the new store's group applies to it. Its old id can be used again (AG-25).
+/// Moves a till. From the next check on, the new store's group applies to it. Its old id can be
+/// used again (AG-25).
 pub(super) fn move_till(
     draft: &mut Draft<'_>,
     org: &OrgCode,

@@ -1,4 +1,5 @@
-//! Roles: the org's own roles, and the predefined roles that users hold (APP-5, APP-6, APP-10, APP-11, APP-20).
+//! Roles: the org's own roles, and the predefined roles that users hold (APP-5, APP-6, APP-10,
+//! APP-11, APP-20).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -71,7 +72,8 @@ pub(super) fn held_or_found(
     }
 }
 
-/// Returns the roles after an assignment. If any role is unknown, the assignment fails as a whole (APP-16).
+/// Returns the roles after an assignment. If any role is unknown, the assignment fails as a whole
+/// (APP-16).
 pub(super) fn assigned(
     draft: &Draft<'_>,
     org: &OrgState,
@@ -127,8 +129,8 @@ pub(super) fn check_count(what: &str, count: usize) -> Result<(), Rejection> {
     }
 }
 
-/// Changes the internal roles of a user. Roles for applications are refused: custom roles, the default role, and roles of
-/// endpoint privileges (APP-5).
+/// Changes the internal roles of a user. Roles for applications are refused: custom roles, the
+/// default role, and roles of endpoint privileges (APP-5).
 pub(super) fn assign_to_user(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -252,8 +254,8 @@ fn in_order(rights: &[PrivilegeId]) -> Vec<PrivilegeId> {
     all.into_iter().collect()
 }
 
-/// Checks that rights exist and are for applications: functional privileges and endpoint privileges, but not those of people
-/// (APP-11).
+/// Checks that rights exist and are for applications: functional privileges and endpoint
+/// privileges, but not those of people (APP-11).
 fn rights_known<'a>(
     platform: &Platform,
     rights: impl Iterator<Item = &'a PrivilegeId> + Clone,
@@ -293,8 +295,8 @@ fn rights_known<'a>(
     }
 }
 
-/// Checks that a custom role holds existing rights for applications, without duplicates (APP-11). Rights that the catalogue
-/// has dropped stay without effect, as long as the rights aren't edited.
+/// Checks that a custom role holds existing rights for applications, without duplicates (APP-11).
+/// Rights that the catalogue has dropped stay without effect, as long as the rights aren't edited.
 pub(super) fn validate(org: Transition<'_>, role: &Role) -> Result<(), Rejection> {
     let old = org.old.roles.get(&role.id);
     if old.is_none_or(|old| old.rights != role.rights) {

@@ -1,5 +1,5 @@
-//! Routes: ways to get access to an endpoint other than by its resource, which are scopes, permissions, or opening it to
-//! everybody (AC-10, AC-11, AC-18, UM-13).
+//! Routes: ways to get access to an endpoint other than by its resource, which are scopes,
+//! permissions, or opening it to everybody (AC-10, AC-11, AC-18, UM-13).
 
 use std::sync::Arc;
 
@@ -21,8 +21,9 @@ pub fn is_instance(template: &str) -> bool {
     })
 }
 
-/// Returns an endpoint's routes after a row. `None` if everything is blank, except for what follows from the template. Most
-/// endpoints have no routes, and so keep the bytes that they had before routes existed.
+/// Returns an endpoint's routes after a row. `None` if everything is blank, except for what follows
+/// from the template. Most endpoints have no routes, and so keep the bytes that they had before
+/// routes existed.
 pub(super) fn after(org: &OrgState, endpoint: &Endpoint, row: &EndpointRow) -> Option<Arc<Routes>> {
     let by_template = Routes { instance: is_instance(&endpoint.template), ..Routes::default() };
     let mut routes = endpoint.routes.as_deref().unwrap_or(&by_template).clone();
@@ -67,7 +68,8 @@ pub(super) fn faults(
     let routes = present.and_then(|endpoint| endpoint.routes.as_deref());
     let mut found = Vec::new();
     for id in unknown_scopes(state, org, row) {
-        // A scope that the endpoint lists already may have been removed since. It can be given again.
+        // A scope that the endpoint lists already may have been removed since. It can be given
+        // again.
         if routes.is_some_and(|routes| routes.scopes.contains(&id)) {
             continue;
         }
@@ -113,16 +115,17 @@ pub(super) fn faults(
     found
 }
 
-/// Returns whether an endpoint of the org would get some of the calls that applications can never make, whatever they hold
-/// (APP-4). Those of an endpoint of the org are open to their access groups.
+/// Returns whether an endpoint of the org would get some of the calls that applications can never
+/// make, whatever they hold (APP-4). Those of an endpoint of the org are open to their access
+/// groups.
 pub(super) fn never_for_applications(platform: &Platform, id: &EndpointId) -> bool {
     let own = path::method_and_parts(id.as_str());
     let mut forbidden = platform.endpoints.iter().filter(|endpoint| endpoint.by_type);
     forbidden.any(|endpoint| path::takes_calls(&own, &path::method_and_parts(endpoint.id.as_str())))
 }
 
-/// Checks that an endpoint's id fits its template, and that what it refers to exists. References to removed objects may
-/// stay, but can't be added.
+/// Checks that an endpoint's id fits its template, and that what it refers to exists. References to
+/// removed objects may stay, but can't be added.
 pub(super) fn validate(org: Transition<'_>, endpoint: &Endpoint) -> Result<(), Rejection> {
     let no = |message: String| Err(Rejection::new(RejectionCode::EndpointInvalid, message));
     let old = org.old.endpoints.get(&endpoint.id).map(|old| &**old);

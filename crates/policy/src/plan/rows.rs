@@ -1,4 +1,5 @@
-//! Checks the rows of a command, and finds every fault of every row at once. So a refused import names all of its faults.
+//! Checks the rows of a command, and finds every fault of every row at once. So a refused import
+//! names all of its faults.
 
 mod lookalikes;
 mod tree_row;
@@ -29,8 +30,8 @@ pub struct RowFault {
     pub cause: String,
 }
 
-/// Returns every fault in a command's rows. Includes rows that would create something beside an object that they probably mean. Empty
-/// for commands without rows.
+/// Returns every fault in a command's rows. Includes rows that would create something beside an
+/// object that they probably mean. Empty for commands without rows.
 pub fn faults(state: &State, sent: &Command) -> Vec<RowFault> {
     let mutation = Mutation::from(sent);
     let mutation = match mutation.without_proposal() {
@@ -155,8 +156,8 @@ impl Faults {
         }
     }
 
-    /// Checks the key of a row. The key must exist or not, as the mode requires; a new object needs a name; and a key may
-    /// only occur twice with equal values.
+    /// Checks the key of a row. The key must exist or not, as the mode requires; a new object needs
+    /// a name; and a key may only occur twice with equal values.
     fn key<K: Ord + ToString, R: PartialEq + Clone>(
         &mut self,
         (at, row, key): (usize, &R, K),
@@ -229,7 +230,8 @@ fn tree_faults<R: TreeRow>(
         }
     }
     for (at, (code, _, parent)) in rows.iter().map(R::fields).enumerate() {
-        // Whoever sees only a part of the org doesn't see the parent of its root, and leaves it as it is.
+        // Whoever sees only a part of the org doesn't see the parent of its root, and leaves it as
+        // it is.
         if let Some(parent) = parent.value()
             && !tree.parents.contains_key(parent)
             && present.get(code).and_then(Option::as_ref) != Some(parent)
@@ -339,7 +341,8 @@ fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFaul
             row.name.as_ref(),
             org.stores.get(&row.code).map(|store| &store.name),
         );
-        // Whoever sees only a part of the org may see a store and not its zone or concept, and leaves them as they are.
+        // Whoever sees only a part of the org may see a store and not its zone or concept, and
+        // leaves them as they are.
         let present = org.stores.get(&row.code);
         if let Some(zone) = row.zone.value()
             && !org.zones.contains_key(zone)
@@ -575,10 +578,12 @@ fn endpoint_faults(
     faults.0
 }
 
-/// What lists have in place of a method: words for all of them, and keys that stand beside the methods of a path in OpenAPI.
+/// What lists have in place of a method: words for all of them, and keys that stand beside the
+/// methods of a path in OpenAPI.
 const NO_METHODS: [&str; 6] = ["ANY", "ALL", "PARAMETERS", "SERVERS", "SUMMARY", "DESCRIPTION"];
 
-/// Returns the id of an endpoint and its normalised template, or the column that can't be read and the reason.
+/// Returns the id of an endpoint and its normalised template, or the column that can't be read and
+/// the reason.
 pub fn endpoint_id(
     method: &str,
     path: &str,
@@ -586,7 +591,8 @@ pub fn endpoint_id(
     endpoint_id_in(None, method, path)
 }
 
-/// Like [`endpoint_id`], but also reads the older endpoints of an org that have such a word as their method.
+/// Like [`endpoint_id`], but also reads the older endpoints of an org that have such a word as
+/// their method.
 pub(super) fn endpoint_id_in(
     org: Option<&OrgState>,
     method: &str,

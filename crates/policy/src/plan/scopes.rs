@@ -1,5 +1,5 @@
-//! Scopes that an org defines, and custom entities with four scopes each (AC-10 to AC-13). Defining a scope changes nobody's
-//! access until a control, an application or an endpoint refers to it.
+//! Scopes that an org defines, and custom entities with four scopes each (AC-10 to AC-13). Defining
+//! a scope changes nobody's access until a control, an application or an endpoint refers to it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -50,8 +50,8 @@ fn is_new(platform: &Platform, org: &OrgState, id: &ScopeId) -> Result<(), Rejec
     }
 }
 
-/// Creates a custom entity. Refused if the entity or one of its scopes exists, or if the platform has a domain with that
-/// name.
+/// Creates a custom entity. Refused if the entity or one of its scopes exists, or if the platform
+/// has a domain with that name.
 pub(super) fn create_entity(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -74,8 +74,8 @@ pub(super) fn create_entity(
     Ok(())
 }
 
-/// Checks that the scopes of a new entity don't exist yet. Their names begin with the entity's id, and the part before the
-/// first dot must not be a domain of the platform (AC-13).
+/// Checks that the scopes of a new entity don't exist yet. Their names begin with the entity's id,
+/// and the part before the first dot must not be a domain of the platform (AC-13).
 fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Result<(), Rejection> {
     let domain = id.as_str().split('.').next().unwrap_or_default();
     if platform
@@ -110,10 +110,11 @@ fn brings_new_scopes(platform: &Platform, org: &OrgState, id: &EntityId) -> Resu
     Rejection::new(RejectionCode::ScopeExists, message).if_any(taken)
 }
 
-/// Checks that nothing refers to the scopes that changes remove, and that nobody has those that they create.
+/// Checks that nothing refers to the scopes that changes remove, and that nobody has those that
+/// they create.
 ///
-/// A scope that the platform has dropped stays in controls and applications without effect (AC-10). Creating it again would give
-/// it to all who have them.
+/// A scope that the platform has dropped stays in controls and applications without effect (AC-10).
+/// Creating it again would give it to all who have them.
 pub(super) fn validate_use(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
     let scopes_of = |object: &Option<Stored>| match object {
         Some(Stored::Scope(scope)) => vec![scope.id.clone()],
@@ -168,8 +169,8 @@ fn holders(org: &OrgState, scopes: &BTreeSet<ScopeId>) -> impl Iterator<Item = S
     controls.chain(applications)
 }
 
-/// Returns scopes by their canonical names, sorted and without duplicates. Fails if one is unknown (AC-11, AC-13). Scopes in
-/// `present` may no longer exist: they stay until they are removed.
+/// Returns scopes by their canonical names, sorted and without duplicates. Fails if one is unknown
+/// (AC-11, AC-13). Scopes in `present` may no longer exist: they stay until they are removed.
 pub(super) fn known(
     state: &State,
     org: &OrgState,
@@ -195,8 +196,9 @@ pub(super) fn known(
 
 /// Removes a scope of the org that nothing refers to.
 ///
-/// There is no `force`, because any automatic removal of references could be wrong. An endpoint that needs all of several
-/// scopes would be easier to access without this one, and a control with only this scope would become empty.
+/// There is no `force`, because any automatic removal of references could be wrong. An endpoint
+/// that needs all of several scopes would be easier to access without this one, and a control with
+/// only this scope would become empty.
 pub(super) fn remove(draft: &Draft<'_>, org: &OrgCode, id: &ScopeId) -> Result<(), Rejection> {
     let state = org_of(draft.state, org)?;
     if !state.scopes.contains_key(id) {
@@ -214,8 +216,8 @@ pub(super) fn remove(draft: &Draft<'_>, org: &OrgCode, id: &ScopeId) -> Result<(
     unused(state, id)
 }
 
-/// Removes a custom entity with its four scopes, if nothing refers to these. There is no `force`, for the same reasons as in
-/// `remove`.
+/// Removes a custom entity with its four scopes, if nothing refers to these. There is no `force`,
+/// for the same reasons as in `remove`.
 pub(super) fn remove_entity(
     draft: &Draft<'_>,
     org: &OrgCode,
@@ -260,8 +262,8 @@ fn named_by(org: &OrgState, scopes: &BTreeSet<ScopeId>, message: String) -> Resu
     Rejection::new(RejectionCode::ScopeInUse, message).if_any(all)
 }
 
-/// Checks that a new scope doesn't exist in any tier, and that an existing one hasn't changed which instances it covers
-/// (AC-16).
+/// Checks that a new scope doesn't exist in any tier, and that an existing one hasn't changed which
+/// instances it covers (AC-16).
 pub(super) fn validate(org: Transition<'_>, scope: &Scope) -> Result<(), Rejection> {
     match org.old.scopes.get(&scope.id) {
         Some(old) if old.own == scope.own => Ok(()),

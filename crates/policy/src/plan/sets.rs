@@ -52,8 +52,8 @@ fn immutable(state: &State, org: &OrgState, id: &SetId) -> Result<(), Rejection>
     }
 }
 
-/// Creates a permission set, either empty or as a copy of another one. Grants that the catalogue doesn't offer are left out
-/// of a copy, and listed in a warning (UM-14).
+/// Creates a permission set, either empty or as a copy of another one. Grants that the catalogue
+/// doesn't offer are left out of a copy, and listed in a warning (UM-14).
 pub(super) fn create(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -97,7 +97,8 @@ pub(super) fn create(
     Ok(())
 }
 
-/// Edits a custom set. Grants that the catalogue has dropped stay in it without effect, until their sub-module is edited.
+/// Edits a custom set. Grants that the catalogue has dropped stay in it without effect, until their
+/// sub-module is edited.
 pub(super) fn edit(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -133,7 +134,8 @@ fn merged(present: &[ModuleGrant], grants: &[ModuleGrant]) -> Vec<ModuleGrant> {
         .collect()
 }
 
-/// Checks that a custom set only grants what the catalogue offers (UM-13), and nothing that its users may not hold.
+/// Checks that a custom set only grants what the catalogue offers (UM-13), and nothing that its
+/// users may not hold.
 pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), Rejection> {
     let old = org.old.sets.get(&set.id);
     if org.after.platform.set(set.id.as_str()).is_some() {
@@ -427,7 +429,8 @@ fn warn_of_owner(draft: &mut Draft<'_>, user: &User) {
     }
 }
 
-/// Checks whether a user of this type may have a set. Sub-modules that manage people are for admins and owners only.
+/// Checks whether a user of this type may have a set. Sub-modules that manage people are for admins
+/// and owners only.
 pub(super) fn may_hold(
     state: &State,
     org: &OrgState,

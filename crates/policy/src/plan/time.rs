@@ -1,7 +1,9 @@
-//! Replicated time: what happens when time limits begin or end, and break-glass, which ends by itself.
+//! Replicated time: what happens when time limits begin or end, and break-glass, which ends by
+//! itself.
 //!
-//! A tick is a log entry like any other, so every replica applies a time limit at the same revision. A tick during which no
-//! time limit begins or ends changes nothing, so an idle cluster creates no revisions.
+//! A tick is a log entry like any other, so every replica applies a time limit at the same
+//! revision. A tick during which no time limit begins or ends changes nothing, so an idle cluster
+//! creates no revisions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,12 +19,14 @@ use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::stored::Stored;
 use crate::model::version::ClusterVersion;
 
-/// Whether a request comes from the future: its sender's clock is further ahead than clocks may differ.
+/// Whether a request comes from the future: its sender's clock is further ahead than clocks may
+/// differ.
 pub(super) fn is_ahead(made_at: Tick, now: Tick) -> bool {
     made_at.0 > now.0 + REQUEST_AHEAD_MS
 }
 
-/// Advances the clock, if a time limit begins or ends by that. The clock never passes the time of the entry itself.
+/// Advances the clock, if a time limit begins or ends by that. The clock never passes the time of
+/// the entry itself.
 pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     let to = to.min(draft.now());
     if to <= draft.state.clock {
@@ -61,7 +65,8 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     }
 }
 
-/// Restores the allocation that a store had before break-glass, unless another group has been allocated since.
+/// Restores the allocation that a store had before break-glass, unless another group has been
+/// allocated since.
 fn put_back(draft: &mut Draft<'_>, ended: &Override) {
     let Some(org) = draft.state.orgs.get(&ended.org) else { return };
     let Some(store) =
@@ -113,7 +118,8 @@ pub(super) fn break_glass(
             Some(running) => running.before.clone(),
             None => store.group.clone().map(|group| (group, store.observe)),
         };
-        // It needs no approval, so it ends after a week: to lend the group again is a new entry of the audit, with its own reason.
+        // It needs no approval, so it ends after a week: to lend the group again is a new entry of
+        // the audit, with its own reason.
         let latest = running.map(|running| {
             Tick(running.meta.created_at.0.saturating_add(BREAK_GLASS_MS_MAX)).max(running.until)
         });
@@ -148,7 +154,8 @@ pub(super) fn break_glass(
     Ok(())
 }
 
-/// Ends break-glass at a store without restoring the previous allocation, because somebody has allocated a group by hand.
+/// Ends break-glass at a store without restoring the previous allocation, because somebody has
+/// allocated a group by hand.
 pub(super) fn settle(draft: &mut Draft<'_>, org: &OrgCode, store: &StoreCode) {
     draft.remove(&ObjectId::Override(org.clone(), store.clone()));
 }

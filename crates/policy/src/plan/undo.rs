@@ -16,9 +16,10 @@ use crate::model::object::*;
 use crate::model::outcome::{AuditRow, Rejection, RejectionCode};
 use crate::model::stored::{Delta, Stored};
 
-/// Returns the command that undoes an entry of the audit log: its inverted changes, the last one first. For an approval
-/// these are the changes that it made; the proposal itself isn't restored, nor is an invitation that ended, nor are users who were
-/// removed beside other things. A store that was removed during break-glass comes back with the group that it had before.
+/// Returns the command that undoes an entry of the audit log: its inverted changes, the last one
+/// first. For an approval these are the changes that it made; the proposal itself isn't restored,
+/// nor is an invitation that ended, nor are users who were removed beside other things. A store
+/// that was removed during break-glass comes back with the group that it had before.
 pub fn inverse(row: &AuditRow) -> Command {
     Mutation::Revert { of: row.revision, changes: inverse_changes(row) }.into_command()
 }
@@ -28,14 +29,16 @@ pub fn inverse_changes(row: &AuditRow) -> Vec<Delta> {
     inverted(&row.changes, undoes(row).is_some())
 }
 
-/// Returns whether the entry that a command makes with these changes can be undone, as long as nobody changes the same objects again.
+/// Returns whether the entry that a command makes with these changes can be undone, as long as
+/// nobody changes the same objects again.
 pub fn is_undoable(command: &Command, changes: &[Delta]) -> bool {
     let is_undo = matches!(command, Command::Revert { .. }) || approved_undo(changes).is_some();
     inverted(changes, is_undo).iter().all(|change| undoable(Revision(0), change).is_ok())
 }
 
-/// Returns the changes that undo those of an entry. `is_undo` says whether that entry undid another one: then all of it is
-/// inverted, since undoing a part of it would leave what neither entry takes back.
+/// Returns the changes that undo those of an entry. `is_undo` says whether that entry undid another
+/// one: then all of it is inverted, since undoing a part of it would leave what neither entry takes
+/// back.
 fn inverted(changes: &[Delta], is_undo: bool) -> Vec<Delta> {
     // If nothing else was changed, the command has these changes, and is refused with the reason.
     let lost = Some(lost(changes))
@@ -97,8 +100,8 @@ fn approved_undo(changes: &[Delta]) -> Option<Revision> {
     })
 }
 
-/// Returns the ids of those who don't come back when an entry is undone: removed users, and removed applications whose keys were
-/// revoked.
+/// Returns the ids of those who don't come back when an entry is undone: removed users, and removed
+/// applications whose keys were revoked.
 fn lost(changes: &[Delta]) -> BTreeSet<String> {
     let gone: BTreeSet<ObjectId> =
         changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id).collect();
@@ -140,7 +143,8 @@ pub(super) fn revert(
     of: Revision,
     changes: &[Delta],
 ) -> Result<(), Rejection> {
-    // This is checked first, so that an entry that can never be undone is reported as such, whatever has changed since.
+    // This is checked first, so that an entry that can never be undone is reported as such,
+    // whatever has changed since.
     let erasure = changes.iter().find(|change| change.marks_erasure());
     erasure.into_iter().chain(changes).try_for_each(|change| undoable(of, change))?;
     let org = one_org(changes)?;
@@ -152,8 +156,8 @@ pub(super) fn revert(
              changes first"
         ),
     )?;
-    // A removed user still appears in the audit log as an actor, so nobody else may get that id. Ids of other objects can be
-    // used again.
+    // A removed user still appears in the audit log as an actor, so nobody else may get that id.
+    // Ids of other objects can be used again.
     put(draft, changes, |gone| matches!(gone, Stored::User(_)));
     stores_ending_break_glass(changes)
         .into_iter()
@@ -163,7 +167,8 @@ pub(super) fn revert(
     Ok(())
 }
 
-/// Warns of those whom the entry removed and who stay away. The ids that it retired come back with all others.
+/// Warns of those whom the entry removed and who stay away. The ids that it retired come back with
+/// all others.
 fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, changes: &[Delta]) {
     let state = draft.state;
     let back: BTreeSet<ObjectId> = changes.iter().filter_map(Delta::id).collect();

@@ -71,8 +71,8 @@ pub(super) fn edit(
     Ok(())
 }
 
-/// Changes the access controls of a group. A control that is added again keeps its places, and gets the new ones too.
-/// Setting an empty list removes all controls.
+/// Changes the access controls of a group. A control that is added again keeps its places, and gets
+/// the new ones too. Setting an empty list removes all controls.
 pub(super) fn assign_controls(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -143,8 +143,8 @@ pub(super) fn assign_controls(
     Ok(())
 }
 
-/// Returns a control with the places that it holds at already, and others. A group has a control once, so all have one time limit,
-/// which a new one at the same places replaces.
+/// Returns a control with the places that it holds at already, and others. A group has a control
+/// once, so all have one time limit, which a new one at the same places replaces.
 fn added_to(
     org: &OrgState,
     had: &ControlGrant,
@@ -252,8 +252,9 @@ fn for_audience(
     }
 }
 
-/// Bounds that end after they begin, and not before now. Refuses those that the clock by which they are judged has passed, while it is
-/// ahead of now: what they limit would never be in force, or at once.
+/// Bounds that end after they begin, and not before now. Refuses those that the clock by which they
+/// are judged has passed, while it is ahead of now: what they limit would never be in force, or at
+/// once.
 pub(super) fn check_future_bounds(draft: &Draft<'_>, bounds: Bounds) -> Result<(), Rejection> {
     users::validate_bounds(bounds)?;
     let (now, clock) = (draft.now(), draft.later(0));
@@ -274,7 +275,8 @@ pub(super) fn check_future_bounds(draft: &Draft<'_>, bounds: Bounds) -> Result<(
     Ok(())
 }
 
-/// Refuses time limits on what is taken away: it would stay away after them, and be gone before them.
+/// Refuses time limits on what is taken away: it would stay away after them, and be gone before
+/// them.
 pub(super) fn reject_bounds_on_removal(what: &str, bounds: Bounds) -> Result<(), Rejection> {
     if bounds.is_always() {
         return Ok(());
@@ -288,8 +290,8 @@ pub(super) fn reject_bounds_on_removal(what: &str, bounds: Bounds) -> Result<(),
     ))
 }
 
-/// Changes the members of a group. A member who is added again gets the new time limits, so adding twice is the same as once
-/// (AC-21). Setting an empty list removes all members.
+/// Changes the members of a group. A member who is added again gets the new time limits, so adding
+/// twice is the same as once (AC-21). Setting an empty list removes all members.
 pub(super) fn assign_members(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -362,7 +364,8 @@ pub(super) fn remove_member(draft: &mut Draft<'_>, user: &User, group: &UserGrou
     draft.put(Stored::User(Arc::new(user.with_more(more))));
 }
 
-/// Removes a group. A group with members needs `force`, which also ends the memberships in the same entry (AC-21).
+/// Removes a group. A group with members needs `force`, which also ends the memberships in the same
+/// entry (AC-21).
 pub(super) fn remove(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -404,8 +407,8 @@ fn scopes_of(platform: &Platform, org: &OrgState, group: &UserGroup) -> usize {
         .sum()
 }
 
-/// Checks that the members of all groups don't have too many scopes by these together, nor the groups too many access controls, unless they
-/// had as many already.
+/// Checks that the members of all groups don't have too many scopes by these together, nor the
+/// groups too many access controls, unless they had as many already.
 pub(super) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
     let assigned = |of: &OrgState| -> usize {
         of.user_groups.values().map(|group| group.controls.len()).sum()
@@ -435,7 +438,8 @@ pub(super) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Checks that the access controls of a group don't have too many scopes together, unless they had already.
+/// Checks that the access controls of a group don't have too many scopes together, unless they had
+/// already.
 pub(super) fn check_scope_count(org: Transition<'_>, group: &UserGroup) -> Result<(), Rejection> {
     let all = |of: &OrgState, group: &UserGroup| scopes_of(&org.after.platform, of, group);
     let scopes = all(org.new, group);
@@ -452,7 +456,8 @@ pub(super) fn check_scope_count(org: Transition<'_>, group: &UserGroup) -> Resul
     Ok(())
 }
 
-/// Checks that a group has each control once, at existing places, and only controls for its own audience.
+/// Checks that a group has each control once, at existing places, and only controls for its own
+/// audience.
 pub(super) fn validate(org: Transition<'_>, group: &UserGroup) -> Result<(), Rejection> {
     let old = org.old.user_groups.get(&group.id);
     if old.is_some_and(|old| old.audience != group.audience) {

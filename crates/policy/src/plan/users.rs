@@ -1,5 +1,5 @@
-//! Users: creating, editing, importing, removing and inviting them (UM-1, UM-2, UM-6, UM-17, UM-18, UM-23, UM-24), and the
-//! org's settings.
+//! Users: creating, editing, importing, removing and inviting them (UM-1, UM-2, UM-6, UM-17, UM-18,
+//! UM-23, UM-24), and the org's settings.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -135,7 +135,8 @@ pub(super) fn new_places_known<'a>(
     places_known(org, named.iter().filter(|place| !had.contains(place)))
 }
 
-/// Checks the number of places that a user or a user group names. One that has more already may keep them.
+/// Checks the number of places that a user or a user group names. One that has more already may
+/// keep them.
 pub(super) fn check_place_count(whose: &str, had: usize, named: usize) -> Result<(), Rejection> {
     if named <= PLACES_MAX.max(had) {
         return Ok(());
@@ -154,7 +155,8 @@ pub(super) fn places_known<'a>(
     places.into_iter().try_for_each(|place| place_known(org, place))
 }
 
-/// Checks that the places of a user's assignments are of the kind that the designation requires (UM-17).
+/// Checks that the places of a user's assignments are of the kind that the designation requires
+/// (UM-17).
 pub(super) fn validate_place_levels<'a>(
     designation: Option<&Designation>,
     user: &UserId,
@@ -181,7 +183,8 @@ pub(super) fn validate_bounds(bounds: Bounds) -> Result<(), Rejection> {
     }
 }
 
-/// Checks that a user only has what users of this type may have, at existing places. What the user had before may stay.
+/// Checks that a user only has what users of this type may have, at existing places. What the user
+/// had before may stay.
 pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection> {
     let no = |code: RejectionCode, message: String| Err(Rejection::new(code, message));
     let (state, new) = (org.after, org.new);
@@ -307,8 +310,8 @@ pub(super) fn edit_settings(
     Ok(())
 }
 
-/// Creates a one-time code for a user, and revokes the earlier ones (UM-23). No mail is sent: the inviting user must pass
-/// the code on.
+/// Creates a one-time code for a user, and revokes the earlier ones (UM-23). No mail is sent: the
+/// inviting user must pass the code on.
 pub(super) fn invite(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -362,8 +365,8 @@ pub(super) fn check_can_sign_in(user: &User) -> Result<(), Rejection> {
     }
 }
 
-/// Exchanges the one-time code with which the actor is authenticated for a credential. The code is revoked in the same
-/// entry.
+/// Exchanges the one-time code with which the actor is authenticated for a credential. The code is
+/// revoked in the same entry.
 pub(super) fn redeem(
     draft: &mut Draft<'_>,
     id: &CredentialId,

@@ -17,7 +17,8 @@ pub use crate::plan::undoes;
 /// The person or program that made a change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Who {
-    /// The present name of a user, and `user:ID` for one who was removed. For other actors, the label that their credential had.
+    /// The present name of a user, and `user:ID` for one who was removed. For other actors, the
+    /// label that their credential had.
     pub name: Arc<str>,
     /// The user's id, if the actor is a user.
     pub user: Option<UserId>,
@@ -50,8 +51,9 @@ fn holder(kind: &CredentialKind) -> Option<(&OrgCode, &UserId)> {
     }
 }
 
-/// Every credential that a person has or had, in one org or in all: by the person's id, name or address. A removed user is found by
-/// the labels of their credentials too: if they chose no others, these are their name.
+/// Every credential that a person has or had, in one org or in all: by the person's id, name or
+/// address. A removed user is found by the labels of their credentials too: if they chose no
+/// others, these are their name.
 pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec<CredentialId> {
     let wanted = fold(person);
     let is_meant = |of: &OrgCode, id: &UserId| {
@@ -74,8 +76,8 @@ pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec
     theirs.map(|credential| credential.id.clone()).collect()
 }
 
-/// Returns whether an entry restored everything that another one had changed. That it names the other as undone is its
-/// author's word.
+/// Returns whether an entry restored everything that another one had changed. That it names the
+/// other as undone is its author's word.
 pub fn restores(by: &AuditRow, of: &AuditRow) -> bool {
     let content = |object: Option<&Stored>| {
         object.cloned().map(|mut object| {
@@ -95,8 +97,8 @@ pub fn restores(by: &AuditRow, of: &AuditRow) -> bool {
     inverse_changes(of).iter().all(is_restored)
 }
 
-/// Returns the later entry that undid this one, if that undo hasn't been undone itself. `undoing` lists the entries that
-/// undo another, in their order, each with the entry that it undoes.
+/// Returns the later entry that undid this one, if that undo hasn't been undone itself. `undoing`
+/// lists the entries that undo another, in their order, each with the entry that it undoes.
 pub fn undone_by(of: Revision, undoing: &[(Revision, Revision)]) -> Option<Revision> {
     let of_it = undoing.iter().rev().filter(|(by, undone)| *undone == of && *by > of);
     of_it.map(|(by, _)| *by).find(|by| undone_by(*by, undoing).is_none())

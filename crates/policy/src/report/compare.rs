@@ -1,7 +1,9 @@
-//! Compares two subjects: what one of them may do and the other may not, or what both may do under different conditions.
+//! Compares two subjects: what one of them may do and the other may not, or what both may do under
+//! different conditions.
 //!
-//! Compares the results of `what_can` for each, so it reveals nothing more than these. Which set, control or role grants an
-//! access is left out: the same access granted in another way counts as equal.
+//! Compares the results of `what_can` for each, so it reveals nothing more than these. Which set,
+//! control or role grants an access is left out: the same access granted in another way counts as
+//! equal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -51,8 +53,8 @@ pub struct Terms {
     /// The places; empty if places don't matter.
     pub places: BTreeSet<Place>,
     pub bounds: Bounds,
-    /// The obligations of a call, `observed` if it is only permitted because the group observes, and how a navigation node
-    /// opens.
+    /// The obligations of a call, `observed` if it is only permitted because the group observes,
+    /// and how a navigation node opens.
     pub words: BTreeSet<&'static str>,
 }
 
@@ -156,7 +158,8 @@ fn rights(can: &WhatCan) -> Rights {
     all
 }
 
-/// Adds an access at places. Places with the same time limits form one set, and the whole org replaces all others in it.
+/// Adds an access at places. Places with the same time limits form one set, and the whole org
+/// replaces all others in it.
 fn held(all: &mut Rights, kind: Kind, name: String, places: &[Place], bounds: Bounds) {
     let ways = all.entry((kind, name.into())).or_default();
     let mut terms = ways

@@ -1,11 +1,13 @@
-//! An org's policy as a document that people can read, keep under version control and apply again. It has the same objects
-//! as the state in a readable form, without times and authors, and without credentials, directories and links.
+//! An org's policy as a document that people can read, keep under version control and apply again.
+//! It has the same objects as the state in a readable form, without times and authors, and without
+//! credentials, directories and links.
 //!
-//! A document describes each object completely. A file may leave fields out ([`PolicyFile`]); these stay as they are.
+//! A document describes each object completely. A file may leave fields out ([`PolicyFile`]); these
+//! stay as they are.
 //!
-//! A document doesn't contain the built-in groups and the rest of the platform's catalogue, since every org has them anyway.
-//! It doesn't contain break-glass either: a store is described with the group that it gets back afterwards. Applying such a
-//! description doesn't end break-glass.
+//! A document doesn't contain the built-in groups and the rest of the platform's catalogue, since
+//! every org has them anyway. It doesn't contain break-glass either: a store is described with the
+//! group that it gets back afterwards. Applying such a description doesn't end break-glass.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -96,8 +98,9 @@ impl Document {
         }
     }
 
-    /// Completes the objects in a file. Fields that the file leaves out are taken from the org. With `prune`, so are whole sections: then
-    /// [`changes`](Self::changes) only removes what a section of the file lacks.
+    /// Completes the objects in a file. Fields that the file leaves out are taken from the org.
+    /// With `prune`, so are whole sections: then [`changes`](Self::changes) only removes what a
+    /// section of the file lacks.
     pub fn from_file(
         mut file: PolicyFile,
         org: &OrgState,
@@ -139,9 +142,10 @@ impl Document {
         Self::over(Some(file), Some(&present), prune)
     }
 
-    /// Returns the changes that give an org the policy of this document. Their order allows cutting them into several
-    /// entries. With `prune`, objects that the document doesn't have are removed, after all other changes, or just before the one that
-    /// takes their name. That one fails if so many objects still refer to the removed one that their changes come in later entries.
+    /// Returns the changes that give an org the policy of this document. Their order allows cutting
+    /// them into several entries. With `prune`, objects that the document doesn't have are removed,
+    /// after all other changes, or just before the one that takes their name. That one fails if so
+    /// many objects still refer to the removed one that their changes come in later entries.
     pub fn changes(
         &self,
         state: &State,
@@ -186,7 +190,8 @@ impl Document {
         Ok(made.changes)
     }
 
-    /// Adds the objects in an order in which they can be loaded: an object comes before those that refer to it.
+    /// Adds the objects in an order in which they can be loaded: an object comes before those that
+    /// refer to it.
     fn put(&self, org: &OrgState, to: &mut Difference<'_>) -> Result<(), BadDocument> {
         let (code, meta) = (|| org.org.org.clone(), Meta::default);
         for (id, part) in parents_first(&self.zones, |zone| zone.parent.as_ref()) {
@@ -392,8 +397,8 @@ impl Document {
     }
 }
 
-/// Returns what only one object of its kind can have, in a form for comparison: a name, a user's address or an
-/// external ID. Tills that move to another store keep their code.
+/// Returns what only one object of its kind can have, in a form for comparison: a name, a user's
+/// address or an external ID. Tills that move to another store keep their code.
 fn unique(object: &Stored) -> Option<(&'static str, String)> {
     if let Some(Attachment { target, value: AttachmentValue::ExternalId(id), .. }) =
         object.attachment()
@@ -425,7 +430,8 @@ fn parts<'a, O: 'a, K: Ord, P>(
     objects.map(|object| part(object)).collect()
 }
 
-/// Returns codes with their parts, parents first. Codes in a cycle come last; planning refuses them.
+/// Returns codes with their parts, parents first. Codes in a cycle come last; planning refuses
+/// them.
 fn parents_first<C: Ord, P>(
     parts: &BTreeMap<C, P>,
     parent: impl Fn(&P) -> Option<&C>,

@@ -1,10 +1,11 @@
-//! What users and applications may do, as facts that can be compared: between two states for a preview, between two
-//! subjects for a diff.
+//! What users and applications may do, as facts that can be compared: between two states for a
+//! preview, between two subjects for a diff.
 //!
-//! A decision follows from these facts and the called endpoint, so if no fact differs, no decision does. Conversely, each
-//! fact shows in some decision. So facts that can't show are left out: a place within another one, an own scope if a scope
-//! for all instances is held as well, and a privilege that permits nothing. One fact is about administration instead of
-//! decisions: where an admin manages standard users.
+//! A decision follows from these facts and the called endpoint, so if no fact differs, no decision
+//! does. Conversely, each fact shows in some decision. So facts that can't show are left out: a
+//! place within another one, an own scope if a scope for all instances is held as well, and a
+//! privilege that permits nothing. One fact is about administration instead of decisions: where an
+//! admin manages standard users.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -32,7 +33,8 @@ use crate::model::state::{OrgState, State};
 pub enum What {
     /// Everything, as an owner.
     Everything,
-    /// Using a scope. With the entity that it gives access to, if any, and its level, if it has one.
+    /// Using a scope. With the entity that it gives access to, if any, and its level, if it has
+    /// one.
     Scope(ScopeId, Option<EntityId>, Option<ScopeLevel>),
     /// A permission of the back office.
     Permission(Permission),
@@ -45,7 +47,8 @@ pub enum What {
 }
 
 impl What {
-    /// Returns whether one includes the other. A scope with an entity includes the same scope without it.
+    /// Returns whether one includes the other. A scope with an entity includes the same scope
+    /// without it.
     fn includes(&self, other: &Self) -> bool {
         self == other
             || matches!((self, other), (Self::Scope(one, ..), Self::Scope(same, None, _)) if one == same)
@@ -58,8 +61,8 @@ pub struct Entitlement {
     pub what: What,
     /// The place. Everything below it is included.
     pub place: Place,
-    /// Obligations of a permit. `places` means that reading is also permitted if the request names no place, but only for
-    /// this place (AC-22).
+    /// Obligations of a permit. `places` means that reading is also permitted if the request names
+    /// no place, but only for this place (AC-22).
     pub obligations: Obligations,
     /// Whether the decision also depends on the instance: on its owner (AC-18) or its type (APP-4).
     pub by_instance: bool,
@@ -95,7 +98,8 @@ impl fmt::Display for Entitlement {
     }
 }
 
-/// Returns everything that a user or an application may do. Empty if every check of the subject is denied.
+/// Returns everything that a user or an application may do. Empty if every check of the subject is
+/// denied.
 pub fn entitlements(state: &State, org: &OrgState, subject: Subject<'_>) -> BTreeSet<Entitlement> {
     let Some(held) = Held::by_subject(state, org, subject) else { return BTreeSet::new() };
     if held.is_owner {
@@ -118,7 +122,8 @@ impl Entitlement {
         Self { what, place, obligations, by_instance: false, open: false }
     }
 
-    /// Returns whether this one permits everything that another one does, under conditions that are no stricter.
+    /// Returns whether this one permits everything that another one does, under conditions that are
+    /// no stricter.
     pub fn covers(&self, org: &OrgState, other: &Self) -> bool {
         self.what.includes(&other.what)
             && (self.open || !other.open)
@@ -313,7 +318,8 @@ impl<'a> Held<'a> {
         }
     }
 
-    /// Where a scope for all instances is held, the own scope that it includes covers all instances too (AC-17).
+    /// Where a scope for all instances is held, the own scope that it includes covers all instances
+    /// too (AC-17).
     fn lift_own_scopes(&mut self) {
         let lifted = |what: &What| match what {
             What::Scope(scope, ..) => scopes::wider(&self.state.platform, self.org, scope)
@@ -396,7 +402,8 @@ impl<'a> Held<'a> {
         }
         if let (MatchedEndpoint::Own(endpoint), Some(routes)) = (called, called.routes()) {
             let looks = endpoint.level == Level::Read;
-            // Whoever creates an instance owns it, so the obligation doesn't apply (AC-18). A scope for reading creates none.
+            // Whoever creates an instance owns it, so the obligation doesn't apply (AC-18). A scope
+            // for reading creates none.
             let creates = &*endpoint.method == "POST" && !routes.instance && !looks;
             let searches = |scope| {
                 scopes::find(&self.state.platform, self.org, scope)
@@ -444,8 +451,8 @@ impl<'a> Held<'a> {
         told
     }
 
-    /// Returns the places that matter. Leaves out places that another one covers with no more obligations, and closed places,
-    /// except for administration.
+    /// Returns the places that matter. Leaves out places that another one covers with no more
+    /// obligations, and closed places, except for administration.
     fn entitlements_for(&self, what: &What, mut extents: Vec<Extent>) -> Vec<Entitlement> {
         let looks = Obligations::PLACES;
         extents.sort();
@@ -491,7 +498,8 @@ fn covers(
         && by.covers(org, place)
 }
 
-/// Returns whether it only reads. Such a request without a place is permitted for the places where it holds (AC-22).
+/// Returns whether it only reads. Such a request without a place is permitted for the places where
+/// it holds (AC-22).
 fn is_look(what: &What) -> bool {
     match what {
         What::Scope(_, _, level) => matches!(level, Some(ScopeLevel::Read | ScopeLevel::ReadOwn)),

@@ -1,8 +1,8 @@
-//! Explains a decision: the facts that led to it, as data and as text. For a deny, also what was missing, and the smallest
-//! changes that would permit the request.
+//! Explains a decision: the facts that led to it, as data and as text. For a deny, also what was
+//! missing, and the smallest changes that would permit the request.
 //!
-//! Explanations are computed from the state on demand, never during a check. The steps are those of the reference
-//! evaluation, and contain everything that the decision depends on.
+//! Explanations are computed from the state on demand, never during a check. The steps are those of
+//! the reference evaluation, and contain everything that the decision depends on.
 
 use std::sync::Arc;
 
@@ -27,7 +27,8 @@ mod way;
 
 pub use way::Way;
 
-/// A decision with its explanation. Later versions may add kinds of steps and misses; older consoles read them as `Unknown`.
+/// A decision with its explanation. Later versions may add kinds of steps and misses; older
+/// consoles read them as `Unknown`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Explanation {
     /// The org asked about.
@@ -45,7 +46,8 @@ pub struct Explanation {
     pub places: Vec<Place>,
     /// The answer.
     pub reason: Reason,
-    /// For a permit only because the group observes: the reason for which it would have been denied (AG-33).
+    /// For a permit only because the group observes: the reason for which it would have been denied
+    /// (AG-33).
     #[serde(default)]
     pub would_deny: Option<Reason>,
     /// Obligations of a permit.
@@ -59,7 +61,8 @@ pub struct Explanation {
     /// For a deny: what was missing, as data.
     #[serde(default)]
     pub miss: Option<Miss>,
-    /// For a deny: changes that would allow it, the smallest first. Each was tried on a copy of the state.
+    /// For a deny: changes that would allow it, the smallest first. Each was tried on a copy of the
+    /// state.
     #[serde(default)]
     pub remedies: Vec<Remedy>,
 }
@@ -209,7 +212,8 @@ pub enum Miss {
     Endpoint {
         /// Methods for which the path matches an endpoint.
         methods: Vec<Arc<str>>,
-        /// The endpoint of the same method that has the most segments in common with the path, from the left.
+        /// The endpoint of the same method that has the most segments in common with the path, from
+        /// the left.
         #[serde(default)]
         nearest: Option<EndpointId>,
     },

@@ -1,10 +1,12 @@
-//! The impact of a change: whose access would change. It is empty exactly if no permit, deny or obligation changes for
-//! anybody, either now or later when a time limit begins or ends, and no admin manages other people than before.
+//! The impact of a change: whose access would change. It is empty exactly if no permit, deny or
+//! obligation changes for anybody, either now or later when a time limit begins or ends, and no
+//! admin manages other people than before.
 //!
-//! The impact has three parts: stores and tills whose calls get other decisions (`stores`), users and applications who may
-//! do something else (`people`), and places that open or close for users and applications. A group that only observes denies
-//! nothing, so what it would deny doesn't count (AG-33). An application without a key in force keeps its access where tokens of an
-//! identity provider can name it.
+//! The impact has three parts: stores and tills whose calls get other decisions (`stores`), users
+//! and applications who may do something else (`people`), and places that open or close for users
+//! and applications. A group that only observes denies nothing, so what it would deny doesn't count
+//! (AG-33). An application without a key in force keeps its access where tokens of an identity
+//! provider can name it.
 
 use std::collections::BTreeSet;
 use std::fmt::{Debug, Display};
@@ -40,19 +42,22 @@ pub struct Impact {
     pub gained: u64,
     /// Pairs that are permitted and wouldn't be.
     pub lost: u64,
-    /// Users and applications whose access changes. Those with the same gains and losses are combined.
+    /// Users and applications whose access changes. Those with the same gains and losses are
+    /// combined.
     #[serde(default)]
     pub people: Vec<PeopleRow>,
     /// Places that open or close for users and applications.
     #[serde(default)]
     pub places: Vec<PlacesRow>,
-    /// Hash over what the examples leave out, so that two impacts with the same examples can be told apart. Zero if they leave
-    /// out nothing. Stores that change only because of their class are counted, not hashed. Never sent.
+    /// Hash over what the examples leave out, so that two impacts with the same examples can be
+    /// told apart. Zero if they leave out nothing. Stores that change only because of their class
+    /// are counted, not hashed. Never sent.
     #[serde(skip)]
     pub omitted: [u8; 32],
 }
 
-/// Zones, concepts, stores and tills that open or close. Nobody can act at a place that is closed or doesn't exist.
+/// Zones, concepts, stores and tills that open or close. Nobody can act at a place that is closed
+/// or doesn't exist.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct PlacesRow {
     /// Whether the places open. Otherwise they close.
@@ -79,7 +84,8 @@ pub struct ImpactRow {
     pub tills: u64,
     /// Some of the stores.
     pub examples: Vec<StoreCode>,
-    /// Cells of the matrix that are gained: resource, class and levels. Empty if either group only observes.
+    /// Cells of the matrix that are gained: resource, class and levels. Empty if either group only
+    /// observes.
     pub cells_gained: Vec<(ResourceId, Class, Levels)>,
     /// Cells that are lost.
     pub cells_lost: Vec<(ResourceId, Class, Levels)>,
@@ -273,8 +279,8 @@ pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
     total
 }
 
-/// Returns the stores that changes name, directly or by their tills, and those that a suspended zone or concept closes or
-/// opens.
+/// Returns the stores that changes name, directly or by their tills, and those that a suspended
+/// zone or concept closes or opens.
 fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Delta]) -> BTreeSet<StoreCode> {
     let gates = old.suspended_places + new.suspended_places > 0;
     let places = changes.iter().filter_map(|change| {
@@ -289,7 +295,8 @@ fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Delta]) -> BTreeSet<
     places.flat_map(|place| [old, new].map(|org| org.stores_in(&place))).flatten().collect()
 }
 
-/// Returns the places that open or close. If the whole org does, this is reported for its users and applications instead.
+/// Returns the places that open or close. If the whole org does, this is reported for its users and
+/// applications instead.
 fn places(
     before: &Side<'_>,
     after: &Side<'_>,

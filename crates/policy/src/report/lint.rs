@@ -1,5 +1,6 @@
-//! The lint: finds things that are allowed but probably mistakes. It examines the rows of a catalogue file before an import,
-//! where repeated rows and odd paths are still visible, and an org as it is.
+//! The lint: finds things that are allowed but probably mistakes. It examines the rows of a
+//! catalogue file before an import, where repeated rows and odd paths are still visible, and an org
+//! as it is.
 
 mod applications;
 mod directories;
@@ -56,14 +57,15 @@ codes! {
         PathDotSegment = "path_dot_segment",
         /// A path has a parameter that may be left out.
         PathOptional = "path_optional",
-        /// A path has something after a parameter that matches all that follows: it matches nothing.
+        /// A path has something after a parameter that matches all that follows: it matches
+        /// nothing.
         PathTailInside = "path_tail_inside",
         /// A path has an escape that no request has: it matches nothing.
         PathEscape = "path_escape",
         /// A path has a pattern of unknown syntax: it matches nothing.
         PathNotUnderstood = "path_not_understood",
-        /// An endpoint's template would be read differently now than when it was created. The endpoint still works as
-        /// before.
+        /// An endpoint's template would be read differently now than when it was created. The
+        /// endpoint still works as before.
         PathOutdated = "path_outdated",
         /// A name has no visible character.
         NameBlank = "name_blank",
@@ -73,7 +75,8 @@ codes! {
         EndpointUnmapped = "endpoint_unmapped",
         /// An endpoint names a resource that the catalogue lacks.
         EndpointResourceUnknown = "endpoint_resource_unknown",
-        /// An endpoint replaces one of the platform, whose privileges grant no access to it (APP-6).
+        /// An endpoint replaces one of the platform, whose privileges grant no access to it
+        /// (APP-6).
         EndpointReplaces = "endpoint_replaces",
         /// Names of resources differ by case, blanks or a plural alone.
         ResourcesAlike = "resources_alike",
@@ -81,7 +84,8 @@ codes! {
         ResourceEmpty = "resource_empty",
         /// A group's cell names a resource that the catalogue lacks (AG-10).
         GrantInert = "grant_inert",
-        /// A narrowed cell lists endpoints that no longer exist, or now belong to another resource or class.
+        /// A narrowed cell lists endpoints that no longer exist, or now belong to another resource
+        /// or class.
         NarrowInert = "narrow_inert",
         /// A custom group has no cell, so everybody who has it is denied everything.
         GroupEmpty = "group_empty",
@@ -101,8 +105,8 @@ codes! {
         ModuleUnknown = "module_unknown",
         /// A permission set grants Create without View.
         CreateWithoutView = "create_without_view",
-        /// A permission set or an endpoint names permissions that the catalogue no longer offers, or a user has permission sets
-        /// that it no longer has.
+        /// A permission set or an endpoint names permissions that the catalogue no longer offers,
+        /// or a user has permission sets that it no longer has.
         SetTombstone = "set_tombstone",
         /// A permission set grants nothing.
         SetEmpty = "set_empty",
@@ -130,8 +134,8 @@ codes! {
         RoleUnused = "role_unused",
         /// A role, or somebody who has one, refers to something that the catalogue no longer has.
         RoleTombstone = "role_tombstone",
-        /// An application has another role besides the default one. It narrows nothing, since the default role grants more
-        /// anyway (APP-18).
+        /// An application has another role besides the default one. It narrows nothing, since the
+        /// default role grants more anyway (APP-18).
         RoleNarrowsNothing = "role_narrows_nothing",
         /// An application has roles that grant it nothing (APP-13).
         RoleInert = "role_inert",
@@ -141,9 +145,11 @@ codes! {
         ApplicationKeyless = "application_keyless",
         /// Nodes may no longer fetch an issuer's keys, so its tokens aren't accepted.
         IssuerUnreachable = "issuer_unreachable",
-        /// An issuer identifies itself by an unencrypted address, which others on the network could answer for.
+        /// An issuer identifies itself by an unencrypted address, which others on the network could
+        /// answer for.
         IssuerPlain = "issuer_plain",
-        /// An issuer's email addresses are trusted, although nobody has stated that it verifies them.
+        /// An issuer's email addresses are trusted, although nobody has stated that it verifies
+        /// them.
         IssuerEmailAssumed = "issuer_email_assumed",
         /// The node that answers cannot fetch an issuer's keys.
         IssuerKeysUnavailable = "issuer_keys_unavailable",
@@ -194,7 +200,8 @@ pub struct Gathered<'a> {
     pub places: Vec<&'a str>,
 }
 
-/// Combines findings with the same text for several places, in the order in which they were first found.
+/// Combines findings with the same text for several places, in the order in which they were first
+/// found.
 pub fn gathered(found: &[Finding]) -> Vec<Gathered<'_>> {
     let mut known: BTreeMap<(&str, &str), usize> = BTreeMap::new();
     let mut all: Vec<Gathered<'_>> = Vec::new();
@@ -295,7 +302,8 @@ pub fn repeats_in(rows: &[CatalogueRow]) -> Repeats {
     counted
 }
 
-/// Returns findings about the rows of one endpoint: exact repetitions, and rows that are equal after normalising.
+/// Returns findings about the rows of one endpoint: exact repetitions, and rows that are equal
+/// after normalising.
 fn repeats(id: &EndpointId, rows: &[&CatalogueRow]) -> Vec<(u64, Finding)> {
     let raw =
         |row: &CatalogueRow| (row.method.trim().to_ascii_uppercase(), row.path.trim().to_owned());
@@ -361,7 +369,8 @@ fn alike<'a>(names: impl Iterator<Item = &'a str>) -> Vec<Finding> {
         .collect()
 }
 
-/// A name without case, blanks at its ends or between words doubled, and the plural of its last word.
+/// A name without case, blanks at its ends or between words doubled, and the plural of its last
+/// word.
 fn stem(name: &str) -> String {
     let folded = fold(name);
     let words: Vec<&str> = folded.split_whitespace().collect();
@@ -375,7 +384,8 @@ fn stem(name: &str) -> String {
     }
 }
 
-/// Returns all findings about an org, its users and its applications, and about the standard permission sets.
+/// Returns all findings about an org, its users and its applications, and about the standard
+/// permission sets.
 pub fn all(state: &State, of: &OrgState) -> Vec<Finding> {
     let mut found = org(of);
     found.extend(names::names(of));
@@ -439,8 +449,8 @@ pub fn org(org: &OrgState) -> Vec<Finding> {
     found
 }
 
-/// Returns a finding about an existing endpoint's template. An endpoint that was created when templates were read
-/// differently still works as before.
+/// Returns a finding about an existing endpoint's template. An endpoint that was created when
+/// templates were read differently still works as before.
 fn template(endpoint: &Endpoint) -> Option<(LintCode, String)> {
     let today = path::template(&endpoint.template).ok()?;
     if let Err(("method", why)) = endpoint_id(&endpoint.method, &endpoint.template) {

@@ -1,5 +1,5 @@
-//! Lists of the objects that a viewer sees. A query returns a window of a list: a limited number of rows before or after a
-//! key, filtered.
+//! Lists of the objects that a viewer sees. A query returns a window of a list: a limited number of
+//! rows before or after a key, filtered.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -59,7 +59,8 @@ pub enum List {
         #[serde(default)]
         store: Option<StoreCode>,
     },
-    /// Resources of the org. The text also finds a resource by the name or path of its endpoints (AG-8).
+    /// Resources of the org. The text also finds a resource by the name or path of its endpoints
+    /// (AG-8).
     Resources,
     /// Endpoints of the org.
     Endpoints {
@@ -100,14 +101,14 @@ pub enum List {
     Privileges,
     /// Credentials: of the org, or all that the viewer sees.
     Credentials,
-    /// Changes of the org that wait for a second person, the oldest first. The text also finds one by its maker or its
-    /// command.
+    /// Changes of the org that wait for a second person, the oldest first. The text also finds one
+    /// by its maker or its command.
     Proposals,
     /// Running break-glass allocations.
     Overrides,
-    /// Rows of another list that are active or not, and of a kind: a user's type or audience, `predefined` or `custom` for a
-    /// bundle, or the kind of a credential. The beginning of the word is enough, except for the
-    /// applications of kind `directory`.
+    /// Rows of another list that are active or not, and of a kind: a user's type or audience,
+    /// `predefined` or `custom` for a bundle, or the kind of a credential. The beginning of the
+    /// word is enough, except for the applications of kind `directory`.
     Only {
         list: Box<List>,
         #[serde(default)]
@@ -153,7 +154,8 @@ pub struct ListQuery {
     #[serde(default)]
     pub org: Option<OrgCode>,
     pub list: List,
-    /// Only rows whose key or name contains each of these words, ignoring case and accents. Blank means all rows.
+    /// Only rows whose key or name contains each of these words, ignoring case and accents. Blank
+    /// means all rows.
     #[serde(default)]
     pub text: String,
     /// Where the window lies.
@@ -176,7 +178,8 @@ pub struct Window {
     pub total: Option<u64>,
 }
 
-/// Returns the row of a single object, as in a list. `None` if it doesn't exist or the viewer doesn't see it.
+/// Returns the row of a single object, as in a list. `None` if it doesn't exist or the viewer
+/// doesn't see it.
 pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
     if !visible(viewer, state, id) {
         return None;
@@ -221,8 +224,8 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
     }
 }
 
-/// Returns a window of what the viewer sees. For an org that the viewer doesn't see, the list is empty, as for an org that
-/// doesn't exist.
+/// Returns a window of what the viewer sees. For an org that the viewer doesn't see, the list is
+/// empty, as for an org that doesn't exist.
 pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
     if query.list.as_selection().is_some() {
         return try_list(state, viewer, query).unwrap_or_default();
@@ -532,7 +535,8 @@ fn list_stores(
     };
     let key = |s: &Arc<Store>| s.code.to_string();
     let shown = |s: &Arc<Store>| store_item(sight, org, s);
-    // Walks the smallest sorted sets that are available, and tests the other conditions for each row.
+    // Walks the smallest sorted sets that are available, and tests the other conditions for each
+    // row.
     let owned = |sets: Vec<&OrdSet<StoreCode>>| sets.into_iter().cloned().collect::<Vec<_>>();
     let sets = match (&places.zones, &places.concepts, group) {
         (Some(zones), _, _) => Some(owned(OrgState::stores_of(zones, &org.zone_stores))),
@@ -630,7 +634,8 @@ fn hit(wanted: &str, text: &str) -> bool {
     wanted.is_empty() || has_words(text, wanted)
 }
 
-/// A single word without a slash can only match the store's or the till's code, so most rows need no combined text.
+/// A single word without a slash can only match the store's or the till's code, so most rows need
+/// no combined text.
 fn key_hit(text: &str, till: &Till) -> bool {
     if text.contains(['/', ' ']) {
         hit(text, &format!("{}/{}", till.store, till.code))

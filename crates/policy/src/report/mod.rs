@@ -1,5 +1,5 @@
-//! Answers questions about the policy other than checks: lists, who can do something, what a subject can do, the impact of a
-//! change, and likely mistakes.
+//! Answers questions about the policy other than checks: lists, who can do something, what a
+//! subject can do, the impact of a change, and likely mistakes.
 
 pub mod abilities;
 pub mod assumed;

@@ -16,7 +16,8 @@ use crate::report::impact::{Impact, impact};
 /// The result of a preview.
 #[derive(Clone, Debug, Default)]
 pub struct Preview {
-    /// The first command that would be rejected, by its index, with the rejection. Commands after it aren't planned.
+    /// The first command that would be rejected, by its index, with the rejection. Commands after
+    /// it aren't planned.
     pub rejected: Option<(usize, Rejection)>,
     /// The changes that the commands would make.
     pub changes: Vec<Delta>,
@@ -28,8 +29,9 @@ pub struct Preview {
     pub warnings: Vec<Arc<str>>,
 }
 
-/// Returns the command that takes effect in the end. For a proposal, and for the approval of one, this is the proposed command.
-/// For an approval, the hash of a secret is blank, as in the proposal that is shown.
+/// Returns the command that takes effect in the end. For a proposal, and for the approval of one,
+/// this is the proposed command. For an approval, the hash of a secret is blank, as in the proposal
+/// that is shown.
 pub fn effective_command<'a>(state: &State, command: &'a Command) -> Cow<'a, Command> {
     match command {
         Command::Propose { command, .. } => Cow::Borrowed(command),
@@ -43,7 +45,8 @@ pub fn effective_command<'a>(state: &State, command: &'a Command) -> Cow<'a, Com
     }
 }
 
-/// Previews commands of an actor at a moment. `with_impact` is false where only validity is asked for.
+/// Previews commands of an actor at a moment. `with_impact` is false where only validity is asked
+/// for.
 pub fn preview(
     state: &State,
     actor: &Actor,
@@ -87,8 +90,8 @@ pub fn preview(
             }
         }
     }
-    // Keeps only objects as they are in the state. Earlier commands of the batch may have created, changed or removed
-    // others.
+    // Keeps only objects as they are in the state. Earlier commands of the batch may have created,
+    // changed or removed others.
     result.reads.retain(|(id, revision)| {
         state.get(id).map_or(Revision(0), |o| o.meta().revision) == *revision
     });

@@ -1,5 +1,5 @@
-//! Words a mutation as an instruction, such as "give Kit Arden MemberCare Authorise at North 7 until
-//! 26 March". The console, the CLI and the audit log all use this writer.
+//! Words a mutation as an instruction, such as "give Kit Arden MemberCare Authorise at North 7
+//! until 26 March". The console, the CLI and the audit log all use this writer.
 
 mod attachments;
 mod kind;

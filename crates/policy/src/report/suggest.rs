@@ -1,5 +1,5 @@
-//! Suggests an access group for recorded calls (AG-33): the smallest group that permits every call that an access group can
-//! permit.
+//! Suggests an access group for recorded calls (AG-33): the smallest group that permits every call
+//! that an access group can permit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,7 +17,8 @@ use crate::model::state::OrgState;
 pub struct Suggestion {
     /// Its cells, in order.
     pub grants: Vec<Grant>,
-    /// For each call in order: `None` if the group permits it, otherwise the reason why no group can.
+    /// For each call in order: `None` if the group permits it, otherwise the reason why no group
+    /// can.
     pub left: Vec<Option<Reason>>,
 }
 
@@ -26,8 +27,8 @@ pub struct Suggestion {
 struct Called(BTreeMap<EndpointId, Levels>);
 
 impl Called {
-    /// Returns the fewest levels that permit calls of all endpoints. Levels that are the only possible ones come first.
-    /// Where either level would do, Read is chosen as the smaller one.
+    /// Returns the fewest levels that permit calls of all endpoints. Levels that are the only
+    /// possible ones come first. Where either level would do, Read is chosen as the smaller one.
     fn levels(&self) -> Levels {
         let alone = [Levels::R, Levels::W];
         let must: Levels =
@@ -36,8 +37,9 @@ impl Called {
     }
 }
 
-/// Returns the smallest group for calls, given as (method, path). With `narrow`, each cell is narrowed to the called
-/// endpoints, unless its levels permit no others, or there are too many to list.
+/// Returns the smallest group for calls, given as (method, path). With `narrow`, each cell is
+/// narrowed to the called endpoints, unless its levels permit no others, or there are too many to
+/// list.
 pub fn suggest<'a>(
     org: &OrgState,
     calls: impl Iterator<Item = (&'a str, &'a str)>,

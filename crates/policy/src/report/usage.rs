@@ -1,9 +1,11 @@
-//! Finds the grants that a permit is based on, so that an org can see which of its grants are used and which never were.
+//! Finds the grants that a permit is based on, so that an org can see which of its grants are used
+//! and which never were.
 //!
-//! A use counts for every grant that would permit the request, not only for the one that gives the reason. If one of them
-//! were removed, the others might still permit it, so none of them counts as unused. Opening a navigation node is a use like
-//! any other. This module doesn't know when or by whom uses are counted: `of` returns the grants of one permit, `listed`
-//! those that an org has, and both use the same names.
+//! A use counts for every grant that would permit the request, not only for the one that gives the
+//! reason. If one of them were removed, the others might still permit it, so none of them counts as
+//! unused. Opening a navigation node is a use like any other. This module doesn't know when or by
+//! whom uses are counted: `of` returns the grants of one permit, `listed` those that an org has,
+//! and both use the same names.
 
 mod listed;
 mod used;
@@ -65,8 +67,8 @@ pub enum Used {
 const KINDS: u8 = 20;
 
 impl Used {
-    /// Returns the number of the grant's kind. It is written to disk, so it never changes and is never used for another
-    /// kind.
+    /// Returns the number of the grant's kind. It is written to disk, so it never changes and is
+    /// never used for another kind.
     fn ordinal(&self) -> u8 {
         match self {
             Self::Allocation(..) => 1,
@@ -118,8 +120,9 @@ impl Used {
         }
     }
 
-    /// Returns the grant's key, which is used on disk and between nodes: the number of its kind and its parts, with a tab
-    /// before each part. No part can contain a tab. Keys sort by kind, then by their parts.
+    /// Returns the grant's key, which is used on disk and between nodes: the number of its kind and
+    /// its parts, with a tab before each part. No part can contain a tab. Keys sort by kind, then
+    /// by their parts.
     pub fn key(&self) -> String {
         let mut key = format!("{:02}", self.ordinal());
         for part in self.parts() {
@@ -164,8 +167,8 @@ impl Used {
         }
     }
 
-    /// Returns when the object that has the grant was created; `None` if it is of the platform's catalogue. The object may have been
-    /// given the grant later.
+    /// Returns when the object that has the grant was created; `None` if it is of the platform's
+    /// catalogue. The object may have been given the grant later.
     pub fn created_at(&self, state: &State, org: &OrgCode) -> Option<Tick> {
         let org = org.clone();
         let holder = match self.clone() {

@@ -1,6 +1,7 @@
 //! Lists everything that a subject may do, exactly at one revision, and the grants that permit it.
 //!
-//! Endpoints and navigation nodes are checked with the index one by one, so the results are those of real checks.
+//! Endpoints and navigation nodes are checked with the index one by one, so the results are those
+//! of real checks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,7 +33,8 @@ pub struct WhatCan {
     /// The reason, if the subject may do nothing at all.
     #[serde(default)]
     pub closed: Option<Reason>,
-    /// Endpoints that the subject may call, by id. Parameters have a value that stands for an unknown object.
+    /// Endpoints that the subject may call, by id. Parameters have a value that stands for an
+    /// unknown object.
     #[serde(default)]
     pub endpoints: Vec<EndpointCan>,
     /// Permissions on sub-modules, by sub-module.
@@ -56,8 +58,8 @@ pub struct EndpointCan {
     pub endpoint: EndpointId,
     /// The template with its parameters named.
     pub template: Arc<str>,
-    /// The decision about a call, with its reason and obligations. `own_only` also stands for calls about a single instance,
-    /// which are permitted if it is the subject's own.
+    /// The decision about a call, with its reason and obligations. `own_only` also stands for calls
+    /// about a single instance, which are permitted if it is the subject's own.
     pub decision: Decision,
     /// Whether a call is only permitted if it is about an extension (APP-3).
     #[serde(default)]
@@ -73,8 +75,8 @@ pub struct PermissionCan {
     /// The permission set; `None` for an owner, who needs none.
     #[serde(default)]
     pub set: Option<SetId>,
-    /// The places where the permission holds: those of the assignment, limited to the user's own. Closed ones are left out,
-    /// except for administration.
+    /// The places where the permission holds: those of the assignment, limited to the user's own.
+    /// Closed ones are left out, except for administration.
     pub places: Vec<Place>,
     #[serde(default)]
     pub bounds: Bounds,

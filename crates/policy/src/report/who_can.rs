@@ -1,9 +1,10 @@
 //! Lists the subjects whose check at one place is permitted, in pages, at one revision. `holders`
 //! adds the users who are permitted in only a part of that place.
 //!
-//! Users and applications are checked one by one with the index. Stores and tills are not: those with the same explicit
-//! group, or with none, get the same decision. So each such class is checked once, and a page lists the active members of
-//! the classes that may. If no class may, no store is looked at, however many there are.
+//! Users and applications are checked one by one with the index. Stores and tills are not: those
+//! with the same explicit group, or with none, get the same decision. So each such class is checked
+//! once, and a page lists the active members of the classes that may. If no class may, no store is
+//! looked at, however many there are.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -84,14 +85,14 @@ pub struct WhoCan {
     pub rows: Vec<Able>,
     /// The value of `after` for the next page; `None` if this is the last one.
     pub next: Option<Arc<str>>,
-    /// Number of subjects of each requested kind, on all pages. Only given on the first page, since counting checks every
-    /// user.
+    /// Number of subjects of each requested kind, on all pages. Only given on the first page, since
+    /// counting checks every user.
     #[serde(default)]
     pub totals: Vec<(SubjectKind, u64)>,
 }
 
-/// Returns who may do something. If the context names a place, only stores and tills in that place are listed. Fails if the
-/// cursor can't be read, or if the place or the sub-module doesn't exist.
+/// Returns who may do something. If the context names a place, only stores and tills in that place
+/// are listed. Fails if the cursor can't be read, or if the place or the sub-module doesn't exist.
 pub fn who_can(
     state: &State,
     index: &Index,
@@ -177,8 +178,8 @@ impl Cursor {
     }
 }
 
-/// The classes of stores that may do what is asked. All stores of a class get the same decision. A class has one explicit
-/// group that observes or not, or inherits the default.
+/// The classes of stores that may do what is asked. All stores of a class get the same decision. A
+/// class has one explicit group that observes or not, or inherits the default.
 enum Classes<'a> {
     None,
     /// All stores, even suspended ones, because the endpoint is open to everybody.

@@ -1,5 +1,5 @@
-//! Lists what a user or an application holds, by which assignments, and until when (APP-17, AC-23). What that permits is
-//! left to decisions.
+//! Lists what a user or an application holds, by which assignments, and until when (APP-17, AC-23).
+//! What that permits is left to decisions.
 
 use std::sync::Arc;
 
@@ -80,7 +80,8 @@ pub struct HeldRole {
     pub bounds: Bounds,
     /// It is held at this moment.
     pub in_force: bool,
-    /// Whether the role came with a registration without roles, and grants the application nothing (APP-13).
+    /// Whether the role came with a registration without roles, and grants the application nothing
+    /// (APP-13).
     pub inert: bool,
     pub rights: Vec<HeldRight>,
 }
@@ -91,7 +92,8 @@ pub struct HeldRight {
     pub right: PrivilegeId,
     /// Its kind; `None` if the catalogue no longer has the privilege.
     pub kind: Option<PrivilegeKind>,
-    /// Whether it has an effect: its role is in force and not inert, and the catalogue has the privilege.
+    /// Whether it has an effect: its role is in force and not inert, and the catalogue has the
+    /// privilege.
     pub in_force: bool,
 }
 
@@ -150,8 +152,8 @@ pub struct WhoAmI {
     pub contact: Option<Arc<str>>,
 }
 
-/// Returns what a user or an application of an org holds. `None` if it doesn't exist, and for stores and tills, which hold
-/// nothing.
+/// Returns what a user or an application of an org holds. `None` if it doesn't exist, and for
+/// stores and tills, which hold nothing.
 pub fn whoami(state: &State, org: &OrgCode, subject: Subject<'_>) -> Option<WhoAmI> {
     let org = state.orgs.get(org)?;
     match subject {
@@ -267,7 +269,8 @@ fn role(state: &State, org: &OrgState, grant: &RoleGrant, inert: bool) -> HeldRo
     }
 }
 
-/// Returns a permission set with those of its places that lie within the user's own; `None` if there are none.
+/// Returns a permission set with those of its places that lie within the user's own; `None` if
+/// there are none.
 fn set(state: &State, org: &OrgState, held: EffectiveSet<'_>, own: &Reach) -> Option<HeldSet> {
     let EffectiveSet { grant, bounds, .. } = held;
     let places = Reach::of_grant(&grant.places).and(org, own).places(org);
@@ -282,8 +285,8 @@ fn set(state: &State, org: &OrgState, held: EffectiveSet<'_>, own: &Reach) -> Op
         }
         (None, None) => (None, Origin::Gone, [].as_slice()),
     };
-    // A standard set may grant actions that custom sets may not. Neither can grant anything on a sub-module that the
-    // catalogue no longer has.
+    // A standard set may grant actions that custom sets may not. Neither can grant anything on a
+    // sub-module that the catalogue no longer has.
     let counts = |granted: &ModuleGrant| match (platform.module(granted.module.as_str()), origin) {
         (None, _) | (_, Origin::Gone) => Actions::empty(),
         (Some(module), Origin::Custom) => granted.actions & module.offered,

@@ -1,5 +1,5 @@
-//! A check, its explanation, who-can, what-can, the scopes of a user, whoami and a comparison all agree, without a place and at
-//! every place (AC-22, AC-23, UM-2).
+//! A check, its explanation, who-can, what-can, the scopes of a user, whoami and a comparison all
+//! agree, without a place and at every place (AC-22, AC-23, UM-2).
 
 use std::collections::BTreeSet;
 
@@ -48,8 +48,8 @@ fn everybody(org: &OrgState) -> Vec<String> {
         .collect()
 }
 
-/// For one question, who-can lists exactly the subjects whose check permits, and each explanation agrees with its
-/// check.
+/// For one question, who-can lists exactly the subjects whose check permits, and each explanation
+/// agrees with its check.
 fn who_and_why(
     state: &State,
     index: &Index,

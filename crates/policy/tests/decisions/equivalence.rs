@@ -1,5 +1,5 @@
-//! The index gives the same answers as the reference evaluator, whether it was built at once or updated change by
-//! change.
+//! The index gives the same answers as the reference evaluator, whether it was built at once or
+//! updated change by change.
 
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::{decide, decide_batch};
@@ -13,7 +13,8 @@ use crate::support::*;
 /// Questions about calls by stores and tills, and other questions about any subject.
 type Questions = (Vec<Question>, Vec<Inquiry>);
 
-/// Compares the answers to all questions, and to the first paths for every subject, one by one and as a batch.
+/// Compares the answers to all questions, and to the first paths for every subject, one by one and
+/// as a batch.
 fn same_answers(
     state: &State,
     index: &Index,

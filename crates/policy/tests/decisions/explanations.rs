@@ -128,7 +128,8 @@ fn steps(explanation: &Explanation) -> Result<Decision, Reason> {
             None
         }
     });
-    // An endpoint without a resource can only be reached by other routes than access groups, and a till has none.
+    // An endpoint without a resource can only be reached by other routes than access groups, and a
+    // till has none.
     let reason = match cell {
         None => Reason::ResourceNone,
         Some((held, needed, left_out)) if held.intersects(needed) => {
@@ -216,7 +217,8 @@ proptest! {
     }
 }
 
-/// The changes that are offered for users and applications are valid commands, and permit what was asked.
+/// The changes that are offered for users and applications are valid commands, and permit what was
+/// asked.
 #[test]
 fn what_is_offered_to_people_can_be_commanded_and_permits() {
     let mut runner = TestRunner::deterministic();

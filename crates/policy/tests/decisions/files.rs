@@ -1,5 +1,5 @@
-//! Policy files of random orgs with every kind of object. Applying an org's own export changes nothing, and a file of one
-//! field changes only that field.
+//! Policy files of random orgs with every kind of object. Applying an org's own export changes
+//! nothing, and a file of one field changes only that field.
 
 #![expect(
     clippy::indexing_slicing,
@@ -26,8 +26,8 @@ fn applied(state: &State, file: &Value, prune: bool) -> State {
     after
 }
 
-/// Random orgs with two restrictions that real ones have: only built-in groups grant everything, and every till has a
-/// store.
+/// Random orgs with two restrictions that real ones have: only built-in groups grant everything,
+/// and every till has a store.
 fn orgs() -> impl Strategy<Value = State> {
     state().prop_map(|mut state| {
         let groups: Vec<Arc<Group>> =

@@ -1,4 +1,5 @@
-//! A preview's impact is exact: it says that nobody's access changes if and only if no answer differs, now or later.
+//! A preview's impact is exact: it says that nobody's access changes if and only if no answer
+//! differs, now or later.
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::impact::{Impact, impact};

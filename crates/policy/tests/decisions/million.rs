@@ -1,6 +1,6 @@
-//! Compares the index with the reference in a million decisions about users, applications and everything that isn't a
-//! call. The index follows random histories. `DECISIONS` sets another number and `SEED` other histories; both are
-//! printed.
+//! Compares the index with the reference in a million decisions about users, applications and
+//! everything that isn't a call. The index follows random histories. `DECISIONS` sets another
+//! number and `SEED` other histories; both are printed.
 
 use std::collections::BTreeSet;
 

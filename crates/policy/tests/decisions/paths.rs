@@ -1,5 +1,5 @@
-//! Paths and templates as they occur in practice: cases from the bug reports of other products, and the table of
-//! docs/reference/paths.md.
+//! Paths and templates as they occur in practice: cases from the bug reports of other products, and
+//! the table of docs/reference/paths.md.
 
 use std::sync::Arc;
 
@@ -14,7 +14,8 @@ use proptest::prelude::*;
 
 use crate::support::*;
 
-/// A state with these endpoints, each with its resource, and a till whose group has Customer and Transaction.
+/// A state with these endpoints, each with its resource, and a till whose group has Customer and
+/// Transaction.
 fn scene(endpoints: &[(&str, &str, &str)]) -> State {
     let mut state = State::default();
     let rw = Levels::R | Levels::W;
@@ -199,7 +200,8 @@ fn case_grpc_gateway_224_text_around_a_parameter_makes_an_endpoint_of_its_own() 
             ("/v3/notes/7", PERMIT),
             ("/v3/notes/urn:7", PERMIT),
             ("/v3/notes/7:erase", Reason::ResourceNone),
-            // Some servers read an escaped colon as part of the note's id, and some read `ERASE` as the verb.
+            // Some servers read an escaped colon as part of the note's id, and some read `ERASE` as
+            // the verb.
             ("/v3/notes/7%3Aerase", Reason::PathMalformed),
             ("/v3/notes/7:ERASE", Reason::PathMalformed),
         ],
@@ -241,8 +243,8 @@ fn other_disguises_are_none() {
         &state,
         "GET",
         &[
-            // Malcolm #1055, aspnetcore #56118: upper and lower case, also in small letters where the catalogue has
-            // capitals.
+            // Malcolm #1055, aspnetcore #56118: upper and lower case, also in small letters where
+            // the catalogue has capitals.
             ("/v2/customers/exportall", Reason::PathMalformed),
             ("/v2/customers/EXPORTALL", Reason::PathMalformed),
             ("/v2/customers/exportAl", PERMIT),
@@ -257,7 +259,8 @@ fn other_disguises_are_none() {
             ("/v2/customers/vip%252Fnotes", Reason::PathMalformed),
             ("/v2/customers/vip%5Cnotes", Reason::PathMalformed),
             ("/v2/customers/7%5C..%5CexportAll", Reason::PathMalformed),
-            // haacked.com on segments that end in a dot; spring-framework before 5.3 on what follows one.
+            // haacked.com on segments that end in a dot; spring-framework before 5.3 on what
+            // follows one.
             ("/admin./reports", Reason::PathMalformed),
             ("/v2/customers/exportAll.json", Reason::PathMalformed),
             ("/v2/customers/exportAll.tar.gz", Reason::PathMalformed),
@@ -269,7 +272,8 @@ fn other_disguises_are_none() {
     );
 }
 
-/// SparkDevNetwork/Rock #3204: endpoints whose names differ only by case, or by what follows a dot, can all be reached.
+/// SparkDevNetwork/Rock #3204: endpoints whose names differ only by case, or by what follows a dot,
+/// can all be reached.
 #[test]
 fn a_sound_catalogue_is_reached_whatever_its_names() {
     let state = scene(&[
@@ -344,7 +348,8 @@ fn the_table_of_paths_holds() {
 }
 
 proptest! {
-    /// However a client disguises the name of a denied endpoint, a permit is for something else on every server.
+    /// However a client disguises the name of a denied endpoint, a permit is for something else on
+    /// every server.
     #[test]
     fn no_disguise_of_a_denied_endpoint_is_permitted(
         name in "(e|E|%65|%45|%2565)(x|X|%78)port",

@@ -1,5 +1,6 @@
-//! Replays answers that Cedar gave about random orgs. The index and the reference must give the same, from the
-//! documents alone. `tests/peers` has the program that writes these files and translates an org for Cedar.
+//! Replays answers that Cedar gave about random orgs. The index and the reference must give the
+//! same, from the documents alone. `tests/peers` has the program that writes these files and
+//! translates an org for Cedar.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

@@ -29,8 +29,8 @@ fn ids<T: std::str::FromStr<Err: std::fmt::Debug>>(texts: &[&str]) -> Vec<T> {
     texts.iter().map(|text| id(text)).collect()
 }
 
-/// An org with two zones, each with a store; the north has another zone below it. Order is an entity of the platform,
-/// gift one of the org.
+/// An org with two zones, each with a store; the north has another zone below it. Order is an
+/// entity of the platform, gift one of the org.
 struct Scene(State);
 
 impl Scene {
@@ -85,8 +85,8 @@ impl Scene {
         })));
     }
 
-    /// Creates a user with permission sets at places, and with user groups. Each group has an access control with these
-    /// scopes at these places.
+    /// Creates a user with permission sets at places, and with user groups. Each group has an
+    /// access control with these scopes at these places.
     fn user(&mut self, name: &str, sets: &[(&str, &[&str])], controls: &[(&[&str], &[&str])]) {
         let places = |places: &[&str]| places.iter().map(|place| id(place)).collect::<Vec<Place>>();
         let mut more = UserMore { places: vec![Place::Org], ..UserMore::default() };
@@ -376,8 +376,8 @@ fn ac_22_um_9_places_cover_what_is_below_them() {
     );
 }
 
-/// A permit for a zone and a concept holds at the stores that are in both. There may be very many: comparing them in
-/// pairs would take for ever.
+/// A permit for a zone and a concept holds at the stores that are in both. There may be very many:
+/// comparing them in pairs would take for ever.
 #[test]
 fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     let mut scene = Scene::new();
@@ -417,8 +417,8 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     );
 }
 
-/// An endpoint that requires all of its scopes is permitted where each of them is held. If that is nowhere, the permit
-/// names no place.
+/// An endpoint that requires all of its scopes is permitted where each of them is held. If that is
+/// nowhere, the permit names no place.
 #[test]
 fn ac_22_all_of_several_scopes_hold_where_each_does() {
     let mut scene = Scene::new();
@@ -495,7 +495,8 @@ fn um_5_an_owner_may_do_everything_that_there_is() {
     assert_eq!(scene.call("user:boss", "GET", "/v2/customers").0, Reason::PermitOwner);
 }
 
-/// Objects that don't exist and rights that aren't held have different reasons, also for owners and applications.
+/// Objects that don't exist and rights that aren't held have different reasons, also for owners and
+/// applications.
 #[test]
 fn ac_22_um_13_places_and_modules_that_are_not_there_are_named() {
     let mut scene = Scene::new();

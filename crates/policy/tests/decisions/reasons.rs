@@ -1,4 +1,5 @@
-//! Every reason with the rule that gives it. The reference, the index and the explanation must agree.
+//! Every reason with the rule that gives it. The reference, the index and the explanation must
+//! agree.
 
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::decide::decide;
@@ -303,7 +304,8 @@ fn ag_17_ag_20_the_default_reaches_those_without_a_group_of_their_own() {
     );
 }
 
-/// Shows that the random questions are good enough: the property tests would prove little if most of them failed early.
+/// Shows that the random questions are good enough: the property tests would prove little if most
+/// of them failed early.
 #[test]
 fn random_questions_reach_every_reason() {
     let mut runner = TestRunner::deterministic();

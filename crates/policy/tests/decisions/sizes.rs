@@ -1,4 +1,5 @@
-//! The index at the sizes where its data structures change: buckets split, entries overflow, rows and blocks get full.
+//! The index at the sizes where its data structures change: buckets split, entries overflow, rows
+//! and blocks get full.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -47,7 +48,8 @@ fn buckets_split_one_by_one_as_stores_come_in() {
     let mut state = scene();
     let mut index = Index::build(&state);
     let code = |at: usize| format!("store-{at}");
-    // One at a time at first, then in batches, as an import does; every third has its own group and a till.
+    // One at a time at first, then in batches, as an import does; every third has its own group and
+    // a till.
     let mut at = 0;
     while at < 6_000 {
         let batch = if at < 200 { 1 } else { 580 };

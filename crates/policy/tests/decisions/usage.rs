@@ -1,5 +1,5 @@
-//! The records of used grants. Every permit rests on a grant, every grant is listed, and without the grant the permit
-//! is gone.
+//! The records of used grants. Every permit rests on a grant, every grant is listed, and without
+//! the grant the permit is gone.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,7 +34,8 @@ fn all(state: &State, org: &str) -> Vec<Used> {
 }
 
 proptest! {
-    /// A permit names the grants that it rests on, and a denial names none. All named grants are in the org's list.
+    /// A permit names the grants that it rests on, and a denial names none. All named grants are in
+    /// the org's list.
     #[test]
     fn no_use_is_lost(state in state(), questions in vec(question(), 1..12), inquiries in vec(inquiry(), 1..12)) {
         let listed: BTreeSet<String> = ORGS.iter().flat_map(|org| all(&state, org)).map(|used| used.key()).collect();
@@ -48,8 +49,8 @@ proptest! {
         }
     }
 
-    /// The pages together are the list, whatever their size: in the order of the keys, and with each grant once. This
-    /// holds for filtered lists too.
+    /// The pages together are the list, whatever their size: in the order of the keys, and with
+    /// each grant once. This holds for filtered lists too.
     #[test]
     fn pages_are_the_list(state in state(), rows in 1usize..7, object in prop::sample::select(&["user:bob", "access-group:POS", "role:custom", "store:s"][..])) {
         let org = state.orgs.get("acme").unwrap();
@@ -72,8 +73,8 @@ proptest! {
         }
     }
 
-    /// Noting uses doesn't change an answer, and [`RecentUses`] never mistakes a request for one that rests on other
-    /// grants.
+    /// Noting uses doesn't change an answer, and [`RecentUses`] never mistakes a request for one
+    /// that rests on other grants.
     #[test]
     fn what_the_sieve_holds_back_is_credited_already(state in state(), questions in vec(question(), 1..30), inquiries in vec(inquiry(), 1..30)) {
         let index = Index::build(&state);
@@ -237,8 +238,9 @@ fn way_in(kind: &str, subject: Subject<'_>) -> Option<&'static str> {
     }
 }
 
-/// Returns whether a permit falls without the grants of a kind, because every route that permits needs one of them. A
-/// control without scopes may still open an empty node, and a store without a group inherits the default.
+/// Returns whether a permit falls without the grants of a kind, because every route that permits
+/// needs one of them. A control without scopes may still open an empty node, and a store without a
+/// group inherits the default.
 fn falls(used: &BTreeSet<Used>, kind: &str, subject: Subject<'_>) -> bool {
     let ways: BTreeSet<&str> =
         used.iter().filter_map(|used| way_in(used.kind(), subject)).collect();
@@ -259,8 +261,8 @@ fn edit_user(org: &OrgState, user: &UserId, edit: impl FnOnce(&mut UserMore)) ->
     Some(Stored::User(Arc::new(user.with_more(more))))
 }
 
-/// Revokes all grants of one kind that a permit rests on. After that the permit rests on none of that kind, so it has
-/// another reason or is gone. If the permit needs that kind, it must be gone.
+/// Revokes all grants of one kind that a permit rests on. After that the permit rests on none of
+/// that kind, so it has another reason or is gone. If the permit needs that kind, it must be gone.
 #[test]
 fn what_rests_on_one_grant_falls_with_it() {
     let mut runner = TestRunner::deterministic();
@@ -436,7 +438,8 @@ fn a_way_into_another_path_of_the_same_endpoint_is_nothing_new() {
     );
 }
 
-/// If something is held at several places or by several rights, each of them is recorded separately.
+/// If something is held at several places or by several rights, each of them is recorded
+/// separately.
 #[test]
 fn another_place_and_another_right_of_the_same_person_are_new() {
     let mut state = acme();
@@ -563,7 +566,8 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
     assert!(ask(Request::call("acme", Subject::Store("s"), "GET", "/v2/points/1")));
 }
 
-/// A token of an identity provider lets an application in without a key. Such a call doesn't hide a later one that needs the key.
+/// A token of an identity provider lets an application in without a key. Such a call doesn't hide a
+/// later one that needs the key.
 #[test]
 fn a_key_is_used_by_the_calls_that_need_one() {
     let mut state = acme();

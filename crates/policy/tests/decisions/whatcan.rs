@@ -30,7 +30,8 @@ pub fn call_to<'a>(state: &State, org: &OrgState, id: &'a EndpointId) -> Option<
     Some((method, (0..10).map(path).find(reaches)?))
 }
 
-/// Ids of the endpoints for which a call is permitted. The path of the call matches no other endpoint.
+/// Ids of the endpoints for which a call is permitted. The path of the call matches no other
+/// endpoint.
 fn endpoints(state: &State, of: &str, subject: Subject<'_>, context: Context<'_>) -> Vec<String> {
     let org = state.orgs.get(of).unwrap();
     let own =
@@ -69,7 +70,8 @@ proptest! {
         if can.closed.is_some() {
             return Ok(());
         }
-        // Some calls are permitted if they are about something of the subject's own, or about an extension.
+        // Some calls are permitted if they are about something of the subject's own, or about an
+        // extension.
         let ids: Vec<String> = can.endpoints.iter().map(|endpoint| endpoint.endpoint.to_string()).collect();
         let me = subject.to_string();
         let best = Context { created_by: Some(&me), body_type: Some("extension"), ..context };

@@ -1,5 +1,5 @@
-//! Scopes and access controls (AC-1 to AC-13, AC-21): how they are created, edited, assigned and removed. Their effect on
-//! decisions is tested in `ac_decisions`.
+//! Scopes and access controls (AC-1 to AC-13, AC-21): how they are created, edited, assigned and
+//! removed. Their effect on decisions is tested in `ac_decisions`.
 
 use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::decide::decide;

@@ -1,5 +1,5 @@
-//! The effect of scopes and access controls on decisions (AC-4, AC-8, AC-12, AC-14 to AC-18, AC-22, AC-23). The reference
-//! and the index must agree on every answer.
+//! The effect of scopes and access controls on decisions (AC-4, AC-8, AC-12, AC-14 to AC-18, AC-22,
+//! AC-23). The reference and the index must agree on every answer.
 
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::{EndpointRow, Field, PutMode, Verb};
@@ -319,8 +319,8 @@ fn ac_15_an_imported_scope_for_ones_own_instances_reaches_no_others() {
     assert_eq!(own, [false, true, true, false]);
 }
 
-/// A global scope includes the own scope. Its holder isn't limited to their own objects, whichever of the two is
-/// required.
+/// A global scope includes the own scope. Its holder isn't limited to their own objects, whichever
+/// of the two is required.
 #[test]
 fn ac_17_an_endpoint_that_asks_for_the_own_scope_is_open_to_the_global_one() {
     let mut world = acme_people();
@@ -477,7 +477,8 @@ fn ac_22_places_limit_what_a_groups_controls_reach() {
     }
     world.ok(suspend(store_id("north-1")));
     assert_eq!(manage(&world, "store:north-1"), Reason::StoreInactive);
-    // Without a place, reading and viewing are limited to the user's places, and everything else is denied.
+    // Without a place, reading and viewing are limited to the user's places, and everything else is
+    // denied.
     let unsaid = |action| summarize(entity(&world, "order", action, Context::default()));
     assert_eq!(unsaid(EntityAction::Read), (Reason::PermitScope, vec!["places"]));
     assert_eq!(unsaid(EntityAction::View), (Reason::PermitScope, vec!["places"]));
@@ -513,8 +514,8 @@ fn ac_22_places_unite_over_groups_and_meet_with_the_users_own() {
     );
 }
 
-/// A user may read all orders of one country, and their own everywhere. Neither a permit for everything nor one with
-/// both limits would be right.
+/// A user may read all orders of one country, and their own everywhere. Neither a permit for
+/// everything nor one with both limits would be right.
 #[test]
 fn ac_22_what_each_permit_leaves_out_is_never_permitted() {
     let mut world = two_countries();

@@ -1,4 +1,5 @@
-//! Undo of scopes, entities, access controls and user groups: their creation, editing, removal and assignment.
+//! Undo of scopes, entities, access controls and user groups: their creation, editing, removal and
+//! assignment.
 
 use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, Verb};
 use bailiwick_policy::decide::request::Reason;

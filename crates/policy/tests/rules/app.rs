@@ -141,8 +141,8 @@ fn app_1_app_13_without_roles_an_application_has_the_default_role_and_inert_ones
     world.ok(register("crm", None));
     assert_eq!(held(&world, "crm"), [DEFAULT_ROLE]);
     assert_eq!(may(&world, "application:crm", "GET /ccadmin/v1/orders"), Reason::PermitPrivilege);
-    // Internal roles are listed and flagged, but grant nothing: administrators may make this call, and the application
-    // may not.
+    // Internal roles are listed and flagged, but grant nothing: administrators may make this call,
+    // and the application may not.
     assert!(
         application(&world, "crm").inert_roles.iter().any(|role| role.as_str() == "administrator")
     );
@@ -427,8 +427,8 @@ fn app_7_app_8_app_9_an_endpoint_privilege_opens_its_endpoint_and_leaves_out_car
     world.ok(register("all", None));
     world.ok(register("both", Some(&["Export", DEFAULT_ROLE])));
     let calls = |name: &str| decision(&world, name, "POST /ccadmin/v1/exportProcess", None);
-    // APP-7: permitted by the endpoint privilege, whatever else is held. APP-8: permitted without it, by a functional
-    // privilege.
+    // APP-7: permitted by the endpoint privilege, whatever else is held. APP-8: permitted without
+    // it, by a functional privilege.
     assert_eq!(calls("application:export").reason, Reason::PermitEndpointPrivilege);
     assert_eq!(calls("application:both").reason, Reason::PermitEndpointPrivilege);
     assert_eq!(calls("application:all").reason, Reason::PermitPrivilege);
@@ -770,7 +770,8 @@ fn ag_36_an_application_has_a_group_of_its_own_that_is_not_the_stores() {
     };
     assert!(world.ok(with_group("kiosk", &[], Some("POS"))).warnings.is_empty());
     world.ok(with_group("bare", &[], None));
-    // Only its own group counts. The store's group, which is POS by default, neither adds nor removes anything.
+    // Only its own group counts. The store's group, which is POS by default, neither adds nor
+    // removes anything.
     assert_eq!(may(&world, "application:kiosk", "POST /v2/customers"), Reason::PermitGroup);
     assert_eq!(may(&world, "application:kiosk", "GET /v2/webhooks"), Reason::ResourceNone);
     assert_eq!(may(&world, "application:bare", "POST /v2/customers"), Reason::NoAccessGroup);
@@ -787,7 +788,8 @@ fn ag_36_an_application_has_a_group_of_its_own_that_is_not_the_stores() {
     assert_eq!(at("kiosk", "POST /v2/customers", "till:north-1/t1"), Reason::PermitGroup);
     assert_eq!(at("bare", "POST /v2/customers", "till:north-1/t1"), Reason::NoAccessGroup);
     assert_eq!(at("kiosk", "POST /v2/customers", "till:north-1/t9"), Reason::TillUnknown);
-    // A group never narrows what roles permit. Registering warns of this while the default role is held.
+    // A group never narrows what roles permit. Registering warns of this while the default role is
+    // held.
     let done = world.ok(with_group("wide", &[DEFAULT_ROLE], Some("POS")));
     assert!(done.warnings[0].contains("does not restrict"), "{:?}", done.warnings);
     assert_eq!(may(&world, "application:wide", "GET /ccadmin/v1/orders"), Reason::PermitPrivilege);

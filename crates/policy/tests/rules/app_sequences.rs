@@ -171,8 +171,8 @@ fn holds(state: &State) {
 }
 
 proptest! {
-    /// APP-5, AG-18: the invariants hold after every command. Undoing an entry restores the previous content, or is
-    /// refused for good.
+    /// APP-5, AG-18: the invariants hold after every command. Undoing an entry restores the
+    /// previous content, or is refused for good.
     #[test]
     fn applications_hold_their_laws(steps in vec(step(), 0..25)) {
         let said = |state: &State| content(state).into_iter().filter(|object| !matches!(object, Stored::Tombstone(_))).collect::<Vec<_>>();

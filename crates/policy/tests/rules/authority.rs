@@ -1,5 +1,5 @@
-//! Who may run which command, as a table of every command and every kind of actor. Also tests that an org always keeps
-//! an owner and people keep their own access (UM-5, UM-6).
+//! Who may run which command, as a table of every command and every kind of actor. Also tests that
+//! an org always keeps an owner and people keep their own access (UM-5, UM-6).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,8 +18,8 @@ use bailiwick_policy::{catalogue, codec};
 use crate::people::*;
 use crate::world::*;
 
-/// Every command, with objects of acme, valid for an operator in `people()`. Some commands occur several times, with
-/// different kinds of objects.
+/// Every command, with objects of acme, valid for an operator in `people()`. Some commands occur
+/// several times, with different kinds of objects.
 fn commands() -> Vec<(&'static str, Command)> {
     let org = || id::<OrgCode>("acme");
     let gate = CredentialKind::EnforcementPoint { org: org() };
@@ -388,8 +388,9 @@ fn verdict(world: &World, credential: &str, command: &Command) -> String {
     }
 }
 
-/// The table has a row for every command and a column for every actor. Its last column says whether a node refuses the
-/// command if its disk is nearly full. `UPDATE_GOLDEN=1` writes the file again; read the difference before you keep it.
+/// The table has a row for every command and a column for every actor. Its last column says whether
+/// a node refuses the command if its disk is nearly full. `UPDATE_GOLDEN=1` writes the file again;
+/// read the difference before you keep it.
 #[test]
 fn who_may_run_what() {
     let world = world();
@@ -499,7 +500,8 @@ fn the_table_has_a_row_for_every_command() {
     assert_eq!(numbers, (0..59).collect());
 }
 
-/// A credential can't find out whether another org exists: it gets the same rejections as for one that doesn't.
+/// A credential can't find out whether another org exists: it gets the same rejections as for one
+/// that doesn't.
 #[test]
 fn another_orgs_existence_does_not_show() {
     let about = |org: &str| Command::EditOrg { org: id(org), name: id("Mine") };

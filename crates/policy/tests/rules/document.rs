@@ -1,5 +1,5 @@
-//! Policy as documents: an export that is applied elsewhere gives the same policy, and applying it is checked like any
-//! command.
+//! Policy as documents: an export that is applied elsewhere gives the same policy, and applying it
+//! is checked like any command.
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
@@ -54,7 +54,8 @@ pub fn bare(of: &State) -> World {
 }
 
 proptest! {
-    /// An org's document creates the same org in a bare cluster, whatever commands the org came from.
+    /// An org's document creates the same org in a bare cluster, whatever commands the org came
+    /// from.
     #[test]
     fn an_org_applied_elsewhere_is_the_same(steps in steps(30)) {
         let mut lived = world();

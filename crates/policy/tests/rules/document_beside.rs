@@ -1,5 +1,5 @@
-//! Objects that aren't in a document: break-glass, keys and credentials. No file contains them, and applying a file doesn't
-//! lose them.
+//! Objects that aren't in a document: break-glass, keys and credentials. No file contains them, and
+//! applying a file doesn't lose them.
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
@@ -13,8 +13,8 @@ use crate::document::{acme, bare, content, difference};
 use crate::people::{assign, give, invite, people, put_users, user_row};
 use crate::world::*;
 
-/// In acme, north-1 has Kiosk and only observes it, and south-1 inherits its group. Both have Admin for an hour by
-/// break-glass.
+/// In acme, north-1 has Kiosk and only observes it, and south-1 inherits its group. Both have Admin
+/// for an hour by break-glass.
 pub fn burning() -> World {
     let mut world = World::acme();
     world.ok(create_group("Kiosk", &[("Customer", "R")]));

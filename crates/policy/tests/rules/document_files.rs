@@ -1,4 +1,5 @@
-//! Partial files: what a file leaves out stays as it is, and what it contains is read as in commands.
+//! Partial files: what a file leaves out stays as it is, and what it contains is read as in
+//! commands.
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::{Actor, AllocationRow, Command, Field, PutMode, Verb};
@@ -29,7 +30,8 @@ fn read_pruning(world: &World, file: &Value, prune: bool) -> Result<Vec<Delta>, 
     )
 }
 
-/// Applies a file twice, and asserts that the second time changes nothing. Returns the changed objects.
+/// Applies a file twice, and asserts that the second time changes nothing. Returns the changed
+/// objects.
 #[track_caller]
 fn apply(world: &mut World, file: Value) -> Vec<String> {
     let changes = read(world, &file).expect("a good file");
@@ -160,7 +162,8 @@ fn a_list_is_the_whole_of_it_and_null_or_an_empty_one_empties_the_field() {
                 && !sid.more().places.is_empty()
         );
     }
-    // An object isn't removed together with the section that lists it, nor because a file only names it.
+    // An object isn't removed together with the section that lists it, nor because a file only
+    // names it.
     let before = content(&world.state);
     assert_eq!(
         apply(
@@ -283,7 +286,8 @@ fn ends_are_dates_times_or_milliseconds_and_one_that_has_passed_is_told() {
     assert_eq!(read(&world, &passed), Ok(Vec::new()));
 }
 
-/// By the clock that judges time limits, tomorrow has passed after the clocks of most nodes were two days ahead.
+/// By the clock that judges time limits, tomorrow has passed after the clocks of most nodes were
+/// two days ahead.
 #[test]
 fn a_beginning_that_comes_too_early_after_clocks_were_wrong_is_told() {
     let mut world = people();
@@ -335,7 +339,8 @@ fn what_is_there_is_found_however_a_file_writes_it() {
     let mut world = people();
     world.ok(register("crm", None));
     world.ok(rotate("crm", 60, None, None));
-    // Endpoints with other names for their parameters, and an assignment that names the org as its place.
+    // Endpoints with other names for their parameters, and an assignment that names the org as its
+    // place.
     apply(
         &mut world,
         json!({

@@ -1,4 +1,5 @@
-//! Access groups: what they permit, how they change, and who has them (AG-1 to AG-24, AG-30 to AG-32).
+//! Access groups: what they permit, how they change, and who has them (AG-1 to AG-24, AG-30 to
+//! AG-32).
 
 use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::catalogue::VENDOR;

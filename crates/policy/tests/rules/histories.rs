@@ -1,9 +1,10 @@
-//! Random histories by people with all kinds of rights. Nobody gains what the actor couldn't give (UM-4), and nobody loses
-//! anything outside the actor's reach. This must hold for every way to make a change: commands, undos, imports and proposals.
+//! Random histories by people with all kinds of rights. Nobody gains what the actor couldn't give
+//! (UM-4), and nobody loses anything outside the actor's reach. This must hold for every way to
+//! make a change: commands, undos, imports and proposals.
 //!
-//! Each accepted change by somebody who isn't an owner is checked by decisions before and after it, now and at every later
-//! moment at which something begins or ends. `CHANGES=1000000 SEED=7` makes a longer run. A failure names the seed that
-//! repeats it.
+//! Each accepted change by somebody who isn't an owner is checked by decisions before and after it,
+//! now and at every later moment at which something begins or ends. `CHANGES=1000000 SEED=7` makes
+//! a longer run. A failure names the seed that repeats it.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -122,7 +123,8 @@ pub fn acme() -> World {
         PutMode::Edit,
         vec![UserRow { places: Field::To(places(&["org"])), ..UserRow::new(id("sid")) }],
     ));
-    // Only the part of the platform's catalogue that is asked about. With all of it, every question would take longer.
+    // Only the part of the platform's catalogue that is asked about. With all of it, every question
+    // would take longer.
     let mut platform = (*world.state.platform).clone();
     platform.endpoints.clear();
     platform.scopes.retain(|scope| ["order", "wish"].contains(&scope.domain.as_str()));
@@ -152,7 +154,8 @@ pub fn moments(before: &State, after: &State) -> Vec<Tick> {
         .collect()
 }
 
-/// Returns whether a change could affect a subject. A change of one user or application affects only that one.
+/// Returns whether a change could affect a subject. A change of one user or application affects
+/// only that one.
 fn concerns(changes: &[Delta], subject: &Subject<'_>) -> bool {
     changes.iter().any(|change| match change.id() {
         Some(ObjectId::User(_, user)) => *subject == Subject::User(user.as_str()),
@@ -251,7 +254,8 @@ fn entered(changes: &[Delta]) -> Vec<Place> {
     changes.iter().flat_map(come).collect()
 }
 
-/// The same state with every store open. A suspended one is closed to everybody, whatever they hold there.
+/// The same state with every store open. A suspended one is closed to everybody, whatever they hold
+/// there.
 fn with_stores_open(state: &State) -> State {
     let mut open = state.clone();
     for store in state.orgs["acme"].stores.values().filter(|store| !store.active) {
@@ -270,7 +274,8 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
     let own = |moment: u64, at: usize| {
         own.get(&(format!("user:{actor}"), moment)).is_some_and(|answers| answers[at])
     };
-    // A moved store comes within the reach of people at its new place. The actor needs a right there.
+    // A moved store comes within the reach of people at its new place. The actor needs a right
+    // there.
     let is_place = |change: &Delta| {
         matches!(change.after, Some(Stored::Store(_) | Stored::Zone(_) | Stored::Concept(_)))
     };
@@ -288,12 +293,13 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
             let (place, question) = (STORE_PLACES[at / QUESTIONS], at % QUESTIONS);
             let what = || format!("{subject} at {place}, question {question}, moment {moment}");
             let place: Place = place.parse().expect("a place");
-            // An application may act by privileges and access groups, which users don't hold in that form.
+            // An application may act by privileges and access groups, which users don't hold in
+            // that form.
             let by_other_means = subject.starts_with("application:") && question >= SCOPES.len();
             let given =
                 own(*moment, at) || by_other_means || (moves && administers(&rights, &place));
-            // A call that is open to everybody is permitted without regard to the place, even if its store was removed.
-            // Nobody gains anything at such a place.
+            // A call that is open to everybody is permitted without regard to the place, even if
+            // its store was removed. Nobody gains anything at such a place.
             let is_there = place.is_known(&after.orgs["acme"]);
             if now[at] && !old[at] && !given && is_there {
                 return Some(format!("{} gains what `{actor}` doesn't hold", what()));
@@ -495,7 +501,8 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
     }
 }
 
-/// Plays a history. Returns the number of accepted changes by people who aren't owners, and all accepted changes.
+/// Plays a history. Returns the number of accepted changes by people who aren't owners, and all
+/// accepted changes.
 fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRow>) {
     let mut dice = Dice::new(seed);
     let mut world = acme();

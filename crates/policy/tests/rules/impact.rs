@@ -1,5 +1,5 @@
-//! The impact is computed by classes of subjects and endpoints. It must be what asking for every subject and every
-//! endpoint, before and after, finds.
+//! The impact is computed by classes of subjects and endpoints. It must be what asking for every
+//! subject and every endpoint, before and after, finds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,8 @@ use crate::answers::{Answers, reached};
 use crate::sequences::{play, steps, world_of_own_endpoints};
 use crate::world::*;
 
-/// Totals by brute force: stores, tills, pairs gained, pairs lost; and the endpoints whose calls flip, by store.
+/// Totals by brute force: stores, tills, pairs gained, pairs lost; and the endpoints whose calls
+/// flip, by store.
 #[derive(Debug, Default, PartialEq)]
 struct Flips {
     stores: u64,

@@ -122,7 +122,8 @@ proptest! {
             };
             prop_assert_eq!(previewed.rejected, rejected);
 
-            // A rejection, and a command that changes nothing, leave a record of the request and the time behind.
+            // A rejection, and a command that changes nothing, leave a record of the request and
+            // the time behind.
             let changed = !executed.changes.is_empty();
             prop_assert_eq!(executed.row.is_some(), changed);
             prop_assert_eq!(world.state.revision.0, before.state.revision.0 + u64::from(changed));
@@ -135,7 +136,8 @@ proptest! {
                 same_policy(&before.state, &world.state)?;
             }
 
-            // Each change contains the previous object, no object is changed twice, and each change makes a difference.
+            // Each change contains the previous object, no object is changed twice, and each change
+            // makes a difference.
             let mut ids = Vec::new();
             for change in &executed.changes {
                 let id = change.id().expect("a change has a side");
@@ -152,8 +154,8 @@ proptest! {
             ids.dedup();
             prop_assert_eq!(ids.len(), named);
 
-            // Applying the changes has the same effect as planning them, also if some were already applied before a
-            // crash.
+            // Applying the changes has the same effect as planning them, also if some were already
+            // applied before a crash.
             for done in 0..=executed.changes.len() {
                 let mut replayed = before.state.clone();
                 apply_all(&mut replayed, executed.changes.get(..done).unwrap_or_default());
@@ -183,7 +185,8 @@ proptest! {
             history.extend(changes.into_iter().map(|change| (world.state.revision, change)));
             states.push(world.state.clone());
         }
-        // After a crash, the log is replayed from an early revision, on rows that may already be those of a later one.
+        // After a crash, the log is replayed from an early revision, on rows that may already be
+        // those of a later one.
         let (from, crash) = (from % states.len(), crash % states.len());
         let early = states.get(from.min(crash)).expect("a state").revision;
         let mut resumed = rebuilt(states.get(from.max(crash)).expect("a state"));
@@ -198,7 +201,8 @@ proptest! {
         let mut world = world();
         let mut number = 5_000u64;
         for step in &steps {
-            // No days pass here, since an outcome is only kept for so long, and a request can't be repeated without it.
+            // No days pass here, since an outcome is only kept for so long, and a request can't be
+            // repeated without it.
             world.now += step.after_ms % 5_000;
             number += 1;
             let first = envelope(request(world.now, number), step.actor.clone(), world.now, step.command.clone());

@@ -29,7 +29,8 @@ fn decided(world: &World, line: &str) -> Decision {
     decision
 }
 
-/// Acme with the group `Kiosk`, which has Read and Write on Customer and Points and is allocated to north-1.
+/// Acme with the group `Kiosk`, which has Read and Write on Customer and Points and is allocated to
+/// north-1.
 fn kiosk() -> World {
     let mut world = World::acme();
     world.ok(create_group("Kiosk", &[("Customer", "RW"), ("Points", "RW")]));
@@ -129,7 +130,8 @@ fn ag_6_a_cell_is_narrowed_by_its_own_endpoints() {
             RejectionCode::NarrowInvalid
         );
     }
-    // The name of a removed endpoint stays in the cell. It has no effect until the endpoint exists again.
+    // The name of a removed endpoint stays in the cell. It has no effect until the endpoint exists
+    // again.
     world.ok(narrowed("Kiosk", "Customer", "RW", only(&["GET /v2/customers"])));
     let endpoint = ObjectId::Endpoint(id("acme"), id("GET /v2/customers"));
     world.ok(remove(endpoint));

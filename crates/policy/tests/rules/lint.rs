@@ -103,8 +103,8 @@ fn ag_40_what_isnt_understood_of_a_template_is_named_wherever_it_comes_in() {
     );
 }
 
-/// Finds endpoints that were stored before text beside a parameter had a meaning. Putting such an endpoint again gives
-/// it the template by which it is matched.
+/// Finds endpoints that were stored before text beside a parameter had a meaning. Putting such an
+/// endpoint again gives it the template by which it is matched.
 #[test]
 fn ag_40_templates_that_were_read_otherwise_are_named() {
     let mut world = World::acme();
@@ -280,8 +280,8 @@ fn ag_33_the_smallest_group_for_a_log() {
 }
 
 proptest! {
-    /// A suggested group permits every call that it claims to. Without any one of its levels, at least one call is
-    /// denied.
+    /// A suggested group permits every call that it claims to. Without any one of its levels, at
+    /// least one call is denied.
     #[test]
     fn ag_33_a_suggested_group_is_enough_and_nothing_less_is(picked in proptest::collection::vec(0usize..10, 1..12), narrow: bool) {
         let mut world = World::acme();
@@ -412,7 +412,8 @@ fn app_18_the_lint_names_roles_and_applications_that_hold_nothing_or_too_much() 
         all.iter().map(|f| format!("{} {}", f.place, f.code)).collect()
     };
     assert!(found(&world).is_empty());
-    // APP-13: an application that was registered without roles has inert ones in addition to the default role.
+    // APP-13: an application that was registered without roles has inert ones in addition to the
+    // default role.
     world.ok(register("erp", None));
     assert_eq!(found(&world), ["application:erp role_inert"]);
     world.ok(create_role("sites", &["endpoint.ccadmin.getSites"]));

@@ -1,5 +1,5 @@
-//! Tests of administration: the rules by name, by way of `execute`, and the invariants that hold for every sequence of
-//! commands.
+//! Tests of administration: the rules by name, by way of `execute`, and the invariants that hold
+//! for every sequence of commands.
 
 #![expect(
     clippy::indexing_slicing,

@@ -1,4 +1,5 @@
-//! Proposals, which need the approval of a second person: what must wait, who may approve it, and how a proposal ends.
+//! Proposals, which need the approval of a second person: what must wait, who may approve it, and
+//! how a proposal ends.
 
 use bailiwick_policy::authority::visibility::{reduced, visible};
 use bailiwick_policy::command::*;
@@ -146,8 +147,8 @@ fn whoever_could_not_make_a_change_cannot_decline_it() {
     ));
 }
 
-/// An operator can create another operator. So all operators count as one person, and the second must be one of the
-/// org's own people.
+/// An operator can create another operator. So all operators count as one person, and the second
+/// must be one of the org's own people.
 #[test]
 fn operators_are_one_person_and_wait_in_an_org_like_all() {
     let mut world = checked();
@@ -335,7 +336,8 @@ fn a_right_that_the_maker_lost_between_is_missed() {
     let less = world.proposed("acme-ann", assign("sam", Verb::Remove, &[("Desk", &[])]));
     world.ok_as(by("acme-bob"), approve(less));
     assert_eq!(world.refused("acme-ann", approve(proposal)), RejectionCode::Forbidden);
-    // The group in the proposed command was deactivated since. The present state counts, whoever approves.
+    // The group in the proposed command was deactivated since. The present state counts, whoever
+    // approves.
     let other = world.proposed("acme-ann", allocate(&["north-2"], Some("Old")));
     let gone = world.proposed("acme-bob", deactivate("Old"));
     world.ok_as(by("acme-ann"), approve(gone));
@@ -651,8 +653,9 @@ fn undated(changes: &[Delta]) -> Vec<Delta> {
 }
 
 proptest! {
-    /// On an unchanged state, approving a proposal has the same effect as running its command directly where no approval
-    /// is required. A command that is refused there is refused here, with the same message.
+    /// On an unchanged state, approving a proposal has the same effect as running its command
+    /// directly where no approval is required. A command that is refused there is refused here,
+    /// with the same message.
     #[test]
     fn an_approval_does_what_its_command_does(command in crate::sequences::command()) {
         let mut off = crate::sequences::world();

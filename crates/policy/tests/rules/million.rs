@@ -1,5 +1,6 @@
-//! Compares a million decisions in one run. Random histories have valid and invalid commands, and after each step
-//! every possible question is asked. `DECISIONS` sets another number and `SEED` another history; both are printed.
+//! Compares a million decisions in one run. Random histories have valid and invalid commands, and
+//! after each step every possible question is asked. `DECISIONS` sets another number and `SEED`
+//! another history; both are printed.
 
 use std::collections::BTreeSet;
 
@@ -19,8 +20,8 @@ use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use crate::sequences::{play, steps, world_of_own_endpoints};
 use crate::world::*;
 
-/// One in this many decisions is also explained. An explanation takes long, since it tries its remedies on copies of
-/// the state.
+/// One in this many decisions is also explained. An explanation takes long, since it tries its
+/// remedies on copies of the state.
 const EXPLAINED: usize = 31;
 
 /// A question, as text.
@@ -130,9 +131,9 @@ fn a_million_decisions_agree() {
                     explained += 1;
                 }
             }
-            // The subjects that gain or lose by these questions are those that the preview named. If a template takes
-            // calls from another, they show as gains of the new endpoint. So subjects are only compared if the
-            // catalogue didn't change.
+            // The subjects that gain or lose by these questions are those that the preview named.
+            // If a template takes calls from another, they show as gains of the new endpoint. So
+            // subjects are only compared if the catalogue didn't change.
             let catalogue = executed.changes.iter().any(|c| {
                 matches!(
                     c.after.as_ref().or(c.before.as_ref()),

@@ -1,4 +1,5 @@
-//! Names that look alike or show nothing, and names that were stored before the rules for them (AG-9).
+//! Names that look alike or show nothing, and names that were stored before the rules for them
+//! (AG-9).
 
 use std::sync::Arc;
 
@@ -14,8 +15,8 @@ use crate::ac::{create_control, create_user_group};
 use crate::people::{create_set, forced, put_users, user_row};
 use crate::world::*;
 
-/// Names that look like `Kiosk`, or differ from it only in case: invisible characters, compatibility forms, letters of
-/// other scripts.
+/// Names that look like `Kiosk`, or differ from it only in case: invisible characters,
+/// compatibility forms, letters of other scripts.
 const LIKE_KIOSK: [&str; 14] = [
     "KIOSK",
     "\u{212a}iosk",

@@ -1,6 +1,6 @@
-//! A world with people: an admin of all of acme and one of its zone North, a standard user with some administration in
-//! the North, one with nothing in the South, a customer, an application and an invitation. Also has constructors for
-//! commands about them.
+//! A world with people: an admin of all of acme and one of its zone North, a standard user with
+//! some administration in the North, one with nothing in the South, a customer, an application and
+//! an invitation. Also has constructors for commands about them.
 
 use std::sync::Arc;
 
@@ -187,7 +187,8 @@ pub fn people() -> World {
     world
 }
 
-/// Adds a user group in the North with an access control that reads orders. The admin of the North is a member.
+/// Adds a user group in the North with an access control that reads orders. The admin of the North
+/// is a member.
 fn with_scopes(world: &mut World) {
     let meta = Meta::default();
     let scope = Scope {

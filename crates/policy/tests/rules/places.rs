@@ -299,7 +299,8 @@ fn a_wrapper_reveals_no_rows_of_another_organisation() {
     assert_eq!(wrapped("beta"), [0; 3]);
 }
 
-/// A spreadsheet turns `0012` into `12`. An import warns of such a code. A command accepts it, for those who mean it.
+/// A spreadsheet turns `0012` into `12`. An import warns of such a code. A command accepts it, for
+/// those who mean it.
 #[test]
 fn ag_40_a_code_that_lost_its_zeros_is_a_doubt_of_imports_and_no_rule() {
     let mut world = World::acme();
@@ -440,7 +441,8 @@ fn ag_40_an_import_is_as_large_as_an_entry_may_be() {
     assert_eq!(world.acme_state().stores_inherited(&id("POS")), 3 + IMPORT_ROWS_MAX as u64);
 }
 
-/// An edit of a tree is checked against the whole tree, and one in a second full batch also against the first batch.
+/// An edit of a tree is checked against the whole tree, and one in a second full batch also against
+/// the first batch.
 #[test]
 fn ag_37_full_batches_of_a_large_tree() {
     let mut world = World::acme();

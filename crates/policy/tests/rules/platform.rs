@@ -1,5 +1,5 @@
-//! The platform's catalogue can be replaced by an operator. The new one is in force in every org at the same revision
-//! (UM-10).
+//! The platform's catalogue can be replaced by an operator. The new one is in force in every org at
+//! the same revision (UM-10).
 
 use bailiwick_policy::access::{Class, Narrow};
 use bailiwick_policy::command::*;
@@ -103,8 +103,8 @@ fn um_10_what_the_catalogue_drops_stays_inert_until_it_is_edited() {
         told.roles[0].rights.iter().map(|right| (right.right.as_str(), right.in_force)).collect();
     assert_eq!(rights, [("endpoint.ccadmin.getSite", true), ("endpoint.ccadmin.getSites", false)]);
     assert_eq!(told.roles[1].origin, Origin::Gone);
-    // Renaming a role keeps such rights, and editing its rights drops them. A role that the catalogue no longer has can
-    // still be unassigned.
+    // Renaming a role keeps such rights, and editing its rights drops them. A role that the
+    // catalogue no longer has can still be unassigned.
     let rights =
         |world: &World| world.acme_state().roles.get("Mixed").expect("the role").rights.len();
     world.ok(Command::EditRole {
@@ -186,7 +186,8 @@ fn um_10_a_catalogue_that_contradicts_itself_or_an_org_is_refused_with_what_is_w
     }));
 }
 
-/// References find ids before names: a role `Exporter` of the platform would take the place of the org's role of that name.
+/// References find ids before names: a role `Exporter` of the platform would take the place of the
+/// org's role of that name.
 #[test]
 fn ag_9_a_new_catalogue_calls_nothing_as_an_org_calls_its_own() {
     let mut world = World::acme();

@@ -1,5 +1,5 @@
-//! A preview's impact is exact for every command: it says that nobody's access changes if and only if no answer
-//! differs, now or later.
+//! A preview's impact is exact for every command: it says that nobody's access changes if and only
+//! if no answer differs, now or later.
 
 use bailiwick_policy::command::*;
 use bailiwick_policy::document::Document;
@@ -252,8 +252,8 @@ fn ticked(state: &State, moment: Tick) -> State {
     state
 }
 
-/// Plays the steps, and compares each preview with the effect of its command. Returns how many previews said that
-/// nobody's access changes, and how many said that it does.
+/// Plays the steps, and compares each preview with the effect of its command. Returns how many
+/// previews said that nobody's access changes, and how many said that it does.
 fn play(wishes: &[Wish], first: usize) -> Result<(u64, u64), TestCaseError> {
     let mut world = begin();
     let (mut rows, mut states): (Vec<AuditRow>, Vec<State>) =

@@ -134,7 +134,8 @@ fn belongs(state: &State, query: &ListQuery, item: &Item) -> bool {
         }
         (List::Stores { zone, concept, group, active, below }, Item::Store { store, .. }) => {
             let default = state.orgs.get(&store.org).and_then(|org| org.org.default_group.clone());
-            // If asked to, a place includes its descendants. They are found by walking upwards from the store.
+            // If asked to, a place includes its descendants. They are found by walking upwards from
+            // the store.
             let org = state.orgs.get(&store.org);
             let in_zone = |wanted: &ZoneCode| {
                 let above = std::iter::successors(store.zone.clone(), |z| {
@@ -534,8 +535,8 @@ fn a_suspended_holder_is_let_in_no_longer() {
     assert_eq!(Viewer::of_secret(&world.state, &secret(11)), None);
 }
 
-/// AC-1, UM-15: predefined bundles of the platform are listed after those of the org. The order is the same forwards
-/// and backwards.
+/// AC-1, UM-15: predefined bundles of the platform are listed after those of the org. The order is
+/// the same forwards and backwards.
 #[test]
 fn um_15_ac_1_predefined_bundles_are_listed_with_the_orgs_own() {
     let mut world = World::acme();

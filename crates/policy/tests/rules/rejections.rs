@@ -1,4 +1,5 @@
-//! Every rejection is caused by some command here. A new code stops the build until it has a command.
+//! Every rejection is caused by some command here. A new code stops the build until it has a
+//! command.
 
 use std::sync::Arc;
 
@@ -141,7 +142,8 @@ fn refusal(code: RejectionCode) -> (World, Actor, Command) {
                 CredentialKind::EnforcementPoint { org: id("acme") },
                 77,
             ));
-            // The credential was revoked since. That its creation can't be undone at all is checked first.
+            // The credential was revoked since. That its creation can't be undone at all is checked
+            // first.
             world.ok(revoke("acme-gate-2"));
             (world, operator(), undo(&row))
         }

@@ -9,8 +9,8 @@ use bailiwick_policy::place::{Bounds, Place};
 use crate::ac::*;
 use crate::world::*;
 
-/// Returns a world, an actor and a command that is refused with this code, or `None` if the code belongs to another
-/// file.
+/// Returns a world, an actor and a command that is refused with this code, or `None` if the code
+/// belongs to another file.
 pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
     let mut world = acme_people();
     world.ok(create_scope("order.export"));

@@ -8,8 +8,8 @@ use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use crate::app::*;
 use crate::world::*;
 
-/// Returns a world, an actor and a command that is refused with this code, or `None` if the code belongs to another
-/// file.
+/// Returns a world, an actor and a command that is refused with this code, or `None` if the code
+/// belongs to another file.
 pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
     let with = |prepared: &[Command], refused: Command| {
         let mut world = World::acme();

@@ -9,8 +9,8 @@ use bailiwick_policy::place::{Bounds, PlaceLevel};
 use crate::people::*;
 use crate::world::*;
 
-/// Returns a world, an actor and a command that is refused with this code, or `None` if the code belongs to another
-/// file.
+/// Returns a world, an actor and a command that is refused with this code, or `None` if the code
+/// belongs to another file.
 pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
     let with = |prepared: Vec<Command>, actor: Actor, refused: Command| {
         let mut world = people();

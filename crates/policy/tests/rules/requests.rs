@@ -1,5 +1,5 @@
-//! Requests: a repeated request is applied once, ids expire, and a change is refused if what it was based on has
-//! changed.
+//! Requests: a repeated request is applied once, ids expire, and a change is refused if what it was
+//! based on has changed.
 
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::Envelope;
@@ -125,7 +125,8 @@ fn nobody_pushes_out_the_outcomes_of_another_org() {
     let late = envelope(request(now, 52), by("acme-ann"), now, create_group("Late", &[]));
     assert_eq!(code(&world.execute(&late).outcome), None, "a slower clock is no reason to refuse");
 
-    // The org that sent so many keeps its latest outcomes. Requests whose outcomes it lost aren't applied again.
+    // The org that sent so many keeps its latest outcomes. Requests whose outcomes it lost aren't
+    // applied again.
     assert_eq!(outcome_of(&world.state, &by("beta-ann"), own_first.request_id), Known::Expired);
     let expired = world.execute(&own_first);
     assert_eq!(
@@ -167,7 +168,8 @@ fn a_stamp_that_is_a_little_late_takes_time_nowhere() {
     assert_eq!(world.group("Late").meta.created_at, tick);
 }
 
-/// One entry stamped by a wrong clock must not have all requests refused until real time has caught up.
+/// One entry stamped by a wrong clock must not have all requests refused until real time has caught
+/// up.
 #[test]
 fn a_clock_that_was_days_ahead_stops_nobody_after_it() {
     let mut world = World::acme();
@@ -190,7 +192,8 @@ fn a_clock_that_was_days_ahead_stops_nobody_after_it() {
     );
 }
 
-/// The second wrong entry removes the outcomes of the first, so that all ids up to those of the wrong time count as forgotten.
+/// The second wrong entry removes the outcomes of the first, so that all ids up to those of the
+/// wrong time count as forgotten.
 #[test]
 fn clocks_that_were_days_ahead_for_days_stop_nobody_after_them() {
     let mut world = World::acme();
@@ -276,7 +279,8 @@ fn a_change_conflicts_only_if_what_it_read_has_changed() {
     }
 }
 
-/// The reads of a preview are what the state held, without the effects of earlier commands in the batch.
+/// The reads of a preview are what the state held, without the effects of earlier commands in the
+/// batch.
 #[test]
 fn a_batch_reads_what_was_there_before_it() {
     let world = World::acme();

@@ -51,7 +51,8 @@ fn an_operator_is_let_in_once() {
     world.ok_as(Actor::Credential(new.credential), create_org("gamma"));
 }
 
-/// The token stands in a file of whoever restores the cluster. It must let in, also if it had been revoked.
+/// The token stands in a file of whoever restores the cluster. It must let in, also if it had been
+/// revoked.
 #[test]
 fn a_revoked_operator_is_let_in_again_by_a_restoration() {
     let mut world = World::acme();

@@ -1,5 +1,5 @@
-//! Random commands on a small cluster, valid and invalid. Codes come from short lists, so that commands often concern
-//! the same objects.
+//! Random commands on a small cluster, valid and invalid. Codes come from short lists, so that
+//! commands often concern the same objects.
 
 use bailiwick_policy::access::{Class, Grant, Level, Levels, Narrow};
 use bailiwick_policy::command::*;

@@ -1,4 +1,5 @@
-//! Replicated time: which changes a tick causes, and at which revision; and break-glass, which ends by itself.
+//! Replicated time: which changes a tick causes, and at which revision; and break-glass, which ends
+//! by itself.
 
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::request::Reason;
@@ -63,8 +64,8 @@ fn a_tick_that_flips_nothing_is_no_revision() {
     );
 }
 
-/// Asks a question around bounds of one hour: before them, at their first moment, within, and at their end. The answer
-/// must change at the revision of a tick, and at no other.
+/// Asks a question around bounds of one hour: before them, at their first moment, within, and at
+/// their end. The answer must change at the revision of a tick, and at no other.
 #[track_caller]
 fn flips(mut world: World, question: impl Fn(&World) -> Reason, [outside, inside]: [Reason; 2]) {
     let start = world.now;
@@ -413,7 +414,8 @@ fn break_glass_lasts_a_week_at_most_and_needs_a_reason() {
     assert!(preview.rejected.is_none() && preview.changes.len() == 2, "{:?}", preview.rejected);
 }
 
-/// A time limit takes effect by ticks, which never take it back. After a clock that was days ahead, they stand still for days.
+/// A time limit takes effect by ticks, which never take it back. After a clock that was days ahead,
+/// they stand still for days.
 #[test]
 fn break_glass_ends_also_after_clocks_were_wrong() {
     let mut world = World::acme();
@@ -427,8 +429,8 @@ fn break_glass_ends_also_after_clocks_were_wrong() {
     assert_eq!(world.store("north-1").group, None);
 }
 
-/// By the clock that judges time limits, two days from now have passed: a right until then would never be in force, and one from then on
-/// would be at once.
+/// By the clock that judges time limits, two days from now have passed: a right until then would
+/// never be in force, and one from then on would be at once.
 #[test]
 fn a_moment_that_the_clock_has_passed_limits_nothing_new_after_clocks_were_wrong() {
     let mut world = with_bob();
@@ -471,7 +473,8 @@ fn a_moment_that_the_clock_has_passed_limits_nothing_new_after_clocks_were_wrong
     );
 }
 
-/// An undo brings time limits back as they were, whatever the clock that judges them has passed since.
+/// An undo brings time limits back as they were, whatever the clock that judges them has passed
+/// since.
 #[test]
 fn an_undo_tells_of_a_beginning_that_comes_too_early() {
     let mut world = with_bob();

@@ -12,7 +12,8 @@ use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
 use crate::people::{create_set, give, put_users, user_row, zone_id as zone};
 use crate::world::*;
 
-/// Zones europe → de → by, and europe → uk; concepts shops → express. North-1 is in by, north-2 in de, south-1 in uk.
+/// Zones europe → de → by, and europe → uk; concepts shops → express. North-1 is in by, north-2 in
+/// de, south-1 in uk.
 fn placed() -> World {
     let mut world = World::acme();
     world.ok(zones(&[("europe", ""), ("de", "europe"), ("by", "de"), ("uk", "europe")]));
@@ -104,7 +105,8 @@ fn ag_37_resuming_a_zone_opens_nothing_that_was_suspended_by_itself() {
     world.ok(resume(zone("uk")));
     world.ok(resume(store_id("north-2")));
     assert_eq!(open(&world), ["north-1", "north-2", "south-1"]);
-    // A suspended concept closes stores in any zone. A store is open only if it is so in both trees.
+    // A suspended concept closes stores in any zone. A store is open only if it is so in both
+    // trees.
     let shops = ObjectId::Concept(id("acme"), id("shops"));
     world.ok(suspend(shops.clone()));
     assert!(open(&world).is_empty());

@@ -139,7 +139,8 @@ fn um_6_deleting_demoting_or_suspending_the_last_owner_is_refused() {
     assert_eq!(world.no(retyped("adm", UserType::Admin)), RejectionCode::LastOwner);
 }
 
-/// Both commands were submitted while there were two owners. The second one to be applied finds only one.
+/// Both commands were submitted while there were two owners. The second one to be applied finds
+/// only one.
 #[test]
 fn um_6_two_owners_demote_each_other_and_the_second_is_refused() {
     let mut world = people();
@@ -771,7 +772,8 @@ fn um_23_the_invitations_that_a_credential_made_end_when_it_is_revoked() {
     world.ok(credential("night", CredentialKind::Operator, 70));
     world.ok_as(by("night"), invite("sam", "code-1", 71, 60_000));
     world.ok_as(by("acme-adm"), invite("sid", "code-2", 72, 60_000));
-    // An admin of the North ends no invitations that they don't see, whatever their credentials are called.
+    // An admin of the North ends no invitations that they don't see, whatever their credentials are
+    // called.
     let kind = CredentialKind::User { org: id("acme"), user: id("nor") };
     world.ok(Command::CreateCredential {
         id: id("acme-nor-2"),
@@ -1032,8 +1034,8 @@ fn assignments_edits_of_sets_and_creations_of_users_are_undone() {
     assert_eq!(world.no(undo(&row)), RejectionCode::SetAssigned);
 }
 
-/// Permissions that the catalogue no longer has stay in a permission set without effect, until its sub-module is
-/// edited.
+/// Permissions that the catalogue no longer has stay in a permission set without effect, until its
+/// sub-module is edited.
 #[test]
 fn what_the_catalogue_drops_stays_as_an_inert_tombstone() {
     let mut world = people();

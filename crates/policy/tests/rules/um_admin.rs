@@ -34,7 +34,8 @@ fn um_3_an_admin_makes_views_and_deletes_standard_users_within_their_places() {
     );
     world.ok_as(by(NORTH), invite("new", "code", 70, 60_000));
     world.ok_as(by(NORTH), remove(user_id("new")));
-    // Other places and other types of users are beyond an admin's rights, and so is every other change of a user.
+    // Other places and other types of users are beyond an admin's rights, and so is every other
+    // change of a user.
     assert_eq!(
         no(&mut world, NORTH, put_users(PutMode::Create, vec![user_row("x", &["org"])])),
         RejectionCode::DelegationExceedsOwn
@@ -101,7 +102,8 @@ fn um_3_a_preview_tells_who_becomes_an_admin_and_where() {
 fn um_3_acting_on_an_admin_or_an_owner_is_refused() {
     let mut world = people();
     for target in ["ann", "nor"] {
-        // An admin gets the same answer for a user whom they can't see as for one who doesn't exist.
+        // An admin gets the same answer for a user whom they can't see as for one who doesn't
+        // exist.
         assert_eq!(
             no(&mut world, ADMIN, give(target, "Care", "org")),
             RejectionCode::UserUnknown,
@@ -113,11 +115,13 @@ fn um_3_acting_on_an_admin_or_an_owner_is_refused() {
             "{target}"
         );
     }
-    // Users whom an admin can see only because of a permission set can still be changed by owners only.
+    // Users whom an admin can see only because of a permission set can still be changed by owners
+    // only.
     world.ok(create_set("Staff", &[("Administration/Users", "V")]));
     world.ok(give("adm", "Staff", "org"));
     assert_eq!(no(&mut world, ADMIN, give("nor", "Care", "org")), RejectionCode::OwnerOnly);
-    // Users elsewhere can't be reached either. The rejection is the same as for a user who doesn't exist.
+    // Users elsewhere can't be reached either. The rejection is the same as for a user who doesn't
+    // exist.
     let refusals =
         ["sid", "who"].map(|user| world.rejection_as(by(NORTH), give(user, "Care", "zone:North")));
     assert_eq!(refusals[0].message.replace("sid", "who"), *refusals[1].message);
@@ -152,7 +156,8 @@ fn um_4_an_admin_hands_on_only_what_they_hold_and_only_there() {
     world.ok_as(by(NORTH), assign("sam", Verb::Remove, &[("Desk", &[])]));
 }
 
-/// Lists of thousands of places are never compared pair by pair, right by right: every node would be busy for hours.
+/// Lists of thousands of places are never compared pair by pair, right by right: every node would
+/// be busy for hours.
 #[test]
 fn um_4_rights_at_thousands_of_places_are_handed_on() {
     let mut world = people();
@@ -182,7 +187,8 @@ fn um_4_rights_at_thousands_of_places_are_handed_on() {
     );
 }
 
-/// Every way to give rights is checked: a permission set, a membership, a role, an application's key, an access group.
+/// Every way to give rights is checked: a permission set, a membership, a role, an application's
+/// key, an access group.
 #[test]
 fn um_4_no_route_gives_more_than_is_held() {
     let mut world = people();
@@ -332,7 +338,8 @@ fn um_4_controls_give_their_scopes_to_those_who_have_them() {
     }
     let command = granting(&world, "orders", &["store:north-1"]);
     world.ok_as(by(NORTH), command);
-    // Adding scopes to a control gives them to the groups that have it. The editor must hold them where the groups do.
+    // Adding scopes to a control gives them to the groups that have it. The editor must hold them
+    // where the groups do.
     let control = &world.acme_state().controls["orders"];
     let grown = Control {
         scopes: vec![id("acme.stock"), id("order.order_read")].into(),
@@ -342,7 +349,8 @@ fn um_4_controls_give_their_scopes_to_those_who_have_them() {
     assert_eq!(no(&mut world, NORTH, command), RejectionCode::DelegationExceedsOwn);
 }
 
-/// People choose the labels of their credentials. The lint names who gave something, and nobody who has the same label.
+/// People choose the labels of their credentials. The lint names who gave something, and nobody who
+/// has the same label.
 #[test]
 fn um_4_the_lint_names_who_gave_what_whatever_their_label() {
     let mut world = people();
@@ -382,8 +390,8 @@ fn um_4_grants_stay_when_their_giver_loses_rights_and_the_lint_lists_them() {
             .map(|finding| finding.place.clone())
             .collect::<Vec<_>>()
     };
-    // The permission set `Desk` was given by another person. The admin of the North, who changed the user last, could
-    // not give it.
+    // The permission set `Desk` was given by another person. The admin of the North, who changed
+    // the user last, could not give it.
     world.ok_as(by(NORTH), assign("sam", Verb::Remove, &[("Desk", &[])]));
     assert!(unmakeable(&world).is_empty());
     world.ok(assign("nor", Verb::Set, &[]));
@@ -467,7 +475,8 @@ fn nobody_takes_their_own_last_right_to_administer() {
         put_users(PutMode::Edit, vec![row])
     };
     assert_eq!(no(&mut world, "acme-ann", demote(UserType::Standard)), RejectionCode::SelfLockout);
-    // Bob can't sign in yet, and her invitation would end as she steps down. An operator may do it all the same.
+    // Bob can't sign in yet, and her invitation would end as she steps down. An operator may do it
+    // all the same.
     world.ok_as(by("acme-ann"), invite("bob", "code", 70, 60_000));
     let rejection = world.rejection_as(by("acme-ann"), demote(UserType::Admin));
     assert!(

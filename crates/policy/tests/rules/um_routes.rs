@@ -1,5 +1,5 @@
-//! Ways round the rules for giving rights (UM-4). Each of them worked once. Now a plan is checked by the state that it leaves,
-//! whatever command it comes from.
+//! Ways round the rules for giving rights (UM-4). Each of them worked once. Now a plan is checked
+//! by the state that it leaves, whatever command it comes from.
 
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::*;
@@ -20,7 +20,8 @@ const NORTH: &str = "acme-nor";
 const DESK_NORTH: &str = "acme-sam";
 const EXCEEDS: RejectionCode = RejectionCode::DelegationExceedsOwn;
 
-/// Lets the admin manage the user groups and access controls of the whole org, without holding a scope.
+/// Lets the admin manage the user groups and access controls of the whole org, without holding a
+/// scope.
 fn keeper(world: &mut World) {
     world.ok(create_set(
         "Groups",
@@ -52,7 +53,8 @@ fn scope(world: &World, user: &str, scope: &str, place: &str) -> Reason {
     .reason
 }
 
-/// Outside their own places a user can't use a permission set. They can as soon as somebody moves the store.
+/// Outside their own places a user can't use a permission set. They can as soon as somebody moves
+/// the store.
 #[test]
 fn um_4_a_set_at_a_place_that_the_user_may_get_later_is_given_by_its_holders() {
     let mut world = people();
@@ -144,8 +146,8 @@ fn um_4_a_time_limit_is_lifted_only_by_those_who_hold_the_scopes() {
     );
     // A shorter assignment only takes something away.
     world.ok_as(by(ADMIN), controls("nobody", Verb::Add, vec![stock(until(now + 50_000))]));
-    // An assignment that begins later can't be made to begin earlier. A person who holds something until Friday can
-    // give it until Friday.
+    // An assignment that begins later can't be made to begin earlier. A person who holds something
+    // until Friday can give it until Friday.
     let later = Bounds { not_before: Some(Tick(now + 90_000)), not_after: None };
     world.ok(controls("nobody", Verb::Set, vec![stock(later)]));
     assert_eq!(
@@ -386,8 +388,8 @@ fn um_4_an_endpoint_is_opened_to_people_by_those_who_reach_it() {
         EXCEEDS
     );
     world.ok_as(by(ADMIN), edit(EndpointRow { name: Field::To(id("Webhooks")), ..row() }));
-    // A new endpoint may not take over calls from this one, and this one may not be removed if another would then
-    // answer its calls.
+    // A new endpoint may not take over calls from this one, and this one may not be removed if
+    // another would then answer its calls.
     let beside = EndpointRow { open: Some(true), ..endpoint_row("DELETE", "/v2/webhooks/all", "") };
     assert_eq!(no(&mut world, ADMIN, put_endpoints(PutMode::Create, vec![beside])), EXCEEDS);
     world.ok(put_endpoints(
@@ -410,7 +412,8 @@ fn um_4_an_endpoint_is_opened_to_people_by_those_who_reach_it() {
             ..row()
         }),
     );
-    // An endpoint that requires all of several scopes admits fewer people. Requiring fewer of them admits more.
+    // An endpoint that requires all of several scopes admits fewer people. Requiring fewer of them
+    // admits more.
     let all = |scopes: &[&str]| EndpointRow {
         scopes: Field::To(scopes.iter().map(|scope| id(scope)).collect()),
         all_scopes: Some(true),
@@ -443,7 +446,8 @@ fn um_4_no_other_endpoint_hides_what_an_endpoint_opens() {
     }
     assert_eq!(no(&mut world, ADMIN, edit(open("/v2/coupons/{id}"))), EXCEEDS);
     assert_eq!(no(&mut world, ADMIN, edit(open("/v2/files/{rest+}"))), EXCEEDS);
-    // What is open already is opened again by anybody, but not where it takes calls from one that isn't open.
+    // What is open already is opened again by anybody, but not where it takes calls from one that
+    // isn't open.
     world.ok(create(open("/{tenant}/{x}")));
     world.ok(create(EndpointRow {
         scopes: Field::To(vec![id("acme.stock")]),
@@ -493,7 +497,8 @@ fn um_4_an_endpoint_is_opened_by_access_groups_only_by_those_who_edit_them() {
         put_endpoints(PutMode::Import, vec![endpoint_row("GET", path, resource)])
     };
     let gone = |path: &str| remove(ObjectId::Endpoint(id("acme"), id(&format!("GET {path}"))));
-    // A new API gets a resource of its own, which no store has. Admin has all, also what is to come.
+    // A new API gets a resource of its own, which no store has. Admin has all, also what is to
+    // come.
     world.ok(allocate(&["north-2"], Some("Admin")));
     world.ok_as(by(ADMIN), put("/v2/gifts", "Gift"));
     world.ok_as(by(ADMIN), to("Gift"));
@@ -510,7 +515,8 @@ fn um_4_an_endpoint_is_opened_by_access_groups_only_by_those_who_edit_them() {
     // What POS could call before, it may call by another endpoint.
     world.ok_as(by(ADMIN), put("/v2/points/export", "Points"));
     world.ok_as(by(ADMIN), gone("/v2/points/export"));
-    // The calls of an endpoint that is removed fall to the next one. Nor is there a way in two steps.
+    // The calls of an endpoint that is removed fall to the next one. Nor is there a way in two
+    // steps.
     world.ok_as(by(ADMIN), put("/v2/points/secret", "Gift"));
     assert_eq!(no(&mut world, ADMIN, gone("/v2/points/secret")), EXCEEDS);
     world.ok_as(by(ADMIN), gone("/v2/gifts"));

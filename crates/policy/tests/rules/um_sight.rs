@@ -205,7 +205,8 @@ fn um_2_a_set_shows_what_lies_at_its_places_and_the_bundles_of_its_kind() {
     assert_eq!(inherited, Some(2), "south-1 inherits it too, and isn't seen");
 }
 
-/// A warning is given if something is granted where its user may not act, since it has no effect there.
+/// A warning is given if something is granted where its user may not act, since it has no effect
+/// there.
 #[test]
 fn um_2_a_grant_outside_the_users_own_places_warns() {
     let mut world = people();
@@ -397,7 +398,8 @@ fn only_operators_see_the_hosts_of_identity_providers() {
     assert_eq!(told("acme-ann"), [Some(false), None, Some(false)]);
 }
 
-/// Removals and approvals change objects of the org too. The reason is hidden if it may be about other places.
+/// Removals and approvals change objects of the org too. The reason is hidden if it may be about
+/// other places.
 #[test]
 fn an_auditor_of_a_place_sees_its_part_of_an_entry_and_hears_nothing_of_the_rest() {
     let mut world = two_owners();
@@ -424,7 +426,8 @@ fn an_auditor_of_a_place_sees_its_part_of_an_entry_and_hears_nothing_of_the_rest
 proptest! {
     #![proptest_config(ProptestConfig { cases: 60, ..ProptestConfig::default() })]
 
-    /// The state that a person is shown consists of exactly the objects that they can see, after any history.
+    /// The state that a person is shown consists of exactly the objects that they can see, after
+    /// any history.
     #[test]
     fn what_is_shown_is_what_is_seen(steps in steps(30)) {
         let mut world = crate::sequences::world();
@@ -435,12 +438,13 @@ proptest! {
             let kind = CredentialKind::User { org: id("acme"), user: id(user) };
             let viewer = Viewer { credential: id("x"), label: "x".into(), principal: (&kind).into() };
             let Some(shown) = reduced(&world.state, &viewer) else { continue };
-            // The org's own record contains everything else, so it is there whether the person can see it or not.
+            // The org's own record contains everything else, so it is there whether the person can
+            // see it or not.
             let counted = |object: &Stored| !matches!(object, Stored::Org(_) | Stored::Platform(_) | Stored::Cluster(_) | Stored::Clock(_));
             let seen = world.state.objects().filter(counted).map(|object| object.id()).filter(|id| visible(&viewer, &world.state, id));
             prop_assert_eq!(shown.objects().filter(counted).map(|object| object.id()).collect::<Vec<_>>(), seen.collect::<Vec<_>>(), "{}", user);
-            // Pages are computed without that reduced state. They must equal what it would show to somebody who sees
-            // all of it.
+            // Pages are computed without that reduced state. They must equal what it would show to
+            // somebody who sees all of it.
             let whole = Viewer { principal: Principal::Operator, ..viewer.clone() };
             for of in lists().into_iter().filter(|of| *of != List::Orgs) {
                 for anchor in [Anchor::Start, Anchor::After("north-1".to_owned()), Anchor::Before("north-2/t1".to_owned()), Anchor::End] {

@@ -112,8 +112,8 @@ fn ag_9_a_name_that_another_has_by_now_is_neither_given_back_nor_taken_by_a_file
     let rejection = world.rejection(undo(&given_up));
     assert_eq!(rejection.code, RejectionCode::NameTaken);
     assert!(rejection.message.contains("`second` already has the name"), "{rejection}");
-    // The same by a file that leaves the other group as it is. It is accepted if the other group is renamed in the same
-    // file.
+    // The same by a file that leaves the other group as it is. It is accepted if the other group is
+    // renamed in the same file.
     let mut document = Document::from_org(world.acme_state());
     document.access_groups.get_mut("first").expect("a group").name = id("other");
     let file = |world: &World, document: &Document| {
@@ -230,8 +230,8 @@ fn a_forged_inverse_is_refused() {
 }
 
 proptest! {
-    /// Undoing the last entry restores the previous content, or is refused and changes nothing. So does undoing that undo.
-    /// `is_undoable` tells beforehand which it will be.
+    /// Undoing the last entry restores the previous content, or is refused and changes nothing. So
+    /// does undoing that undo. `is_undoable` tells beforehand which it will be.
     #[test]
     fn the_last_entry_is_undone_to_what_was_there(steps in steps(24)) {
         let mut world = world();
@@ -255,7 +255,8 @@ proptest! {
         }
     }
 
-    /// Undoing a whole history in reverse restores the first content, except for what can't be undone.
+    /// Undoing a whole history in reverse restores the first content, except for what can't be
+    /// undone.
     #[test]
     fn a_history_is_undone_in_reverse(steps in steps(20)) {
         let mut world = world();

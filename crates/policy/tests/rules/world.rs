@@ -74,8 +74,8 @@ impl World {
         world
     }
 
-    /// A cluster with the orgs `acme` and `beta`. Each has an owner `ann`, and credentials such as `acme-ann` and
-    /// `acme-gate`.
+    /// A cluster with the orgs `acme` and `beta`. Each has an owner `ann`, and credentials such as
+    /// `acme-ann` and `acme-gate`.
     pub fn orgs() -> Self {
         let mut world = Self::new();
         for (number, org) in ["acme", "beta"].into_iter().enumerate() {
@@ -95,8 +95,8 @@ impl World {
         world
     }
 
-    /// Also has a small catalogue in acme, POS as its default group, and the stores north-1, north-2 and south-1 with a
-    /// till t1 each.
+    /// Also has a small catalogue in acme, POS as its default group, and the stores north-1,
+    /// north-2 and south-1 with a till t1 each.
     pub fn acme() -> Self {
         let mut world = Self::orgs();
         world.ok(endpoints(&[

@@ -1,5 +1,6 @@
-//! Asks everything that anybody could ask of an org before and after a change, and compares the answers: permits,
-//! denials and obligations. It uses the reference evaluator only, and none of the code that computes an impact.
+//! Asks everything that anybody could ask of an org before and after a change, and compares the
+//! answers: permits, denials and obligations. It uses the reference evaluator only, and none of the
+//! code that computes an impact.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,8 +36,8 @@ pub struct Answers<'a> {
     pub after: &'a State,
     pub org: &'a str,
     pub asked: Vec<Asked>,
-    /// Places that are open in both states or closed in both, and one that exists in neither. `None` stands for a
-    /// question without a place.
+    /// Places that are open in both states or closed in both, and one that exists in neither.
+    /// `None` stands for a question without a place.
     pub places: Vec<Option<String>>,
     /// Places that are open in only one of the states.
     pub flipping: BTreeSet<String>,
@@ -61,7 +62,8 @@ fn open(org: &OrgState, place: &str) -> Option<bool> {
     }
 }
 
-/// Calls, one for each pair of endpoints that answer it before and after the change. Each is a method and a path.
+/// Calls, one for each pair of endpoints that answer it before and after the change. Each is a
+/// method and a path.
 pub fn reached(
     before: &State,
     after: &State,
@@ -92,7 +94,8 @@ pub fn reached(
         for (_, right) in split.iter().filter(|(other, _)| {
             other == method || [*other, *method].iter().all(|one| ["GET", "HEAD"].contains(one))
         }) {
-            // A path that both templates match, and a longer one in case both have a tail. Where templates meet, `%7C` stands for any value.
+            // A path that both templates match, and a longer one in case both have a tail. Where
+            // templates meet, `%7C` stands for any value.
             for length in [left.len().max(right.len()), 9] {
                 let meeting = (0..length)
                     .map(|at| part(left, at)?.meet(part(right, at)?))
@@ -222,7 +225,8 @@ impl<'a> Answers<'a> {
         [self.before, self.after].into_iter().flat_map(of).collect()
     }
 
-    /// The obligations of a permit, or `None` for a denial. A permit that holds at no place counts as a denial.
+    /// The obligations of a permit, or `None` for a denial. A permit that holds at no place counts
+    /// as a denial.
     fn answer(
         &self,
         state: &State,
@@ -247,7 +251,8 @@ impl<'a> Answers<'a> {
             .then_some((decision.obligations, limited))
     }
 
-    /// Describes the first wanted question to which a subject gets different answers before and after.
+    /// Describes the first wanted question to which a subject gets different answers before and
+    /// after.
     pub fn differing(
         &self,
         subject: &str,
@@ -314,7 +319,8 @@ impl<'a> Answers<'a> {
         }
     }
 
-    /// The places at which a subject manages standard users, as an admin. No question is about that.
+    /// The places at which a subject manages standard users, as an admin. No question is about
+    /// that.
     fn managed(&self, state: &State, subject: &str) -> BTreeSet<&str> {
         let user = subject.strip_prefix("user:").filter(|_| state.orgs[self.org].org.active);
         let admin = user
@@ -329,8 +335,9 @@ impl<'a> Answers<'a> {
     }
 }
 
-/// Asserts that an impact is what asking every question finds, now and at each later moment. `advance` takes a state to such a
-/// moment. Where nothing should differ, only some of the questions are asked.
+/// Asserts that an impact is what asking every question finds, now and at each later moment.
+/// `advance` takes a state to such a moment. Where nothing should differ, only some of the
+/// questions are asked.
 pub fn exact(
     (before, after): (&State, &State),
     org: &str,
@@ -360,7 +367,8 @@ pub fn exact(
     let mut places_differ = false;
     // Break-glass is the only thing about stores and tills that ends by itself.
     let has_ends = [before, after].iter().any(|state| !state.orgs[org].overrides.is_empty());
-    // What opens or closes is reported as a place, also where it changes what is permitted without a place.
+    // What opens or closes is reported as a place, also where it changes what is permitted without
+    // a place.
     let same_places = now.flipping.iter().all(|place| place.starts_with("till:"));
     let is_told_apart = |place: Option<&str>| place.is_some() || same_places;
     for subject in now.subjects() {

@@ -1,4 +1,5 @@
-//! Policy files with one field each, made from the documents of an org, for property tests over every kind of object.
+//! Policy files with one field each, made from the documents of an org, for property tests over
+//! every kind of object.
 
 #![expect(
     clippy::indexing_slicing,
@@ -66,8 +67,8 @@ pub struct OneField {
 }
 
 impl OneField {
-    /// Chooses an object and a field by the given numbers. The new value is the one that an object of the same kind has
-    /// in `other`.
+    /// Chooses an object and a field by the given numbers. The new value is the one that an object
+    /// of the same kind has in `other`.
     pub fn drawn(
         document: &Value,
         other: &Value,
@@ -106,8 +107,8 @@ impl OneField {
     }
 }
 
-/// Normalises a document, so that equal policies are equal as text: the order of lists, spellings of scopes, empty fields,
-/// and whether an absent group observes.
+/// Normalises a document, so that equal policies are equal as text: the order of lists, spellings
+/// of scopes, empty fields, and whether an absent group observes.
 pub fn settled(document: &Value) -> Value {
     match document {
         Value::String(text) => {

@@ -1,5 +1,5 @@
-//! Random small states and requests for property tests. Codes come from short lists, so that objects often refer to
-//! each other, and sometimes to one that doesn't exist.
+//! Random small states and requests for property tests. Codes come from short lists, so that
+//! objects often refer to each other, and sometimes to one that doesn't exist.
 
 use std::sync::Arc;
 
@@ -235,7 +235,8 @@ pub fn act() -> impl Strategy<Value = Act> {
     prop_oneof![4 => any().prop_map(Act::Put), 1 => any().prop_map(|object| Act::Remove(object.id()))]
 }
 
-/// Applies steps to a state, and returns the resulting changes. A step that needs a missing org or object is left out.
+/// Applies steps to a state, and returns the resulting changes. A step that needs a missing org or
+/// object is left out.
 pub fn play(state: &mut State, acts: &[Act]) -> Vec<Delta> {
     let mut changes = Vec::new();
     for act in acts {

@@ -1,5 +1,5 @@
-//! Random users, groups, controls, sets, roles, applications and keys, a small platform's catalogue, places and moments;
-//! and questions about all of it.
+//! Random users, groups, controls, sets, roles, applications and keys, a small platform's
+//! catalogue, places and moments; and questions about all of it.
 
 use std::sync::Arc;
 

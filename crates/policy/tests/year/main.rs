@@ -1,5 +1,5 @@
-//! A year of a retailer in memory. After any valid changes, an export creates the same org again. Undoing the changes
-//! in reverse order restores the first state.
+//! A year of a retailer in memory. After any valid changes, an export creates the same org again.
+//! Undoing the changes in reverse order restores the first state.
 
 #![expect(
     clippy::indexing_slicing,
@@ -28,8 +28,8 @@ const START: u64 = 1_750_000_000_000;
 const SIZE: Size = Size { stores: 60, tills: 200, users: 80, applications: 14, bundles: 24 };
 const CHANGES: usize = 500;
 
-/// Lives through a year. Returns it with the state before its changes, and how often each kind of command was among
-/// them.
+/// Lives through a year. Returns it with the state before its changes, and how often each kind of
+/// command was among them.
 fn lived(seed: u64) -> (Year, Mirror, BTreeMap<String, usize>) {
     let mut year = Year::new("year", seed, START, (60_000, 600_000));
     year.build(SIZE, &[("1158".to_owned(), "2473 Hackworth Rd".to_owned())]);

@@ -38,7 +38,8 @@ impl Read for InverseRequest {
     }
 }
 
-/// An entry with as many of its changes as fit into one reply, restricted to `org` if that is given.
+/// An entry with as many of its changes as fit into one reply, restricted to `org` if that is
+/// given.
 pub async fn entry(
     cx: Context,
     org: Option<OrgCode>,

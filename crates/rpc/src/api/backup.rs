@@ -10,7 +10,8 @@ use serde_bytes::ByteBuf;
 pub struct BackupRequest {
     /// The node that takes it: it alone has it. None is any.
     pub node: Option<u64>,
-    /// The log's index that it must reach, as the reply said that had no backup yet. None is everything acknowledged so far.
+    /// The log's index that it must reach, as the reply said that had no backup yet. None is
+    /// everything acknowledged so far.
     pub index: Option<u64>,
     /// Which backup, as the reply named it; empty before there is one.
     pub id: String,
@@ -27,7 +28,8 @@ pub struct BackupReply {
     pub node: u64,
     /// The log's index that it reaches.
     pub index: u64,
-    /// SHA-256 of the whole, in hex, which is its name. Empty while it is still being written: ask again, for the same index.
+    /// SHA-256 of the whole, in hex, which is its name. Empty while it is still being written: ask
+    /// again, for the same index.
     pub id: String,
     /// Bytes of the whole.
     pub bytes: u64,

@@ -21,7 +21,8 @@ pub struct SubmitRequest {
     /// What was read, with the revisions that changed it last.
     #[serde(default, deserialize_with = "bounded::<READS_MAX, _, _>")]
     pub reads: Vec<(ObjectId, Revision)>,
-    /// Digest of the preview: if the command or its impact isn't the one that was previewed, that is a conflict.
+    /// Digest of the preview: if the command or its impact isn't the one that was previewed, that
+    /// is a conflict.
     #[serde(default)]
     pub expect: Option<String>,
     /// Why.
@@ -149,7 +150,8 @@ pub struct RowFault {
 pub enum OutcomeReply {
     /// It was applied.
     Known(SubmitReply),
-    /// As of a read index taken after this question it has not been applied; it may still be on its way.
+    /// As of a read index taken after this question it has not been applied; it may still be on its
+    /// way.
     NotApplied,
     /// Too old: outcomes are kept for 24 hours.
     Expired,
@@ -162,8 +164,9 @@ pub fn encode_command(command: &Command) -> Result<ByteBuf, ApiError> {
     })
 }
 
-/// Levels of lists and structures that a command may have, one within the other. A command can hold a command, and changes
-/// of objects that hold one: what is decoded level by level must not decide how deep that goes.
+/// Levels of lists and structures that a command may have, one within the other. A command can hold
+/// a command, and changes of objects that hold one: what is decoded level by level must not decide
+/// how deep that goes.
 const COMMAND_LEVELS_MAX: usize = 64;
 
 /// Reads a command strictly: an unknown field is an error that names it.
@@ -209,7 +212,8 @@ mod tests {
         }
     }
 
-    /// The deepest that a command honestly gets: a document proposed, with assignments at places and for a time.
+    /// The deepest that a command honestly gets: a document proposed, with assignments at places
+    /// and for a time.
     #[test]
     fn a_proposed_document_is_read() {
         let org = || "acme".parse().expect("a code");

@@ -29,15 +29,16 @@ pub struct CheckRequest {
     /// What the caller knows beside.
     #[serde(default, skip_serializing_if = "CheckContext::is_blank")]
     pub context: CheckContext,
-    /// Commands, encoded, that are taken as done by the caller: the answer is the one that there would be then. Only an
-    /// explanation takes them.
+    /// Commands, encoded, that are taken as done by the caller: the answer is the one that there
+    /// would be then. Only an explanation takes them.
     #[serde(
         default,
         skip_serializing_if = "Vec::is_empty",
         deserialize_with = "bounded::<PREVIEW_COMMANDS_MAX, _, _>"
     )]
     pub given: Vec<ByteBuf>,
-    /// Whether it is a test of the policy. Nobody makes the call, so nodes record neither a use nor a denial.
+    /// Whether it is a test of the policy. Nobody makes the call, so nodes record neither a use nor
+    /// a denial.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_test: bool,
 }
@@ -60,7 +61,8 @@ pub struct CheckContext {
     /// The type in the body of a call about an application's registration (APP-4).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub body_type: Option<String>,
-    /// A token of an identity provider names the subject. A node finds that out by itself: nobody can send it.
+    /// A token of an identity provider names the subject. A node finds that out by itself: nobody
+    /// can send it.
     #[serde(skip)]
     pub by_token: bool,
 }
@@ -111,8 +113,8 @@ pub struct CheckReply {
 }
 
 impl CheckReply {
-    /// Whether it is a permit without obligations. A permit with obligations holds only for who meets them, so callers that
-    /// don't look at them must deny whenever this is false.
+    /// Whether it is a permit without obligations. A permit with obligations holds only for who
+    /// meets them, so callers that don't look at them must deny whenever this is false.
     pub fn permits_fully(&self) -> bool {
         self.decision == PERMIT && self.obligations.is_empty()
     }
@@ -148,20 +150,22 @@ pub struct CheckManyReply {
     pub revision: Revision,
     /// How stale that can be, in milliseconds.
     pub staleness_ms: u64,
-    /// Of permits that only an observing group gives: the place among the answers, and why it would have been denied.
+    /// Of permits that only an observing group gives: the place among the answers, and why it would
+    /// have been denied.
     #[serde(default)]
     pub would_deny: Vec<(u64, String)>,
     /// Of permits that have any: the place among the answers, and their obligations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub obligations: Vec<(u64, Vec<String>)>,
-    /// Of those with the obligation `places`: the place among the answers, and where the permit holds.
+    /// Of those with the obligation `places`: the place among the answers, and where the permit
+    /// holds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub places: Vec<(u64, Vec<String>)>,
 }
 
 impl CheckManyReply {
-    /// Whether the answer at this place, counted from 0, is a permit without obligations; see [`CheckReply::permits_fully`].
-    /// False if there is no such answer.
+    /// Whether the answer at this place, counted from 0, is a permit without obligations; see
+    /// [`CheckReply::permits_fully`]. False if there is no such answer.
     pub fn permits_fully(&self, place: usize) -> bool {
         let is_permit = self.answers.get(place).is_some_and(|(decision, _)| decision == PERMIT);
         is_permit && !self.obligations.iter().any(|(of, _)| *of == place as u64)

@@ -32,7 +32,8 @@ pub struct NodeStatus {
     /// The cluster.
     #[serde(default)]
     pub cluster: String,
-    /// `leader`, `follower`, `candidate`, `learner`, `shutdown`; `waiting` before it is a member of anything.
+    /// `leader`, `follower`, `candidate`, `learner`, `shutdown`; `waiting` before it is a member of
+    /// anything.
     #[serde(default)]
     pub state: String,
     /// `voter` or `learner`; `none` before it is a member, `removed` once it is none any more.
@@ -80,7 +81,8 @@ pub struct NodeStatus {
     /// Version of its program.
     #[serde(default)]
     pub version: String,
-    /// Checks answered since it started, by reason, over all orgs. None are told to others than operators.
+    /// Checks answered since it started, by reason, over all orgs. None are told to others than
+    /// operators.
     #[serde(default)]
     pub decisions: BTreeMap<String, u64>,
     /// Writes it proposed and answered since it started; 0 for others than operators.

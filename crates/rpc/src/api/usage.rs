@@ -32,11 +32,13 @@ pub struct UsageRow {
     pub kind: String,
     /// Which, in words.
     pub grant: String,
-    /// The first use that any node knows of, to the minute, by the clock of the node that saw it; none if none does.
+    /// The first use that any node knows of, to the minute, by the clock of the node that saw it;
+    /// none if none does.
     pub first: Option<Tick>,
     /// The last.
     pub last: Option<Tick>,
-    /// Whether who or what has it was created within the days asked about. That nobody used it says little then.
+    /// Whether who or what has it was created within the days asked about. That nobody used it says
+    /// little then.
     pub is_new: bool,
 }
 
@@ -54,7 +56,8 @@ pub struct UsageWindow {
     pub pending: u64,
 }
 
-/// A page of grants. It may be short, or even empty, and still go on: so many are looked through at once.
+/// A page of grants. It may be short, or even empty, and still go on: so many are looked through at
+/// once.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct UsageReply {

@@ -1,5 +1,5 @@
-//! Callers are let in by a valid certificate or token. Without one, or with one that is expired or unknown, they are
-//! refused.
+//! Callers are let in by a valid certificate or token. Without one, or with one that is expired or
+//! unknown, they are refused.
 
 use bailiwick_rpc::connect::ConnectError;
 use bailiwick_rpc::preface::{ClientHello, RefusalCode};

@@ -42,8 +42,8 @@ async fn a_node_that_is_not_the_one_addressed_is_not_believed() {
 
 #[tokio::test]
 async fn an_authority_that_signs_for_two_clusters_does_not_join_them() {
-    // Two authorities of different names are in one file. A certificate of the other cluster passes TLS, but is refused
-    // afterwards.
+    // Two authorities of different names are in one file. A certificate of the other cluster passes
+    // TLS, but is refused afterwards.
     let (ours, theirs) = (Pki::new("demo"), Pki::new("else"));
     let both = ours.folder.join("both.pem");
     std::fs::write(

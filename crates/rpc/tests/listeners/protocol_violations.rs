@@ -1,4 +1,5 @@
-//! Clients that violate the protocol get an error or are disconnected. Other clients notice nothing.
+//! Clients that violate the protocol get an error or are disconnected. Other clients notice
+//! nothing.
 
 use std::io;
 use std::sync::atomic::Ordering;

@@ -1,4 +1,5 @@
-//! Certificates are replaced while a node runs: by valid ones, by wrong ones, and by incomplete files.
+//! Certificates are replaced while a node runs: by valid ones, by wrong ones, and by incomplete
+//! files.
 
 use std::fs;
 use std::time::{Duration, SystemTime};

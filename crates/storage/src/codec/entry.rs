@@ -1,5 +1,5 @@
-//! An entry of the log, on disk and between peers: a frame around named MessagePack. The envelope inside is carried
-//! as the bytes it came in.
+//! An entry of the log, on disk and between peers: a frame around named MessagePack. The envelope
+//! inside is carried as the bytes it came in.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -22,8 +22,8 @@ pub fn encode_envelope(envelope: &Envelope) -> Payload {
     Payload(Bytes::from(out))
 }
 
-/// Decodes an envelope. An unknown version, an unknown field or a byte too many is a fault: every replica must plan
-/// the same, or stop.
+/// Decodes an envelope. An unknown version, an unknown field or a byte too many is a fault: every
+/// replica must plan the same, or stop.
 pub fn decode_envelope(payload: &Payload) -> Result<Envelope, Fault> {
     let Some((&version, body)) = payload.0.split_first_chunk::<2>() else {
         return Err(Fault::corrupt(PLACE, "the version is missing"));

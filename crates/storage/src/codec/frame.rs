@@ -1,5 +1,6 @@
-//! The frame around every value on disk: `[format u8][version u16][crc32c u32][payload]`, big-endian. The checksum
-//! covers format, version and payload, so that no single flipped byte passes.
+//! The frame around every value on disk: `[format u8][version u16][crc32c u32][payload]`,
+//! big-endian. The checksum covers format, version and payload, so that no single flipped byte
+//! passes.
 
 use crate::fault::{Fault, FaultKind};
 
@@ -18,7 +19,8 @@ pub(crate) fn wrap(version: u16, payload: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Takes the payload out of a frame whose version is at most `newest`. `place` names the key family in a fault.
+/// Takes the payload out of a frame whose version is at most `newest`. `place` names the key family
+/// in a fault.
 pub(crate) fn unwrap<'a>(
     place: &str,
     newest: u16,

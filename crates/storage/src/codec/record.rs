@@ -1,4 +1,5 @@
-//! Our shapes of what Raft keeps: log ids, votes and memberships, in named fields that don't change with a library.
+//! Our shapes of what Raft keeps: log ids, votes and memberships, in named fields that don't change
+//! with a library.
 
 use std::collections::{BTreeMap, BTreeSet};
 

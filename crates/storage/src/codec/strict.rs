@@ -1,5 +1,6 @@
-//! MessagePack without leniency: a field that nobody here knows, or a byte too many, is an error. On the wire the
-//! same types are lenient; on disk and in the log a field that is skipped would be a change that is not made.
+//! MessagePack without leniency: a field that nobody here knows, or a byte too many, is an error.
+//! On the wire the same types are lenient; on disk and in the log a field that is skipped would be
+//! a change that is not made.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

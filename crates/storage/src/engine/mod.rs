@@ -1,5 +1,6 @@
-//! The seam through which tests put faults of the disk in: an ordered key-value store with key spaces, atomic
-//! batches and bounded scans. Everything above it is the same over RocksDB and over memory.
+//! The seam through which tests put faults of the disk in: an ordered key-value store with key
+//! spaces, atomic batches and bounded scans. Everything above it is the same over RocksDB and over
+//! memory.
 
 mod memory;
 #[cfg(feature = "rocksdb")]
@@ -13,14 +14,16 @@ pub use rocks::RocksEngine;
 
 use crate::fault::Fault;
 
-/// The databases of a node: the first two are written under opposite rules, the third holds what this node alone has seen.
+/// The databases of a node: the first two are written under opposite rules, the third holds what
+/// this node alone has seen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Database {
     /// Votes and entries: every batch that asks for it is on the disk before `write` returns.
     Raft,
     /// State, written behind: a batch is on the disk after `flush`, all key spaces of it at once.
     State,
-    /// When grants were last used, as this node saw it: outside the state, small, and started again if it is lost.
+    /// When grants were last used, as this node saw it: outside the state, small, and started again
+    /// if it is lost.
     Usage,
 }
 
@@ -142,8 +145,8 @@ pub type Visitor<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<Visit, Fault>;
 /// An ordered key-value store.
 ///
 /// - A batch is seen whole or not at all, also after a crash.
-/// - After a batch with `sync` has returned, it and all before it survive the loss of power. One without `sync` may
-///   be lost, but only together with all after it.
+/// - After a batch with `sync` has returned, it and all before it survive the loss of power. One
+///   without `sync` may be lost, but only together with all after it.
 /// - A scan sees one moment: nothing written after it began.
 /// - An error of `write` or `flush` is fatal. Nobody retries.
 pub trait Engine: Send + Sync + 'static {
@@ -164,8 +167,8 @@ pub trait Engine: Send + Sync + 'static {
     fn write(&self, batch: Batch, sync: bool) -> Result<(), Fault>;
     /// Makes everything written so far survive the loss of power.
     fn flush(&self) -> Result<(), Fault>;
-    /// Drops deleted and overwritten values from its files. Returns `false` if that was skipped for a
-    /// key space that is too large.
+    /// Drops deleted and overwritten values from its files. Returns `false` if that was skipped for
+    /// a key space that is too large.
     fn compact(&self, _database: Database) -> Result<bool, Fault> {
         Ok(true)
     }

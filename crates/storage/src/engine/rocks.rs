@@ -1,10 +1,11 @@
 //! The engine on disk: RocksDB under the options that were found to lose nothing.
 //!
-//! - Log: write-ahead log synced; `TolerateCorruptedTailRecords`, which leaves out a last batch that is cut short, and refuses
-//!   damage. A last batch that has holes is left out too, by `write_ahead`; no recycling of write-ahead logs (with it every write
-//!   without one fails); no `manual_wal_flush`.
-//! - State and usage: a write-ahead log that is synced now and then; small memtables. After a loss of power it is read up to
-//!   the first record that didn't reach the disk.
+//! - Log: write-ahead log synced; `TolerateCorruptedTailRecords`, which leaves out a last batch
+//!   that is cut short, and refuses damage. A last batch that has holes is left out too, by
+//!   `write_ahead`; no recycling of write-ahead logs (with it every write without one fails); no
+//!   `manual_wal_flush`.
+//! - State and usage: a write-ahead log that is synced now and then; small memtables. After a loss
+//!   of power it is read up to the first record that didn't reach the disk.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -22,11 +23,14 @@ use crate::fault::{Fault, FaultKind};
 
 /// Bytes of a memtable of the state: small, since the log can repeat what is in it.
 const STATE_MEMTABLE_BYTES: usize = 4 << 20;
-/// Bytes of a memtable of the log: after a crash as much is read and written out before anything else begins.
+/// Bytes of a memtable of the log: after a crash as much is read and written out before anything
+/// else begins.
 const LOG_MEMTABLE_BYTES: usize = 8 << 20;
-/// Bytes of write-ahead logs: the marks are few, and would keep every old file alive that one of them is in.
+/// Bytes of write-ahead logs: the marks are few, and would keep every old file alive that one of
+/// them is in.
 const WAL_BYTES_MAX: u64 = 4 * LOG_MEMTABLE_BYTES as u64;
-/// Threads for flushes and compactions of one database: a node shares its machine with its listeners.
+/// Threads for flushes and compactions of one database: a node shares its machine with its
+/// listeners.
 const BACKGROUND_JOBS: i32 = 2;
 /// Files of RocksDB's own log that are kept, and the bytes of each.
 const INFO_LOGS_KEPT: usize = 4;
@@ -72,7 +76,8 @@ impl RocksEngine {
                 "the database file is missing",
             ));
         }
-        // Earlier versions let every user of the machine read some folders. Only the owner of a folder can change that.
+        // Earlier versions let every user of the machine read some folders. Only the owner of a
+        // folder can change that.
         drop(std::fs::set_permissions(path, Permissions::from_mode(0o700)));
         Self::open_with(path, which, false)
     }
@@ -268,7 +273,8 @@ mod tests {
         assert_eq!(mode(), 0o700);
     }
 
-    /// As some file systems leave it: the file has its length, and some of its sectors were never written.
+    /// As some file systems leave it: the file has its length, and some of its sectors were never
+    /// written.
     #[test]
     fn a_last_write_that_a_loss_of_power_has_torn_is_left_out_and_damage_is_refused() {
         let folder = tempfile::tempdir().unwrap();
@@ -278,7 +284,8 @@ mod tests {
             batch.put(Space::Log, vec![key], vec![key; 100_000]);
             db.write(batch, true).unwrap();
         }
-        // The keys that are there after sectors around a place are lost, or bits flipped, in a copy.
+        // The keys that are there after sectors around a place are lost, or bits flipped, in a
+        // copy.
         let after = |at: f64, value: fn(u8) -> u8| {
             let copy = tempfile::tempdir().unwrap();
             for file in std::fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path())

@@ -1,7 +1,9 @@
-//! RocksDB's write-ahead logs, read as far as it takes to tell damage from a write that a loss of power has torn.
+//! RocksDB's write-ahead logs, read as far as it takes to tell damage from a write that a loss of
+//! power has torn.
 //!
-//! They consist of blocks, and these of records: the checksum (4 bytes), the length (2) and the kind (1) of what follows. A batch that
-//! doesn't fit into its block is continued in the next. Source: RocksDB's `db/log_format.h`.
+//! They consist of blocks, and these of records: the checksum (4 bytes), the length (2) and the
+//! kind (1) of what follows. A batch that doesn't fit into its block is continued in the next.
+//! Source: RocksDB's `db/log_format.h`.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -43,7 +45,8 @@ fn whole(log: &[u8]) -> usize {
     }
 }
 
-/// Whether a log ends with a torn batch: some of its sectors never reached the disk and read as zeros, and no other batch follows.
+/// Whether a log ends with a torn batch: some of its sectors never reached the disk and read as
+/// zeros, and no other batch follows.
 fn is_torn(log: &[u8]) -> bool {
     let end = whole(log);
     let is_blank = |from: usize, to: usize| {
@@ -60,8 +63,8 @@ fn is_torn(log: &[u8]) -> bool {
     is_missing && !(end + 1..log.len()).any(begins)
 }
 
-/// Whether nothing is wrong with the write-ahead logs in a folder, but for the last batch, which is torn. No write that waits for the disk
-/// was confirmed then.
+/// Whether nothing is wrong with the write-ahead logs in a folder, but for the last batch, which is
+/// torn. No write that waits for the disk was confirmed then.
 pub(super) fn is_only_torn(folder: &Path) -> io::Result<bool> {
     let mut logs: Vec<PathBuf> =
         std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;

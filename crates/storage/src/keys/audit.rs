@@ -1,7 +1,8 @@
-//! Space `audit`: one row per revision. Key: revision, eight bytes, big-endian. Value: a frame around
-//! `[head of the chain after this row, 32 bytes][row by position]`.
+//! Space `audit`: one row per revision. Key: revision, eight bytes, big-endian. Value: a frame
+//! around `[head of the chain after this row, 32 bytes][row by position]`.
 //!
-//! The head of row n is `sha256(head of row n-1 ‖ version of the row ‖ row)`; the first row's predecessor is zero.
+//! The head of row n is `sha256(head of row n-1 ‖ version of the row ‖ row)`; the first row's
+//! predecessor is zero.
 //!
 //! A redacted row has frame version 2, and keeps its original head: `[head][seal, 32 bytes]
 //! [revision of the erasure u64][head after the erasure, 32 bytes][row by position]`. The seal is

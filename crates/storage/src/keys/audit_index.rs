@@ -1,5 +1,6 @@
-//! Space `audit-index`: which revisions are about an org, by an actor, of an object. Key: `[kind u8][length u16]
-//! [subject][revision u64]`, so that one subject's revisions lie together, in order. Value: none.
+//! Space `audit-index`: which revisions are about an org, by an actor, of an object. Key:
+//! `[kind u8][length u16] [subject][revision u64]`, so that one subject's revisions lie together,
+//! in order. Value: none.
 
 use std::collections::BTreeSet;
 

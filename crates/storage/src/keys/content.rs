@@ -1,5 +1,6 @@
-//! Space `watermark`, key `content`: the content hash of the state as it was closed. After a clean restart it is
-//! computed again from what was read; a state that has gone on since has another last entry, and isn't judged by it.
+//! Space `watermark`, key `content`: the content hash of the state as it was closed. After a clean
+//! restart it is computed again from what was read; a state that has gone on since has another last
+//! entry, and isn't judged by it.
 
 use serde::{Deserialize, Serialize};
 

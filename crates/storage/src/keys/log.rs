@@ -1,4 +1,5 @@
-//! Space `log`: the entry at an index. Key: index, eight bytes, big-endian. Value: see `codec::entry`.
+//! Space `log`: the entry at an index. Key: index, eight bytes, big-endian. Value: see
+//! `codec::entry`.
 
 use crate::codec;
 use crate::fault::Fault;

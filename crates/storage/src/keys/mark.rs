@@ -1,5 +1,5 @@
-//! Space `marks`, keys `committed` and `purged`: how far Raft has come, and where the log begins. Written when the
-//! database is made, so that their absence is damage and not a beginning.
+//! Space `marks`, keys `committed` and `purged`: how far Raft has come, and where the log begins.
+//! Written when the database is made, so that their absence is damage and not a beginning.
 
 use crate::codec::record::LogIdRecord;
 use crate::codec::{frame, strict};

@@ -1,5 +1,5 @@
-//! Key families: one file each, with what a key and a value look like. Ordinals are written out and never reused;
-//! `tests/golden` holds the bytes of every version.
+//! Key families: one file each, with what a key and a value look like. Ordinals are written out and
+//! never reused; `tests/golden` holds the bytes of every version.
 
 pub(crate) mod audit;
 pub(crate) mod audit_index;

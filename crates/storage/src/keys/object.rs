@@ -1,7 +1,7 @@
-//! Space `objects`: every object of the state. Key: `[kind u8]`, then the parts of its id, each but the last ended
-//! by a zero byte (no code has one). Kinds are numbered so that reading in order loads: an org before what is in
-//! it, a store before its tills. Nothing in an org needs anything else of it to be there first. Value: the object by
-//! position.
+//! Space `objects`: every object of the state. Key: `[kind u8]`, then the parts of its id, each but
+//! the last ended by a zero byte (no code has one). Kinds are numbered so that reading in order
+//! loads: an org before what is in it, a store before its tills. Nothing in an org needs anything
+//! else of it to be there first. Value: the object by position.
 
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::Object;
@@ -181,7 +181,8 @@ mod tests {
         }
     }
 
-    /// A proposal holds its command by position: every command must come back from there, as from the log.
+    /// A proposal holds its command by position: every command must come back from there, as from
+    /// the log.
     #[test]
     fn a_proposal_of_every_command_comes_back() {
         for envelope in sample::envelopes() {

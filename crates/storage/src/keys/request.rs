@@ -1,5 +1,5 @@
-//! Space `requests`: what became of a request. Key: its id, sixteen bytes, big-endian, so in order of making.
-//! Value: by position.
+//! Space `requests`: what became of a request. Key: its id, sixteen bytes, big-endian, so in order
+//! of making. Value: by position.
 
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::outcome::Recorded;

@@ -1,5 +1,5 @@
-//! Space `marks`, key `rules`: the version of the rules by which the entries of this log are applied. A log without it is of
-//! the first version, which wrote none.
+//! Space `marks`, key `rules`: the version of the rules by which the entries of this log are
+//! applied. A log without it is of the first version, which wrote none.
 
 use crate::codec::{frame, strict};
 use crate::fault::Fault;

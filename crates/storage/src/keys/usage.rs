@@ -1,6 +1,7 @@
-//! Space `usage`: when a grant was used first and last. Key: the org's code, a zero, and what policy calls the grant.
-//! Value: two minutes since 1970, four bytes each, big-endian. Under the key of one zero alone stands the window: since
-//! when is counted, in milliseconds since 1970, and how many uses found no room, eight bytes each.
+//! Space `usage`: when a grant was used first and last. Key: the org's code, a zero, and what
+//! policy calls the grant. Value: two minutes since 1970, four bytes each, big-endian. Under the
+//! key of one zero alone stands the window: since when is counted, in milliseconds since 1970, and
+//! how many uses found no room, eight bytes each.
 
 use bailiwick_policy::ids::Tick;
 

@@ -1,5 +1,5 @@
-//! Space `watermark`: how far the state on disk has come, in one row, written with every batch and when the
-//! database is made, so that its absence is damage. Key `state`; named fields.
+//! Space `watermark`: how far the state on disk has come, in one row, written with every batch and
+//! when the database is made, so that its absence is damage. Key `state`; named fields.
 
 use bailiwick_policy::effects::EntryId;
 use bailiwick_policy::ids::{RequestId, Revision, Tick};

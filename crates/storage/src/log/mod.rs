@@ -1,5 +1,5 @@
-//! Raft's log: appends are readable at once and acknowledged after their sync; votes and entries go through one
-//! queue and are never reordered; nothing is purged past what the state has persisted.
+//! Raft's log: appends are readable at once and acknowledged after their sync; votes and entries go
+//! through one queue and are never reordered; nothing is purged past what the state has persisted.
 
 mod shared;
 mod writer;
@@ -75,8 +75,9 @@ fn rules<E: Engine>(engine: &E) -> Result<u32, Fault> {
     Ok(written.unwrap_or(keys::rules::FIRST))
 }
 
-/// Refuses a log that this program would apply otherwise than the one that wrote it: rules are applied when an entry is, so
-/// this node would come to another state than those that have applied it.
+/// Refuses a log that this program would apply otherwise than the one that wrote it: rules are
+/// applied when an entry is, so this node would come to another state than those that have applied
+/// it.
 pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Result<(), Fault> {
     let written = rules(engine)?;
     if written == RULES {
@@ -102,8 +103,8 @@ pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Resu
     Ok(())
 }
 
-/// Reads the whole log and judges it: marks present, checksums right, no hole. What its entries say is read when they are
-/// wanted, but for the last.
+/// Reads the whole log and judges it: marks present, checksums right, no hole. What its entries say
+/// is read when they are wanted, but for the last.
 pub(crate) fn load<E: Engine>(engine: &E) -> Result<LogShared, Fault> {
     let mark = |key: &'static [u8], name: &str| match engine.get(Space::Marks, key)? {
         Some(value) => keys::mark::decode(&format!("{} marker `{name}`", engine.place()), &value),
@@ -125,7 +126,8 @@ pub(crate) fn load<E: Engine>(engine: &E) -> Result<LogShared, Fault> {
     let here = |fault| Fault { place: format!("{} log", engine.place()), ..fault };
     engine.scan(Space::Log, &keys::log::key(0), keys::END, Order::Up, &mut |key, value| {
         let index = keys::log::judge(key, value).map_err(here)?;
-        // Mark and deletion of a purge are one batch, so an entry below the mark is a fault like a hole.
+        // Mark and deletion of a purge are one batch, so an entry below the mark is a fault like a
+        // hole.
         shared
             .load(index, value.len() as u64)
             .map_err(|cause| here(Fault::corrupt("log", cause)))?;
@@ -174,8 +176,8 @@ impl<E: Engine> LogStore<E> {
         })?
     }
 
-    /// A jump past the end (after a snapshot was installed) must be on disk before anything is appended behind it,
-    /// or a crash would leave a hole.
+    /// A jump past the end (after a snapshot was installed) must be on disk before anything is
+    /// appended behind it, or a crash would leave a hole.
     async fn wait_for_jump(&self) -> Result<(), Fault> {
         tokio::select! {
             biased;
@@ -282,7 +284,8 @@ impl<C: Types, E: Engine> RaftLogReader<C> for LogReader<E> {
 
 /// Entries that one read for a peer returns at most.
 const READ_ENTRIES_MAX: u64 = 4_096;
-/// Bytes of entries that one read for a peer returns at most (but always one entry): appends are limited to 4 MiB.
+/// Bytes of entries that one read for a peer returns at most (but always one entry): appends are
+/// limited to 4 MiB.
 const READ_BYTES_MAX: u64 = 3 << 20;
 
 impl<C: Types, E: Engine> RaftLogStorage<C> for LogStore<E> {
@@ -301,7 +304,8 @@ impl<C: Types, E: Engine> RaftLogStorage<C> for LogStore<E> {
         let vote = *vote;
         // Raft saves each vote again when its candidate has won. The promise to that candidate is
         // already on disk, and a node that loses only the flag learns it from the next heartbeat.
-        // Syncing it would add two syncs to every election, one on the leader and one on a follower.
+        // Syncing it would add two syncs to every election, one on the leader and one on a
+        // follower.
         let is_promised =
             self.core.shared.vote().is_some_and(|saved| saved.leader_id == vote.leader_id);
         if is_promised && vote.committed {
@@ -342,8 +346,9 @@ impl<C: Types, E: Engine> RaftLogStorage<C> for LogStore<E> {
         Ok(())
     }
 
-    /// Takes entries away at once for readers. On disk they go once the state has persisted and flushed as far:
-    /// until then the log is the only copy, so this returns without waiting and the writer sees to it.
+    /// Takes entries away at once for readers. On disk they go once the state has persisted and
+    /// flushed as far: until then the log is the only copy, so this returns without waiting and the
+    /// writer sees to it.
     async fn purge(&mut self, log_id: LogId) -> Result<(), io::Error> {
         if !self.core.shared.purge(log_id) {
             return Ok(());
@@ -355,8 +360,9 @@ impl<C: Types, E: Engine> RaftLogStorage<C> for LogStore<E> {
 }
 
 impl<E: Engine> LogStore<E> {
-    /// Returns whether the log's commands were applied by the rules of another version. Another node that got them would apply
-    /// them by those of this one: before this node joins the others, a snapshot has to take their place.
+    /// Returns whether the log's commands were applied by the rules of another version. Another
+    /// node that got them would apply them by those of this one: before this node joins the others,
+    /// a snapshot has to take their place.
     pub fn has_other_rules(&self) -> Result<bool, Fault> {
         Ok(rules(&*self.core.engine)? != RULES)
     }
@@ -368,7 +374,8 @@ impl<E: Engine> LogStore<E> {
         self.core.engine.write(batch, true)
     }
 
-    /// The entry that is gone from disk for good, as opposed to what [`RaftLogStorage::purge`] was asked for.
+    /// The entry that is gone from disk for good, as opposed to what [`RaftLogStorage::purge`] was
+    /// asked for.
     pub fn purged_on_disk(&self) -> Option<LogId> {
         self.core.shared.purged_on_disk()
     }

@@ -1,4 +1,5 @@
-//! What is known of the log without reading it: its ends, its vote, its tail. One lock, held for moments only.
+//! What is known of the log without reading it: its ends, its vote, its tail. One lock, held for
+//! moments only.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,7 +10,8 @@ use tokio::sync::watch;
 
 use crate::types::{Entry, EntryPayload, LogId, Vote};
 
-/// Bytes of synced entries that stay in memory, so that peers a little behind are served without the disk.
+/// Bytes of synced entries that stay in memory, so that peers a little behind are served without
+/// the disk.
 const TAIL_BYTES_MAX: u64 = 32 << 20;
 /// Bytes that an entry takes beside its payload, on disk, about.
 const ENTRY_OVERHEAD_BYTES: u64 = 64;
@@ -48,7 +50,8 @@ struct Inner {
     jump: Option<LogId>,
 }
 
-/// Where the entries of a range are: on disk from `from` to, not including, `disk_to`, and the rest here.
+/// Where the entries of a range are: on disk from `from` to, not including, `disk_to`, and the rest
+/// here.
 pub(crate) struct Found {
     pub(crate) from: u64,
     pub(crate) disk_to: u64,
@@ -140,8 +143,8 @@ impl LogShared {
         Ok(())
     }
 
-    /// Takes entries to be appended; they are readable from now on. The number says when they are synced; none if
-    /// there are no entries.
+    /// Takes entries to be appended; they are readable from now on. The number says when they are
+    /// synced; none if there are no entries.
     pub(crate) fn append(&self, entries: &[Entry]) -> Result<Option<u64>, String> {
         let mut inner = self.inner();
         if entries.is_empty() {
@@ -162,8 +165,8 @@ impl LogShared {
         self.synced.send_replace(seq);
     }
 
-    /// Waits until the entry at this index is on disk. An entry that isn't in the log needn't be: it came with a
-    /// snapshot, or was read from the disk.
+    /// Waits until the entry at this index is on disk. An entry that isn't in the log needn't be:
+    /// it came with a snapshot, or was read from the disk.
     pub(crate) async fn on_disk(&self, index: u64) {
         let Some(seq) = self.inner().seq_of(index) else { return };
         let mut synced = self.synced.subscribe();
@@ -274,7 +277,8 @@ impl LogShared {
         inner.logged_before(u64::MAX).saturating_sub(inner.logged_before(next))
     }
 
-    /// The last entry that has to go if at most so many are kept up to `upto`, of so many bytes. None if all may stay.
+    /// The last entry that has to go if at most so many are kept up to `upto`, of so many bytes.
+    /// None if all may stay.
     pub(crate) fn surplus(&self, upto: u64, entries_max: u64, bytes_max: u64) -> Option<u64> {
         let inner = self.inner();
         let end = inner.logged_before(upto.saturating_add(1));

@@ -1,7 +1,9 @@
-//! The one writer of the log: what has been asked for since the last step becomes one batch, one synced write, and
-//! then the answers, in order. That group commit is where write throughput comes from.
+//! The one writer of the log: what has been asked for since the last step becomes one batch, one
+//! synced write, and then the answers, in order. That group commit is where write throughput comes
+//! from.
 //!
-//! `plan` is pure: requests and marks in, batch and answers out. A failed write is fatal and never tried again.
+//! `plan` is pure: requests and marks in, batch and answers out. A failed write is fatal and never
+//! tried again.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -63,8 +65,8 @@ pub(crate) struct Writer<E: Engine> {
     committed: Option<LogId>,
 }
 
-/// Turns requests into one batch behind the last entry on disk. A purge that the flushed state doesn't cover is held back, and answered: the
-/// entries are already out of sight.
+/// Turns requests into one batch behind the last entry on disk. A purge that the flushed state
+/// doesn't cover is held back, and answered: the entries are already out of sight.
 fn plan(
     requests: Vec<Request>,
     last: Option<LogId>,
@@ -104,7 +106,8 @@ fn plan(
             }
             Request::Purge { upto, done } => {
                 *held = Some(held.map_or(upto, |earlier| earlier.max(upto)));
-                // In the order it was asked for: what is appended behind a jump must not be there without it.
+                // In the order it was asked for: what is appended behind a jump must not be there
+                // without it.
                 release(&mut plan, held, flushed);
                 plan.done.push(done);
             }
@@ -139,9 +142,9 @@ impl<E: Engine> Writer<E> {
         Self { engine, shared, marks, health, held: None, last, committed }
     }
 
-    /// The committed mark to write with what ends in this entry. Others may have committed what is still on its way to this
-    /// disk: with a mark beyond its end, a log would count as damaged after a crash. What comes before a committed entry is
-    /// committed.
+    /// The committed mark to write with what ends in this entry. Others may have committed what is
+    /// still on its way to this disk: with a mark beyond its end, a log would count as damaged
+    /// after a crash. What comes before a committed entry is committed.
     fn committed(&self, last: Option<LogId>) -> Option<LogId> {
         let index = |id: Option<LogId>| id.map(|id| id.index);
         let committed = self.shared.committed();
@@ -318,8 +321,8 @@ mod tests {
         assert_eq!((shared.syncs().0, engine.counts().1 - before), (1, 1));
     }
 
-    /// The others may commit an entry that this node has not written yet. When the power goes, its log ends before that entry,
-    /// and is whole.
+    /// The others may commit an entry that this node has not written yet. When the power goes, its
+    /// log ends before that entry, and is whole.
     #[test]
     fn the_committed_mark_is_never_ahead_of_the_entries_on_disk() {
         let disk = MemoryDisk::new().unwrap();

@@ -1,4 +1,5 @@
-//! Samples of proposals and of what came with them. A list of its own: golden files hold the lists of before.
+//! Samples of proposals and of what came with them. A list of its own: golden files hold the lists
+//! of before.
 
 use std::sync::Arc;
 

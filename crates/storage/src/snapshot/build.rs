@@ -1,5 +1,5 @@
-//! Writes a view into a file, on a thread of its own. First the state on disk catches up with the view: a snapshot
-//! lets the log be purged, so what it stands for must not live in memory alone.
+//! Writes a view into a file, on a thread of its own. First the state on disk catches up with the
+//! view: a snapshot lets the log be purged, so what it stands for must not live in memory alone.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -16,9 +16,9 @@ use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::views::View;
 use crate::{disk, failpoint};
 
-/// Bytes of audit rows that a snapshot carries at most. Beyond it the oldest stay behind: a receiver then lacks
-/// them, its audit has a floor, and questions about older revisions are answered `compacted` there; nodes that have
-/// been members all along still have them.
+/// Bytes of audit rows that a snapshot carries at most. Beyond it the oldest stay behind: a
+/// receiver then lacks them, its audit has a floor, and questions about older revisions are
+/// answered `compacted` there; nodes that have been members all along still have them.
 pub(crate) const AUDIT_BYTES_MAX: u64 = if cfg!(test) { 64 << 10 } else { 1 << 30 };
 
 /// Bytes written at once.

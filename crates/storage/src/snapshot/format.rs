@@ -1,4 +1,5 @@
-//! A snapshot's file: `magic[8] [format u8] [version u16]`, then blocks `[kind u8][length u32][crc32c u32][payload]`.
+//! A snapshot's file: `magic[8] [format u8] [version u16]`, then blocks
+//! `[kind u8][length u32][crc32c u32][payload]`.
 //!
 //! ```text
 //! head        watermark, content hash, numbers of records        ┐
@@ -10,8 +11,9 @@
 //! end         number of audit rows; then the file ends
 //! ```
 //!
-//! A record is `[length u16][key][length u32][value]`, key and value as in their key family. What doesn't fit into a block goes
-//! on in the next of the same kind. (Version 1 had whole records only, and none of 32 MiB; it is read by the same rules.)
+//! A record is `[length u16][key][length u32][value]`, key and value as in their key family. What
+//! doesn't fit into a block goes on in the next of the same kind. (Version 1 had whole records
+//! only, and none of 32 MiB; it is read by the same rules.)
 
 use std::io::{BufReader, Read, Write};
 use std::sync::Arc;
@@ -221,8 +223,8 @@ pub(crate) fn skim(place: &str, source: impl Read) -> Result<Summary, Fault> {
     scan(place, source, &mut |_, _, _| Ok(())).map(|(summary, ..)| summary)
 }
 
-/// Judges every block, and the digest, but not the chain of the audit, which takes by far the longest. The summary doesn't know
-/// where the audit begins.
+/// Judges every block, and the digest, but not the chain of the audit, which takes by far the
+/// longest. The summary doesn't know where the audit begins.
 pub(crate) fn skim_blocks(place: &str, source: impl Read) -> Result<Summary, Fault> {
     let mut blocks = Blocks::open(place, source)?;
     let (summary, _) = scan_state(&mut blocks, &mut |_, _, _| Ok(()))?;
@@ -557,7 +559,8 @@ mod tests {
         assert!(skim("here", [bytes.as_slice(), b"x"].concat().as_slice()).is_err());
     }
 
-    /// Taking a permission set from everybody who has it is one entry, with each of them before and after.
+    /// Taking a permission set from everybody who has it is one entry, with each of them before and
+    /// after.
     #[test]
     fn a_row_of_any_size_is_written_and_read() {
         let mut state = State::default();

@@ -1,5 +1,6 @@
-//! Installs a snapshot: into a new generation beside the present one, which takes over in one rename. Until then the
-//! present one serves; after a crash at any point there is one whole state, the old or the new.
+//! Installs a snapshot: into a new generation beside the present one, which takes over in one
+//! rename. Until then the present one serves; after a crash at any point there is one whole state,
+//! the old or the new.
 
 use std::sync::Arc;
 
@@ -61,7 +62,8 @@ fn replace<E: Engine>(
     });
     match made {
         Ok(installed) => {
-            // Should this fail, the pointer may name either generation: the next start sees which, and removes the other.
+            // Should this fail, the pointer may name either generation: the next start sees which,
+            // and removes the other.
             shared.home.publish(generation, &engine)?;
             Ok((installed, engine))
         }

@@ -1,5 +1,6 @@
-//! Snapshots: one view in one file. Written to a temporary name, synced, renamed, the folder synced; never over a
-//! newer one. Installed whole or not at all. A file that is neither finished nor still wanted goes by itself.
+//! Snapshots: one view in one file. Written to a temporary name, synced, renamed, the folder
+//! synced; never over a newer one. Installed whole or not at all. A file that is neither finished
+//! nor still wanted goes by itself.
 
 mod build;
 pub(crate) mod format;
@@ -28,8 +29,8 @@ use crate::fault::{Fault, FaultKind};
 use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::{disk, failpoint};
 
-/// A finished file: read-only, verified when it was written or received. The handle keeps it readable even when a
-/// newer snapshot has taken its place.
+/// A finished file: read-only, verified when it was written or received. The handle keeps it
+/// readable even when a newer snapshot has taken its place.
 #[derive(Clone, Debug)]
 pub struct SnapshotFile {
     path: PathBuf,
@@ -101,19 +102,22 @@ impl SnapshotFile {
     }
 }
 
-/// Judges the bytes of a snapshot, all of them, and says what they hold. For operators, and for fuzzing.
+/// Judges the bytes of a snapshot, all of them, and says what they hold. For operators, and for
+/// fuzzing.
 pub fn judge(place: &str, source: impl std::io::Read) -> Result<SnapshotMeta, Fault> {
     let mark = format::read(place, source, &mut |_, _| Ok(()))?.summary.mark;
     Ok(SnapshotMeta { last_log_id: mark.applied, last_membership: mark.membership })
 }
 
-/// Judges the bytes of a snapshot, all of them, and gives the state in it, and what its audit log holds.
+/// Judges the bytes of a snapshot, all of them, and gives the state in it, and what its audit log
+/// holds.
 pub fn state_of(place: &str, source: impl std::io::Read) -> Result<(State, ChainVerdict), Fault> {
     let contents = format::read(place, source, &mut |_, _| Ok(()))?;
     Ok((contents.state, contents.audit))
 }
 
-/// Judges the blocks of a snapshot, its digest and the chain of its audit, and says which revision it is of. No state is made.
+/// Judges the blocks of a snapshot, its digest and the chain of its audit, and says which revision
+/// it is of. No state is made.
 pub fn revision_of(place: &str, source: impl std::io::Read) -> Result<Revision, Fault> {
     Ok(format::skim(place, source)?.mark.revision)
 }
@@ -127,14 +131,16 @@ const TROUBLE_TOLD: Duration = Duration::from_secs(180);
 /// The folder of snapshots: one finished file, and what is on its way.
 pub(crate) struct SnapshotStore {
     folder: PathBuf,
-    /// What is wrong with the newest file, if it was damaged or unreadable when the folder was opened, and the index of the last entry in
-    /// it. The file stays there until the next is finished, and counts as none.
+    /// What is wrong with the newest file, if it was damaged or unreadable when the folder was
+    /// opened, and the index of the last entry in it. The file stays there until the next is
+    /// finished, and counts as none.
     pub(crate) damaged: Option<(Option<u64>, Fault)>,
     /// Read on Raft's threads, so without a lock.
     current: ArcSwapOption<SnapshotFile>,
     /// Held while a file takes the place of the present one.
     adopting: Mutex<()>,
-    /// Bytes that the next will have at least: those of the last, or as far as one came that didn't fit.
+    /// Bytes that the next will have at least: those of the last, or as far as one came that didn't
+    /// fit.
     expected: AtomicU64,
     trouble: Mutex<Option<(Instant, Fault)>>,
 }
@@ -166,8 +172,8 @@ impl Drop for Temporary {
 }
 
 impl SnapshotStore {
-    /// Opens the folder: removes what was not finished, judges the newest of what was, removes the rest. Whoever receives
-    /// the file judges also the chain of the audit in it.
+    /// Opens the folder: removes what was not finished, judges the newest of what was, removes the
+    /// rest. Whoever receives the file judges also the chain of the audit in it.
     pub(crate) fn open(folder: &Path) -> Result<Self, Fault> {
         disk::make_folder(folder)?;
         let fault = |e| Fault::io(folder.display().to_string(), &e);
@@ -188,7 +194,8 @@ impl SnapshotStore {
                     finished.iter().try_for_each(fs::remove_file).map_err(fault)?;
                     found = Some(file);
                 }
-                // The disk may also fail to read it, and what is damaged may look like a newer version's.
+                // The disk may also fail to read it, and what is damaged may look like a newer
+                // version's.
                 Err(fault)
                     if matches!(
                         fault.kind,
@@ -250,7 +257,8 @@ impl SnapshotStore {
             .map(|(_, fault)| fault.clone())
     }
 
-    /// Makes a finished file the present one, unless one is that is as new; the present one afterwards.
+    /// Makes a finished file the present one, unless one is that is as new; the present one
+    /// afterwards.
     pub(crate) fn adopt(&self, file: SnapshotFile) -> Result<SnapshotFile, Fault> {
         let _turn = self.adopting.lock();
         let present = self.current_file();

@@ -1,4 +1,5 @@
-//! A snapshot on its way in: chunks in order into a temporary file, judged whole before anybody may install it.
+//! A snapshot on its way in: chunks in order into a temporary file, judged whole before anybody may
+//! install it.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -9,8 +10,8 @@ use super::{SnapshotFile, Temporary, format};
 use crate::disk;
 use crate::fault::{Fault, FaultKind};
 
-/// A file that is being received. Dropped before it is installed, it leaves nothing behind. Its calls block on the
-/// disk, and leave room there for the log and the state.
+/// A file that is being received. Dropped before it is installed, it leaves nothing behind. Its
+/// calls block on the disk, and leave room there for the log and the state.
 #[derive(Debug)]
 pub struct Receiving {
     temporary: Temporary,
@@ -26,7 +27,8 @@ impl Receiving {
         Ok(Self { temporary, file, len: 0 })
     }
 
-    /// Refuses what will have so many bytes in all, if there is no room for it and for the state that it becomes.
+    /// Refuses what will have so many bytes in all, if there is no room for it and for the state
+    /// that it becomes.
     pub fn expect(&self, bytes: u64) -> Result<(), Fault> {
         self.spare(bytes.saturating_sub(self.len).saturating_add(bytes))
     }
@@ -46,7 +48,8 @@ impl Receiving {
         self.len == 0
     }
 
-    /// Takes a chunk. One that was sent again takes the place of the first and of all after it; a gap is refused.
+    /// Takes a chunk. One that was sent again takes the place of the first and of all after it; a
+    /// gap is refused.
     pub fn write_chunk(&mut self, offset: u64, chunk: &[u8]) -> Result<(), Fault> {
         if offset > self.len {
             return Err(Fault::new(

@@ -1,5 +1,6 @@
-//! Generations of the state's database. A snapshot is installed into a new one beside the present one; a pointer
-//! file, renamed into place, is the moment at which it takes over: whole or not at all.
+//! Generations of the state's database. A snapshot is installed into a new one beside the present
+//! one; a pointer file, renamed into place, is the moment at which it takes over: whole or not at
+//! all.
 
 #[cfg(feature = "rocksdb")]
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! Reads the state from its database, and judges it: the watermark is there, every row has its checksum and its
-//! place, the audit ends where the state says.
+//! Reads the state from its database, and judges it: the watermark is there, every row has its
+//! checksum and its place, the audit ends where the state says.
 
 use std::sync::Arc;
 
@@ -67,7 +67,8 @@ fn check_content<E: Engine>(engine: &E, mark: &Watermark, state: &State) -> Resu
     Ok(())
 }
 
-/// The last row kept makes the head that the watermark names. (The whole chain is judged on demand.)
+/// The last row kept makes the head that the watermark names. (The whole chain is judged on
+/// demand.)
 fn check_audit_end<E: Engine>(engine: &E, mark: &Watermark) -> Result<(), Fault> {
     let mut head = mark.audit_floor.1;
     engine.scan(

@@ -1,5 +1,6 @@
-//! Raft's state machine, and the only writer of state: it applies a batch to a private copy, publishes one view,
-//! answers, and leaves the disk to the persister. The quorum's synced log is the truth until that has caught up.
+//! Raft's state machine, and the only writer of state: it applies a batch to a private copy,
+//! publishes one view, answers, and leaves the disk to the persister. The quorum's synced log is
+//! the truth until that has caught up.
 
 mod apply;
 mod backfill;
@@ -33,7 +34,8 @@ use generations::Home;
 use load::Loaded;
 use persist::Persister;
 
-/// Entries of one view at most: a node that catches up publishes, and bounds what it holds, on the way.
+/// Entries of one view at most: a node that catches up publishes, and bounds what it holds, on the
+/// way.
 const BATCH_MAX: usize = 1_024;
 
 /// After how long a snapshot that couldn't be written is tried again.
@@ -89,8 +91,8 @@ impl<E: Engine> StateMachine<E> {
         answer: impl Fn(R, Reply),
     ) -> Result<(), Fault> {
         let Some((last, _)) = batch.last() else { return Ok(()) };
-        // The leader commits without its own flush, so what is committed may not be on this disk yet. What callers
-        // have seen here must still be here after a restart.
+        // The leader commits without its own flush, so what is committed may not be on this disk
+        // yet. What callers have seen here must still be here after a restart.
         tokio::select! {
             biased;
             fault = self.shared.health.failed() => return Err(fault),
@@ -158,14 +160,16 @@ impl<C: Types, E: Engine> RaftStateMachine<C> for StateMachine<E> {
                     }
                 }
             }
-            // An error stops Raft's core while the process lives on, so it is also latched where the process looks.
+            // An error stops Raft's core while the process lives on, so it is also latched where
+            // the process looks.
             let result = self.apply_all(batch, |responder, reply| responder.send(reply)).await;
             result.inspect_err(|fault| self.shared.health.fail(fault)).map_err(io::Error::from)?;
         }
         Ok(())
     }
 
-    /// openraft forces a snapshot only while a node starts: then a full disk is an error at once. Later the builder waits for room.
+    /// openraft forces a snapshot only while a node starts: then a full disk is an error at once.
+    /// Later the builder waits for room.
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<SnapshotBuilder<E>> {
         Some(SnapshotBuilder {
             view: self.shared.views.load(),
@@ -207,7 +211,8 @@ pub struct SnapshotBuilder<E: Engine> {
 impl<C: Types, E: Engine> RaftSnapshotBuilder<C> for SnapshotBuilder<E> {
     type SnapshotData = SnapshotFile;
 
-    /// Raft's core stops at an error, and a full disk is no reason for that: what can't be written now is written later.
+    /// Raft's core stops at an error, and a full disk is no reason for that: what can't be written
+    /// now is written later.
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         loop {
             match snapshot::build(&self.shared, self.view.clone()).await {

@@ -1,5 +1,6 @@
-//! Writes behind the answer: what was applied since the last step becomes one batch {objects, audit rows and their
-//! indexes, request ids, watermark}. It is synced once a second: what a loss of power takes, Raft's log repeats.
+//! Writes behind the answer: what was applied since the last step becomes one batch {objects, audit
+//! rows and their indexes, request ids, watermark}. It is synced once a second: what a loss of
+//! power takes, Raft's log repeats.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -33,7 +34,8 @@ use crate::worker::{Driver, Step};
 pub(crate) struct Written {
     /// The audit entries, which also hold the changed objects.
     pub(crate) rows: Vec<Arc<Chained>>,
-    /// Outcomes that were recorded or, without one, forgotten; in that order, since an id can be used again.
+    /// Outcomes that were recorded or, without one, forgotten; in that order, since an id can be
+    /// used again.
     pub(crate) requests: Vec<(RequestId, Option<Arc<Recorded>>)>,
     /// Erasures, each with the objects that it rewrote just before its own audit entry.
     pub(crate) erasures: Vec<(Arc<Job>, Vec<Delta>)>,
@@ -89,7 +91,8 @@ pub(crate) struct Replaced<E> {
 pub(crate) enum Request<E> {
     /// To write what was applied.
     Write(Box<Written>),
-    /// To go on in another generation. What was asked before belongs to the old one, which is no longer needed.
+    /// To go on in another generation. What was asked before belongs to the old one, which is no
+    /// longer needed.
     Replace(Box<Replaced<E>>, oneshot::Sender<()>),
     /// To look whether a flush is wanted.
     Wake,
@@ -113,7 +116,8 @@ pub(crate) struct Persister<E: Engine> {
     indexed: Option<Revision>,
 }
 
-/// How often the state is synced while it is written to. After a loss of power, what was applied since is applied again.
+/// How often the state is synced while it is written to. After a loss of power, what was applied
+/// since is applied again.
 const SYNC_EVERY: Duration = if cfg!(test) { Duration::MAX } else { Duration::from_secs(1) };
 
 /// Coalesces what several batches wrote: of each object and each request only its last state.
@@ -246,7 +250,8 @@ impl<E: Engine> Persister<E> {
                 written.map_err(|fault| fault.while_doing("indexing the audit log"))?;
                 self.indexed = Some(reached);
             }
-            // Histories stay complete without the index, so a damaged old row must not stop the node.
+            // Histories stay complete without the index, so a damaged old row must not stop the
+            // node.
             Err(fault) => {
                 tracing::warn!(%fault, "cannot index the audit log: run `bailiwick audit verify`");
                 self.indexed = None;

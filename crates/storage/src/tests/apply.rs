@@ -41,7 +41,8 @@ async fn a_revision_in_the_middle_of_a_batch_is_rebuilt_from_the_audit() {
     assert!(store.audit.state_at(Revision(99)).unwrap().is_none(), "still to come");
 }
 
-/// A retry that is applied again would undo what has overtaken it; one that merely changes nothing would not be noticed.
+/// A retry that is applied again would undo what has overtaken it; one that merely changes nothing
+/// would not be noticed.
 #[tokio::test]
 async fn a_retry_with_the_same_id_applies_once() {
     let (_disk, mut store) = memory();
@@ -66,13 +67,15 @@ async fn a_retry_with_the_same_id_applies_once() {
     );
 }
 
-/// The leader commits without its own flush. What a caller has seen must be there after a restart, so apply waits.
+/// The leader commits without its own flush. What a caller has seen must be there after a restart,
+/// so apply waits.
 #[tokio::test(flavor = "multi_thread")]
 async fn applied_does_not_outrun_the_log_on_this_disk() {
     let (disk, mut store) = memory();
     commit_range(&mut store, 0..2).await;
 
-    // The sync of entry 2 fails: it is readable and may be committed by others, but it is not on this disk.
+    // The sync of entry 2 fails: it is readable and may be committed by others, but it is not on
+    // this disk.
     disk.raft().fail_next(crate::Fault::new(FaultKind::Io, "log", "the device is gone"));
     let flushed = IOFlushed::<TypeConfig>::noop();
     RaftLogStorage::<TypeConfig>::append(&mut store.log, vec![entry(2)], flushed).await.unwrap();

@@ -1,5 +1,5 @@
-//! A damaged disk makes a node refuse to serve; it never gives a wrong answer and never repairs by guessing. Only a snapshot of what
-//! the state has is made again.
+//! A damaged disk makes a node refuse to serve; it never gives a wrong answer and never repairs by
+//! guessing. Only a snapshot of what the state has is made again.
 
 use super::*;
 use crate::engine::{Batch, Space};
@@ -153,7 +153,8 @@ mod on_disk {
         found
     }
 
-    /// Flips one byte of each kind of file in turn. The node refuses, or has lost nothing and answers the same.
+    /// Flips one byte of each kind of file in turn. The node refuses, or has lost nothing and
+    /// answers the same.
     #[tokio::test(flavor = "multi_thread")]
     async fn bit_rot_in_any_file_is_refused_or_harmless() {
         let folder = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! Bytes on disk are promises. A golden file is added for every new version and never edited: what an older node
-//! wrote must be read for ever. `GOLDEN_ADD=1` writes those that are missing.
+//! Bytes on disk are promises. A golden file is added for every new version and never edited: what
+//! an older node wrote must be read for ever. `GOLDEN_ADD=1` writes those that are missing.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -75,8 +75,8 @@ fn an_object_of_every_kind() {
     }
 }
 
-/// What an object got later stands behind what it had, and is left out where it isn't set: the bytes above are still
-/// written and read.
+/// What an object got later stands behind what it had, and is left out where it isn't set: the
+/// bytes above are still written and read.
 #[test]
 fn objects_with_what_they_got_later() {
     for (name, object) in sample::later() {
@@ -241,7 +241,8 @@ fn the_content_hash() {
     assert_eq!(keys::content::decode(&value), Ok((id, [4; 32])));
 }
 
-/// Of each version that was ever written. The second differs where something is longer than a block.
+/// Of each version that was ever written. The second differs where something is longer than a
+/// block.
 const SNAPSHOTS: [&str; 2] = ["snapshot-v1", "snapshot-v2"];
 
 fn snapshot(state: &State, mark: &Watermark, rows: &[keys::audit::Chained]) -> Vec<u8> {

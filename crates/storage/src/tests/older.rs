@@ -1,5 +1,5 @@
-//! What an older version wrote, under rules that have become stricter since: it opens, works, and is never applied by rules
-//! that others didn't have.
+//! What an older version wrote, under rules that have become stricter since: it opens, works, and
+//! is never applied by rules that others didn't have.
 
 use std::sync::Arc;
 
@@ -33,8 +33,8 @@ fn group(id_: &str, name: &str) -> Stored {
     }))
 }
 
-/// Two groups that both show as `Kiosk`, one whose name shows nothing, and a template with text beside its parameter: what the
-/// rules let through at first.
+/// Two groups that both show as `Kiosk`, one whose name shows nothing, and a template with text
+/// beside its parameter: what the rules let through at first.
 fn objects() -> Vec<(&'static str, Stored)> {
     // At first, text beside a parameter was part of it.
     let endpoint = Endpoint {
@@ -58,7 +58,8 @@ fn objects() -> Vec<(&'static str, Stored)> {
     ]
 }
 
-/// A folder as the first version leaves it when it is stopped cleanly: with these objects, and without a word of rules.
+/// A folder as the first version leaves it when it is stopped cleanly: with these objects, and
+/// without a word of rules.
 async fn old_disk() -> MemoryDisk {
     let (disk, mut store) = memory();
     commit_range(&mut store, 0..3).await;
@@ -185,7 +186,8 @@ async fn a_command_that_waits_to_be_applied_by_other_rules_is_refused_with_what_
     assert_eq!(rules_of(&disk), None, "nothing was changed");
 }
 
-/// What Raft writes of its own accord is the same by any rules: a node that led last may have such an entry at its end.
+/// What Raft writes of its own accord is the same by any rules: a node that led last may have such
+/// an entry at its end.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_blank_entry_at_the_end_keeps_no_version_out() {
     let (disk, mut store) = memory();

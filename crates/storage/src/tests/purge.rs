@@ -1,4 +1,5 @@
-//! Nothing is purged past what the state has persisted and flushed: until then the log is the only copy.
+//! Nothing is purged past what the state has persisted and flushed: until then the log is the only
+//! copy.
 
 use super::*;
 use crate::engine::{Order, Space, Visit};

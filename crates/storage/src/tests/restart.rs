@@ -32,7 +32,8 @@ async fn after_power_loss_the_log_repeats_what_the_state_had_not_flushed() {
     commit_range(&mut store, 0..10).await;
     store.storage.flush_to(9).await.unwrap();
     commit_range(&mut store, 10..25).await;
-    // The commit of an entry rides on the next sync, so the last one is known to Raft only after another append.
+    // The commit of an entry rides on the next sync, so the last one is known to Raft only after
+    // another append.
     RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, [entry(25)]).await.unwrap();
     let before = print(&view(&store));
     store.storage.persisted_to(24).await.unwrap();
@@ -111,7 +112,8 @@ async fn the_audit_reads_the_same_on_its_way_to_the_disk_and_there() {
     assert_eq!(early.1.iter().map(|row| row.revision.0).collect::<Vec<_>>(), [12, 11, 10, 9]);
 }
 
-/// What the indexes give is what looking through all rows gives, from everywhere, either way, and on the way to the disk.
+/// What the indexes give is what looking through all rows gives, from everywhere, either way, and
+/// on the way to the disk.
 #[tokio::test]
 async fn rows_about_several_subjects_are_read_in_order_and_once() {
     let (_disk, mut store) = memory();

@@ -1,4 +1,5 @@
-//! Snapshots: equal to the state they were taken of, judged before they are installed, whole or not at all.
+//! Snapshots: equal to the state they were taken of, judged before they are installed, whole or not
+//! at all.
 
 use std::path::{Path, PathBuf};
 
@@ -210,8 +211,8 @@ async fn a_snapshot_that_is_being_sent_stays_readable_when_it_is_replaced() {
     assert_eq!(first.snapshot.read_at(0, usize::MAX).unwrap(), bytes);
 }
 
-/// The disk of a node that crashed while it installed a snapshot: the file has its name, the pointer still names the old generation.
-/// Also returns the file's path and the state in it.
+/// The disk of a node that crashed while it installed a snapshot: the file has its name, the
+/// pointer still names the old generation. Also returns the file's path and the state in it.
 async fn crashed_before_the_pointer() -> (MemoryDisk, PathBuf, Arc<View>) {
     let (_disk, mut from) = memory();
     commit_range(&mut from, 0..10).await;
@@ -329,7 +330,8 @@ async fn a_snapshot_that_cannot_be_written_is_told_and_written_later() {
     tokio::time::timeout(BOUND, told).await.expect("the trouble is told");
     assert_eq!(store.storage.health().fault(), None);
     commit_range(&mut store, 5..9).await;
-    // The attempt in progress may have begun in the middle of these changes; the one after it hasn't.
+    // The attempt in progress may have begun in the middle of these changes; the one after it
+    // hasn't.
     for _attempt in 0..2 {
         let noted = crate::Fault::new(FaultKind::Io, "state", "noted by the test");
         store.storage.note_snapshot_trouble(&noted);

@@ -1,5 +1,5 @@
-//! openraft's own suite for stores, over every engine and driver. It has caught a real bug before: truncating past
-//! the end.
+//! openraft's own suite for stores, over every engine and driver. It has caught a real bug before:
+//! truncating past the end.
 
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};

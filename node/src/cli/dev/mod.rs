@@ -301,7 +301,8 @@ impl Running {
                 .arg("serve")
                 .arg("--config")
                 .arg(file)
-                // No load balancer is watching. An older build would reject this as a key in the file.
+                // No load balancer is watching. An older build would reject this as a key in the
+                // file.
                 .env("BAILIWICK_SHUTDOWN_DELAY_MS", "0")
                 .envs(crate::cli::logging::child_environment())
                 .stdin(Stdio::null())
@@ -378,8 +379,8 @@ impl Running {
     }
 }
 
-/// Whether a variable sets a node's identity, addresses or files. Such a variable would override the
-/// generated configurations, and could point the dev nodes at a real node's data.
+/// Whether a variable sets a node's identity, addresses or files. Such a variable would override
+/// the generated configurations, and could point the dev nodes at a real node's data.
 fn is_for_another_node(variable: &OsStr) -> bool {
     let prefixes =
         ["CLUSTER", "NODE", "NAME", "DATA", "TLS_", "FIRST_OPERATOR", "INITIAL_", "DECISION_LOG"];

@@ -1,5 +1,5 @@
-//! The time of the last successful backup, kept in a file of its own in the data directory. The file
-//! is not replicated state, and earlier releases ignore it.
+//! The time of the last successful backup, kept in a file of its own in the data directory. The
+//! file is not replicated state, and earlier releases ignore it.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
@@ -37,7 +37,8 @@ impl LastSuccess {
         self.seconds.load(Ordering::Relaxed)
     }
 
-    /// Sets the time, and blocks until it is saved. If saving fails, it lasts until the next restart.
+    /// Sets the time, and blocks until it is saved. If saving fails, it lasts until the next
+    /// restart.
     pub fn set(&self, seconds: u64) {
         let path = self.path.lock();
         if let Err(error) = save(&path, seconds) {

@@ -1,7 +1,7 @@
 //! How a node that has a `name` and an empty data directory gets its node ID.
 //!
-//! It asks the other listed members what they know, until `decide` finds an ID that is safe to take.
-//! Meanwhile, `waiting` answers the same question for the others.
+//! It asks the other listed members what they know, until `decide` finds an ID that is safe to
+//! take. Meanwhile, `waiting` answers the same question for the others.
 
 mod decide;
 #[cfg(test)]
@@ -44,8 +44,9 @@ impl Discovery for RunningNode {
     async fn describe(self, _: Context) -> NodeDescription {
         let Cluster { config, consensus, views, .. } = &*self.0;
         let (view, metrics) = (views.load(), consensus.metrics());
-        // An uncommitted membership could assign an ID that the next leader assigns again. The first
-        // one is an exception, because it cannot be committed before its members have their IDs.
+        // An uncommitted membership could assign an ID that the next leader assigns again. The
+        // first one is an exception, because it cannot be committed before its members have their
+        // IDs.
         let mut membership = view.membership.membership();
         if membership.nodes().next().is_none() {
             membership = metrics.membership_config.membership();

@@ -50,8 +50,8 @@ impl Snapshot {
         credentials.filter_map(|it| self.entry(&ObjectId::Credential(it.id.clone())))
     }
 
-    /// The users, and then the user groups, that are linked to a directory and that the caller sees,
-    /// in order of their IDs.
+    /// The users, and then the user groups, that are linked to a directory and that the caller
+    /// sees, in order of their IDs.
     pub fn linked_to<'a>(&'a self, directory: &'a ObjectId) -> impl Iterator<Item = ObjectId> + 'a {
         let linked = match directory {
             ObjectId::Application(org, id) => {

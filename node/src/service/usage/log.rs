@@ -62,8 +62,8 @@ impl UsageLog {
         }
     }
 
-    /// Drops the marks of grants that no longer exist, if there are many marks or a user may have been
-    /// erased. The user's ID is in the marks, and can be given to somebody else.
+    /// Drops the marks of grants that no longer exist, if there are many marks or a user may have
+    /// been erased. The user's ID is in the marks, and can be given to somebody else.
     pub async fn prune(self: &Arc<Self>) {
         if let Err(error) = self.with_counts(Self::prune_if_due).await {
             warn!(%error, "cannot prune the usage data of removed grants");

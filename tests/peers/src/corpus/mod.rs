@@ -1,8 +1,8 @@
 //! A scene as a file: an org's policy, a moment, and questions with the answers that Cedar gave.
 //!
-//! Read by the program that compares, and by the test that replays the files without Cedar. Files stay as they are: what
-//! later versions add to a document is optional in it, and so must be what they add here. A policy is a document as
-//! `export org` writes it, and a question is one line:
+//! Read by the program that compares, and by the test that replays the files without Cedar. Files
+//! stay as they are: what later versions add to a document is optional in it, and so must be what
+//! they add here. A policy is a document as `export org` writes it, and a question is one line:
 //!
 //! ```text
 //! permit PATCH /orders/7 | place=store:north-1 created-by=bob
@@ -36,7 +36,8 @@ pub struct Scene {
     /// Applications that have a key, and when it ends.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub keys: BTreeMap<ApplicationId, Option<Tick>>,
-    /// What the platform's catalogue has dropped since the policy was made: `scope:ID`, `module:ID` and `privilege:ID`.
+    /// What the platform's catalogue has dropped since the policy was made: `scope:ID`, `module:ID`
+    /// and `privilege:ID`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dropped: Vec<String>,
     /// The policy.

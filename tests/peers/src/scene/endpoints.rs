@@ -80,7 +80,8 @@ pub(super) fn make(making: &mut Making) -> Result<(), String> {
             row.permissions =
                 Field::To(chance.some(&PERMISSIONS, 1, 2).into_iter().map(id).collect());
         }
-        // Kept to templates without parameters: `false` for one with them reads otherwise in older documents.
+        // Kept to templates without parameters: `false` for one with them reads otherwise in older
+        // documents.
         if chance.one_in(8) && !path.contains('{') {
             row.instance = Some(true);
         }

@@ -1,5 +1,5 @@
-//! Scenes made by chance: an org that comes about by commands, and questions about it. Names come from short lists, so that
-//! things meet often.
+//! Scenes made by chance: an org that comes about by commands, and questions about it. Names come
+//! from short lists, so that things meet often.
 
 mod endpoints;
 mod machines;
@@ -62,7 +62,8 @@ const DROPS: [&str; 7] = [
     "scope:stock.order_read",
 ];
 
-/// Now and then the catalogue drops something in the end, which stays in bundles and grants nothing.
+/// Now and then the catalogue drops something in the end, which stays in bundles and grants
+/// nothing.
 fn dropped(chance: &mut Chance) -> Vec<String> {
     if chance.one_in(2) {
         chance.some(&DROPS, 2, 4).into_iter().map(str::to_owned).collect()

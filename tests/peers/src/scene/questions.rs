@@ -1,4 +1,5 @@
-//! Questions about a scene: mostly about what is there, by whom there is, now and then about neither.
+//! Questions about a scene: mostly about what is there, by whom there is, now and then about
+//! neither.
 
 use bailiwick_policy::platform::Platform;
 
@@ -59,7 +60,8 @@ pub(super) fn ask(
     questions
 }
 
-/// Sub-modules of the back office, one of which there isn't; what stands before some gates comes more often.
+/// Sub-modules of the back office, one of which there isn't; what stands before some gates comes
+/// more often.
 const MODULES: [&str; 9] = [
     "Administration/Stores",
     "Administration/Stores",

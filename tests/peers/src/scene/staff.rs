@@ -95,7 +95,8 @@ fn places(making: &mut Making, least: usize) -> Vec<Place> {
     (0..count).map(|_| place(making)).collect()
 }
 
-/// Controls with scopes, groups with controls at places, sets, and users with groups, sets and roles.
+/// Controls with scopes, groups with controls at places, sets, and users with groups, sets and
+/// roles.
 pub(super) fn people(making: &mut Making) -> Result<(), String> {
     bundles(making)?;
     for (at, user) in USERS.iter().enumerate() {

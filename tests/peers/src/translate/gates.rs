@@ -1,5 +1,6 @@
-//! What comes before any right: the org, the subject, the endpoint, the place. Each is a `forbid`, which in Cedar goes
-//! before every permit; that an endpoint for everybody stands before the place is written into those of the place.
+//! What comes before any right: the org, the subject, the endpoint, the place. Each is a `forbid`,
+//! which in Cedar goes before every permit; that an endpoint for everybody stands before the place
+//! is written into those of the place.
 
 use serde_json::Value;
 
@@ -55,7 +56,8 @@ pub(super) fn translate(source: &Source<'_>, world: &mut World) {
     world.policy("open to everybody", "permit(principal, action == Action::\"call\", resource) when { resource has open && resource.open }");
 }
 
-/// Endpoints that something could open. One that nothing could isn't known here: nobody reaches it, owners neither.
+/// Endpoints that something could open. One that nothing could isn't known here: nobody reaches it,
+/// owners neither.
 fn endpoints(source: &Source<'_>, world: &mut World) {
     for route in routes(source) {
         let (reachable, open, by_type) = match route.of {

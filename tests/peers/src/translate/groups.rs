@@ -1,5 +1,5 @@
-//! Access groups: a store lies in its group, a till in its store; an endpoint lies in the cells that reach it, and a group's
-//! cell is a permit between the two (the AG rules).
+//! Access groups: a store lies in its group, a till in its store; an endpoint lies in the cells
+//! that reach it, and a group's cell is a permit between the two (the AG rules).
 
 use bailiwick_policy::access::{Levels, Narrow};
 use bailiwick_policy::document::CellPart;
@@ -83,7 +83,8 @@ fn cell_of(source: &Source<'_>, resource: &str, class: &str, level: &str) -> Uid
     uid("Cell", format!("{resource} {class} {level}"))
 }
 
-/// An endpoint is reached by the cell of its resource, class and level; one that only searches by either level.
+/// An endpoint is reached by the cell of its resource, class and level; one that only searches by
+/// either level.
 fn endpoints(source: &Source<'_>, world: &mut World) {
     for route in routes(source) {
         let Of::Org(part) = route.of else { continue };

@@ -1,9 +1,10 @@
 //! An org's policy in Cedar's terms.
 //!
-//! Derived from what anybody can read of an org: its document and the platform's catalogue, by the rules as they are
-//! written down. Nothing of Bailiwick that decides is used here, nor its state, its index or its helpers: if both
-//! sides read a rule alike, they did so on their own. What hangs together becomes Cedar's hierarchy, so that Cedar
-//! finds by itself which till is whose, what a scope includes, and what lies in a zone.
+//! Derived from what anybody can read of an org: its document and the platform's catalogue, by the
+//! rules as they are written down. Nothing of Bailiwick that decides is used here, nor its state,
+//! its index or its helpers: if both sides read a rule alike, they did so on their own. What hangs
+//! together becomes Cedar's hierarchy, so that Cedar finds by itself which till is whose, what a
+//! scope includes, and what lies in a zone.
 
 mod gates;
 mod groups;
@@ -42,7 +43,8 @@ impl Source<'_> {
         self.plant == Some(plant)
     }
 
-    /// What the document says of the org itself. Read as the file has it: a document may leave it out.
+    /// What the document says of the org itself. Read as the file has it: a document may leave it
+    /// out.
     fn org(&self) -> OrgPart {
         let document = serde_json::to_value(self.document).unwrap_or_default();
         document
@@ -89,7 +91,8 @@ impl fmt::Display for Answer {
 }
 
 impl Translation {
-    /// Translates a scene; `catalogue` is the one in force. A plant makes the translation wrong in one way.
+    /// Translates a scene; `catalogue` is the one in force. A plant makes the translation wrong in
+    /// one way.
     pub fn from_scene(
         scene: &Scene,
         catalogue: &Platform,
@@ -123,7 +126,8 @@ impl Translation {
         Authorizer::new().is_authorized(request, &self.policies, &self.entities)
     }
 
-    /// Asks Cedar. A policy that can't be evaluated would be skipped by Cedar; here it fails the run.
+    /// Asks Cedar. A policy that can't be evaluated would be skipped by Cedar; here it fails the
+    /// run.
     pub fn ask(&self, question: &Question) -> Result<Answer, String> {
         let response = self.authorize(&self.prepare(question)?);
         let errors: Vec<String> =

@@ -1,4 +1,5 @@
-//! Users and applications: what they are, their permission sets at places, and their roles (the UM and APP rules).
+//! Users and applications: what they are, their permission sets at places, and their roles (the UM
+//! and APP rules).
 
 use std::collections::BTreeSet;
 
@@ -72,7 +73,8 @@ fn users(source: &Source<'_>, world: &mut World) {
 const ACTIONS: [(char, &str); 5] =
     [('V', "view"), ('C', "create"), ('E', "edit"), ('D', "delete"), ('A', "approval")];
 
-/// Permissions lie in the sets that grant them, apart by whether they look; endpoints lie in the permissions that open them.
+/// Permissions lie in the sets that grant them, apart by whether they look; endpoints lie in the
+/// permissions that open them.
 fn permissions(source: &Source<'_>, world: &mut World) {
     for module in &source.catalogue.modules {
         for (_, action) in ACTIONS {
@@ -88,7 +90,8 @@ fn permissions(source: &Source<'_>, world: &mut World) {
     let mut grant = |set: &str, module: &str, letters: &str, standard: bool| {
         for (letter, action) in ACTIONS.into_iter().filter(|(letter, _)| letters.contains(*letter))
         {
-            // A standard set grants what the catalogue gives it; a custom one what it offers to those, still.
+            // A standard set grants what the catalogue gives it; a custom one what it offers to
+            // those, still.
             let whole = standard && !source.planted(Plant::StandardSetsFiltered)
                 || source.planted(Plant::TombstonesLive);
             if offers(module, letter)
@@ -123,7 +126,8 @@ fn permissions(source: &Source<'_>, world: &mut World) {
     }
 }
 
-/// Endpoints of the platform lie in the privileges that reach them; a role is a permit of what it holds.
+/// Endpoints of the platform lie in the privileges that reach them; a role is a permit of what it
+/// holds.
 fn privileges(source: &Source<'_>, world: &mut World) {
     for route in routes(source) {
         if let Of::Platform(endpoint) = route.of {

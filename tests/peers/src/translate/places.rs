@@ -1,7 +1,8 @@
-//! Zones and concepts are trees; a store lies in one of each, and all lie in the org. A user lies in each open place of those
-//! that bound all that they hold, so that Cedar can tell whether any of those lies in a place of a grant. Their `Bounds` lie in
-//! the closed ones too. As a place a store is a `Site`, apart from the `Store` that calls: or else users bound to it would have
-//! its access group.
+//! Zones and concepts are trees; a store lies in one of each, and all lie in the org. A user lies
+//! in each open place of those that bound all that they hold, so that Cedar can tell whether any of
+//! those lies in a place of a grant. Their `Bounds` lie in the closed ones too. As a place a store
+//! is a `Site`, apart from the `Store` that calls: or else users bound to it would have its access
+//! group.
 
 use bailiwick_policy::document::AssignedPart;
 use bailiwick_policy::place::Place;
@@ -45,7 +46,8 @@ pub(super) fn translate(source: &Source<'_>, world: &mut World) {
     }
 }
 
-/// Whether something may go on where no place is named (AC-22): looking may, at the places that it is limited to then.
+/// Whether something may go on where no place is named (AC-22): looking may, at the places that it
+/// is limited to then.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Looks {
     /// As the question is one that looks or not.
@@ -56,8 +58,8 @@ pub(super) enum Looks {
     No,
 }
 
-/// A condition: that a grant at places reaches where it is asked about, within the places of the principal, a user. No places
-/// are the whole org.
+/// A condition: that a grant at places reaches where it is asked about, within the places of the
+/// principal, a user. No places are the whole org.
 pub(super) fn within(source: &Source<'_>, places: &[Uid], looks: Looks) -> String {
     let org = uid("Org", ORG);
     let all = [org.clone()];

@@ -1,4 +1,5 @@
-//! Faults planted into the translation, to show that a difference would be seen: each is a rule read wrongly.
+//! Faults planted into the translation, to show that a difference would be seen: each is a rule
+//! read wrongly.
 
 use std::str::FromStr;
 

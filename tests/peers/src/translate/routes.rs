@@ -1,5 +1,5 @@
-//! Which endpoint a call reaches. Cedar has no notion of paths, so this is ours on both sides; it is written again here,
-//! from the rules, as a filter over all templates.
+//! Which endpoint a call reaches. Cedar has no notion of paths, so this is ours on both sides; it
+//! is written again here, from the rules, as a filter over all templates.
 
 use bailiwick_policy::document::EndpointPart;
 use bailiwick_policy::platform::PlatformEndpoint;

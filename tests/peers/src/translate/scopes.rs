@@ -1,6 +1,7 @@
-//! Scopes (the AC rules). Each has two faces. What asks for a scope lies in `Scope::"it"` if whoever holds the scope reaches it
-//! whosever it is, and in `Own::"it"` if they reach only their own; and a scope lies in those that include it, on both
-//! faces. So what asks for an own scope also lies on the first face of the global scopes of the same entity, which win.
+//! Scopes (the AC rules). Each has two faces. What asks for a scope lies in `Scope::"it"` if
+//! whoever holds the scope reaches it whosever it is, and in `Own::"it"` if they reach only their
+//! own; and a scope lies in those that include it, on both faces. So what asks for an own scope
+//! also lies on the first face of the global scopes of the same entity, which win.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,8 @@ pub(super) struct Scopes<'a> {
 
 /// One scope.
 struct Scope {
-    /// Which of them include each other: tier, domain and entity; none for one that the org defined.
+    /// Which of them include each other: tier, domain and entity; none for one that the org
+    /// defined.
     family: Option<(bool, String, String)>,
     domain: String,
     /// `read`, `manage`, `read_own` or `manage_own`.
@@ -204,7 +206,8 @@ impl<'a> Scopes<'a> {
         }
     }
 
-    /// Instances of entities: read with any of the reading scopes, else handled with any of the managing ones.
+    /// Instances of entities: read with any of the reading scopes, else handled with any of the
+    /// managing ones.
     fn contents(&self, world: &mut World) {
         for (id, scope) in &self.known {
             let Some((platform, _, entity)) = &scope.family else { continue };
@@ -222,7 +225,8 @@ impl<'a> Scopes<'a> {
         }
     }
 
-    /// A condition: that something is reached with one of the scopes held, whosever it is or as one's own.
+    /// A condition: that something is reached with one of the scopes held, whosever it is or as
+    /// one's own.
     fn reached(&self, what: &str, held: &[ScopeId]) -> String {
         let held = held
             .iter()
@@ -347,7 +351,8 @@ fn every(source: &Source<'_>, scopes: &Scopes<'_>, holdings: &[Holding], world: 
     }
 }
 
-/// The scopes of a control: the org's own, else a predefined one; none if there is no such control any more.
+/// The scopes of a control: the org's own, else a predefined one; none if there is no such control
+/// any more.
 fn of_control(source: &Source<'_>, grant: &AssignedPart) -> Option<Vec<ScopeId>> {
     let own = source
         .document

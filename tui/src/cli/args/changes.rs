@@ -154,8 +154,8 @@ pub struct Apply {
 /// Arguments of `test`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct TestFiles {
-    /// YAML or JSON files with a `tests` list, or `-` for standard input; each case has a `subject`,
-    /// a request as in `check`, and `expect`
+    /// YAML or JSON files with a `tests` list, or `-` for standard input; each case has a
+    /// `subject`, a request as in `check`, and `expect`
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// Run the tests as if this quoted command had been applied; nothing is changed (repeatable)

@@ -208,7 +208,8 @@ Example:
         /// Output file [default: standard output]
         file: Option<PathBuf>,
     },
-    /// Export users with their groups, places, statuses and external IDs, in the format of `import users`
+    /// Export users with their groups, places, statuses and external IDs, in the format of
+    /// `import users`
     #[command(
         after_help = "Examples:\n  bailiwick --dev export users users.csv\n  bailiwick --dev export users --with-sets"
     )]

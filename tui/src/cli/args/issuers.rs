@@ -103,8 +103,9 @@ pub struct SubjectClaims {
     /// Tokens identify tills; these two claims hold the store code and the till code
     #[arg(long = "till", value_name = "STORE,TILL", value_parser = parse_till_claims)]
     pub till: Option<(String, String)>,
-    /// Tokens identify applications; this claim (often `azp` or `client_id`) holds the application's
-    /// ID or external ID. Users who sign in through an application do not act as that application
+    /// Tokens identify applications; this claim (often `azp` or `client_id`) holds the
+    /// application's ID or external ID. Users who sign in through an application do not act as that
+    /// application
     #[arg(long = "application", value_name = "CLAIM")]
     pub application: Option<String>,
 }

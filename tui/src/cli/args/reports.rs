@@ -60,7 +60,8 @@ pub enum AuditVerb {
         /// List the oldest entries first
         #[arg(long)]
         oldest_first: bool,
-        /// Stream entries, starting at --from, --since or now, until interrupted or --limit is reached
+        /// Stream entries, starting at --from, --since or now, until interrupted or --limit is
+        /// reached
         #[arg(long, conflicts_with_all = ["oldest_first", "until"])]
         follow: bool,
         /// Print one line for each entry after this receipt, oldest first, also across a restore;

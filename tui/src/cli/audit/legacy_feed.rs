@@ -1,5 +1,5 @@
-//! Reads the audit log from nodes of release 4a0de200, which lack `Reports::audit_feed`. They report
-//! no receipts or hashes, and the entries right after a restore can be missed.
+//! Reads the audit log from nodes of release 4a0de200, which lack `Reports::audit_feed`. They
+//! report no receipts or hashes, and the entries right after a restore can be missed.
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_rpc::api::{

@@ -1,5 +1,5 @@
-//! The job file of an import: what is to be done and how much is done. It is written before the first batch and after each
-//! one, so that `--resume` can continue.
+//! The job file of an import: what is to be done and how much is done. It is written before the
+//! first batch and after each one, so that `--resume` can continue.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -71,7 +71,8 @@ pub struct Job {
     pub batches: usize,
     /// The number of batches that are applied, from the first.
     pub applied: usize,
-    /// The attempt. It is raised when a batch was refused, so that the next try isn't the same request.
+    /// The attempt. It is raised when a batch was refused, so that the next try isn't the same
+    /// request.
     #[serde(default)]
     pub attempt: u8,
 }

@@ -119,7 +119,8 @@ fn value_text(value: &Value, row: &Row, notes: &mut Notes) -> String {
         }
         None => {}
     }
-    // The scope that implies another is in the CSV and JSON forms. Here it would need a note per row.
+    // The scope that implies another is in the CSV and JSON forms. Here it would need a note per
+    // row.
     if row.label.kind == HeadingKind::Scope {
         return text;
     }

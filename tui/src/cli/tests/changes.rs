@@ -49,7 +49,8 @@ fn a_write_prints_revision_and_receipt() {
     );
 }
 
-/// A node that lags behind doesn't know yet what the command before has changed through another one.
+/// A node that lags behind doesn't know yet what the command before has changed through another
+/// one.
 #[test]
 fn a_change_is_made_from_the_newest_state() {
     let fake = Fake::acme();

@@ -1,5 +1,5 @@
-//! `import` reads what `export` writes, and nothing changes (AG-40). Tested with texts that programs are known to spoil, and
-//! with files that a spreadsheet has opened and saved again.
+//! `import` reads what `export` writes, and nothing changes (AG-40). Tested with texts that
+//! programs are known to spoil, and with files that a spreadsheet has opened and saved again.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -17,7 +17,8 @@ use proptest::prelude::*;
 use super::{Exit, shelled as bailiwick};
 use crate::testing::Fake;
 
-/// Texts that spreadsheets run, shorten, or take for numbers and dates; and what goes wrong with separators and scripts.
+/// Texts that spreadsheets run, shorten, or take for numbers and dates; and what goes wrong with
+/// separators and scripts.
 const TEXTS: &[&str] = &[
     "=1+1",
     "+44 191 555 0100",
@@ -158,8 +159,8 @@ fn furnished(texts: &[String], codes: &[String]) -> Fake {
         ..UserRow::new(code(n).parse().expect("an id"))
     });
     fake.given(Command::PutUsers { org: org.clone(), mode, rows: users.collect() });
-    // Details that an export could lose: a membership with an end, a store that only observes, one under break-glass, and a
-    // suspended one.
+    // Details that an export could lose: a membership with an end, a store that only observes, one
+    // under break-glass, and a suspended one.
     let user = |n: usize| code(n).parse().expect("an id");
     assert_eq!(bailiwick(&fake, "--org acme user-group create '=Desk'").exit, Exit::Done);
     let until = Bounds { not_before: None, not_after: Some(Tick(1_800_000_000_000)) };
@@ -229,7 +230,8 @@ fn owned(texts: &[&str]) -> Vec<String> {
     texts.iter().map(|text| (*text).to_owned()).collect()
 }
 
-/// Somebody without an address, a number with a `+` and a store called so once kept a list from being imported.
+/// Somebody without an address, a number with a `+` and a store called so once kept a list from
+/// being imported.
 #[test]
 fn case_odoo_99995_what_is_exported_is_imported_without_a_change() {
     let fake = Fake::acme();

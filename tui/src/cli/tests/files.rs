@@ -110,7 +110,8 @@ fn an_export_that_was_cut_off_takes_nothing_away() {
         }
     }
     assert_eq!(document(&fake), before);
-    // What people add may stand behind the end. No application was there, so the export has one line for them.
+    // What people add may stand behind the end. No application was there, so the export has one
+    // line for them.
     let others: String = lines
         .iter()
         .filter(|line| !line.starts_with("applications"))

@@ -1,4 +1,5 @@
-//! Imports from file to state (AG-40): each batch is applied whole or not at all, and an interrupted import can be resumed.
+//! Imports from file to state (AG-40): each batch is applied whole or not at all, and an
+//! interrupted import can be resumed.
 
 use std::path::{Path, PathBuf};
 
@@ -245,7 +246,8 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
     let on = bailiwick(&fake, &format!("import stores --resume {id}"));
     assert_eq!((on.exit, count(&fake)), (Exit::Done, 4_503), "{}", on.stderr);
     let low: Vec<u128> = fake.ids().iter().map(|id| id.0 & 0xffff_ffff).collect();
-    // A refused batch is tried again under an id of its own; one whose outcome isn't known, under the same.
+    // A refused batch is tried again under an id of its own; one whose outcome isn't known, under
+    // the same.
     assert_eq!(low, [1, 2, 0x100_0002, 0x100_0002, 3]);
     let done = bailiwick(&fake, &format!("import stores --resume {id}"));
     assert!(
@@ -341,8 +343,8 @@ fn ag_40_another_encoding_is_named_and_then_taken_also_when_an_import_goes_on() 
     );
 }
 
-/// A change of the group in an exported list is a fault if the row still says that the group is inherited. It isn't silently
-/// ignored.
+/// A change of the group in an exported list is a fault if the row still says that the group is
+/// inherited. It isn't silently ignored.
 #[test]
 fn ag_40_a_group_that_is_said_to_be_inherited_is_the_default() {
     let fake = Fake::acme();
@@ -438,7 +440,8 @@ fn case_keycloak_15024_um_18_a_made_id_never_falls_to_another_person() {
         );
     }
     assert_eq!(fake.state.borrow().revision, before);
-    // Nor within one file; with an id each they are four people, and a second import changes nothing.
+    // Nor within one file; with an id each they are four people, and a second import changes
+    // nothing.
     let both = file(
         &fake,
         "both.csv",

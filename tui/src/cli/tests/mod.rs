@@ -1,5 +1,5 @@
-//! The command line as a script sees it: arguments go in; exit code, standard output and standard error come out. The cluster
-//! is in memory, and follows the real rules.
+//! The command line as a script sees it: arguments go in; exit code, standard output and standard
+//! error come out. The cluster is in memory, and follows the real rules.
 
 mod files;
 mod holders;
@@ -77,8 +77,8 @@ impl Seen {
 }
 
 impl Fake {
-    /// An empty cluster with its first operator. Its third node doesn't answer, and its audit has short pages, so that
-    /// readers must ask for the next one.
+    /// An empty cluster with its first operator. Its third node doesn't answer, and its audit has
+    /// short pages, so that readers must ask for the next one.
     pub fn empty() -> Self {
         let fake = Self::at(NOW);
         fake.dead.set(vec![3]);
@@ -130,7 +130,8 @@ fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "no `{part}` in:\n{text}");
 }
 
-/// Runs a command line against a cluster. Words are separated by blanks; `_` within one stands for a blank.
+/// Runs a command line against a cluster. Words are separated by blanks; `_` within one stands for
+/// a blank.
 fn bailiwick(fake: &Fake, line: &str) -> Seen {
     words_of(fake, words(line), None)
 }

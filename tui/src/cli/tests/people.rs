@@ -1,4 +1,5 @@
-//! Scopes, users and applications: command lines change the state, and questions show the resulting decisions.
+//! Scopes, users and applications: command lines change the state, and questions show the resulting
+//! decisions.
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::object::{CredentialKind, Secret};
@@ -69,7 +70,8 @@ fn ac_13_an_entity_a_control_and_a_group_open_something_to_a_user() {
         group.stdout
     );
 
-    // AC-22: a right that is restricted to places is reported with these places, and isn't held elsewhere.
+    // AC-22: a right that is restricted to places is reported with these places, and isn't held
+    // elsewhere.
     let read =
         bailiwick(&fake, "--org acme check --subject user:bob --entity warranty --do read --json");
     assert_eq!(
@@ -406,8 +408,8 @@ fn who_can_and_what_can_are_complete_over_pages() {
     assert_eq!(bailiwick(&fake, "--org acme what-can --subject nobody:ada").exit, Exit::Usage);
 }
 
-/// Who may do something at one place, and which rights a user has there. An access control for another place isn't listed,
-/// and the explanation says that the user's own places are the reason.
+/// Who may do something at one place, and which rights a user has there. An access control for
+/// another place isn't listed, and the explanation says that the user's own places are the reason.
 #[test]
 fn ac_22_um_2_questions_about_one_place() {
     let fake = Fake::acme();

@@ -1,4 +1,5 @@
-//! Proposals on the command line: one person proposes a change, another approves or declines it, or it is withdrawn.
+//! Proposals on the command line: one person proposes a change, another approves or declines it, or
+//! it is withdrawn.
 
 use super::{Exit, Seen, bailiwick, shelled};
 use crate::testing::Fake;

@@ -1,4 +1,5 @@
-//! The audit, undo, differences, denials, the lint, a group from a log; narrowed cells and whole subtrees.
+//! The audit, undo, differences, denials, the lint, a group from a log; narrowed cells and whole
+//! subtrees.
 
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{DENIES_MAX, DeniesReply, DenyRow, Receipt, WatchReply};
@@ -427,7 +428,8 @@ fn the_lint_of_an_org_counts_its_findings() {
     );
 }
 
-/// Sets as a vendor publishes them: with headings, and with sub-modules under the wrong module or under none.
+/// Sets as a vendor publishes them: with headings, and with sub-modules under the wrong module or
+/// under none.
 const SETS: &str = "set\tmodule\tsubmodule\tactions
 Engage+ Explore\tEngage+\t\t
 Engage+ Explore\tCampaign\tWorkflow\tView Approval

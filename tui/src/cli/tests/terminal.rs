@@ -1,4 +1,5 @@
-//! What a user at a terminal sees and is asked. Also lengths of time, which count from the cluster's clock.
+//! What a user at a terminal sees and is asked. Also lengths of time, which count from the
+//! cluster's clock.
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
@@ -15,7 +16,8 @@ fn done(fake: &Fake, line: &str) -> Seen {
     seen
 }
 
-/// A user who changes the access of many is shown whose, and asked to confirm. A script isn't asked.
+/// A user who changes the access of many is shown whose, and asked to confirm. A script isn't
+/// asked.
 #[test]
 fn a_large_change_says_whom_it_hits_and_asks() {
     for (line, told) in [
@@ -151,7 +153,8 @@ fn a_small_change_asks_nothing() {
     }
 }
 
-/// The fake's clock stands in 2023: an operator's machine that is years off makes no other moments (rules, "Time").
+/// The fake's clock stands in 2023: an operator's machine that is years off makes no other moments
+/// (rules, "Time").
 #[test]
 fn a_length_of_time_runs_from_the_clusters_clock() {
     let fake = Fake::acme();

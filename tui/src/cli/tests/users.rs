@@ -57,7 +57,8 @@ A@ACME.example,,,,Other,,Name,,zone:north,standard\n";
         (seen.exit, fake.state.borrow().orgs.values().next().map(|org| org.users.len())),
         (Exit::Failed, Some(1))
     );
-    // A column by another name: whatever lacks its value is a fault, and the column is named beside it.
+    // A column by another name: whatever lacks its value is a fault, and the column is named beside
+    // it.
     let path = file(&fake, "email,places\nbob@acme.example,org\n");
     let seen = bailiwick(&fake, &format!("--org acme import users {path}"));
     assert!(

@@ -111,7 +111,8 @@ pub static SCREEN: Screen = Screen {
     ..RECORDS
 };
 
-/// Makes the group under the cursor the default. Also a key of Allocate, where groups are listed too.
+/// Makes the group under the cursor the default. Also a key of Allocate, where groups are listed
+/// too.
 pub const MAKE_DEFAULT: Binding = Binding::change(
     "set-default",
     "=",
@@ -133,7 +134,8 @@ pub const MAKE_DEFAULT: Binding = Binding::change(
     Some(_) => Ok(()),
 });
 
-/// Lets the default, which the cursor is on, only observe, or enforce again. Allocate does it too, where groups are listed.
+/// Lets the default, which the cursor is on, only observe, or enforce again. Allocate does it too,
+/// where groups are listed.
 pub const OBSERVE: Binding = Binding::change(
     "observe",
     "o",
@@ -220,7 +222,8 @@ fn group(model: &Model) -> Option<&Arc<Group>> {
     record(model).and_then(as_group).or_else(|| as_group(model.item()?))
 }
 
-/// The cell that marks the default group: whether it only observes, and whether a change of the default is staged.
+/// The cell that marks the default group: whether it only observes, and whether a change of the
+/// default is staged.
 pub fn default_word(model: &Model, item: &Item) -> Cell {
     let Item::Group { group, default, .. } = item else { return Cell::default() };
     let theme = &model.theme;
@@ -391,7 +394,8 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
         };
         notes.push((format!("{why}; {more}"), theme.dim));
     }
-    // Of the resources whose names the filter lets through, the list has all that the catalogue has.
+    // Of the resources whose names the filter lets through, the list has all that the catalogue
+    // has.
     if let Some(list) = model.lists.get(&grants::ROWS).filter(|list| list.is_whole()) {
         let (text, known): (String, BTreeSet<String>) =
             (search_form(&list.query.text), list.rows.iter().map(Item::key).collect());

@@ -1,5 +1,5 @@
-//! Allocate: stores on the left, groups on the right, and at the foot the number of marked stores, with those that the filter
-//! hides.
+//! Allocate: stores on the left, groups on the right, and at the foot the number of marked stores,
+//! with those that the filter hides.
 
 use std::collections::BTreeMap;
 
@@ -144,7 +144,8 @@ const KEYS: &[Binding] = &[
     Binding::new("open", "enter", "", "Open the store's details or the group's grants", open),
 ];
 
-/// Suspends or resumes the marked stores, else the object under the cursor. Also a key of other screens.
+/// Suspends or resumes the marked stores, else the object under the cursor. Also a key of other
+/// screens.
 pub const SUSPEND: Binding = Binding::change(
     "suspend-or-resume",
     "A",
@@ -351,8 +352,8 @@ fn allocate(model: &mut Model, group: Option<GroupLabel>) {
     staged(model, done, text);
 }
 
-/// Stages a command about the chosen stores, or several if one has no room for all of them. In its title, `{}` stands for their
-/// number.
+/// Stages a command about the chosen stores, or several if one has no room for all of them. In its
+/// title, `{}` stands for their number.
 fn stage_chosen(
     model: &mut Model,
     title: &str,
@@ -373,8 +374,8 @@ fn stage_chosen(
     );
 }
 
-/// A store with the group that it has explicitly, as staged or else in force, and whether this only observes there. A group that
-/// is there by break-glass doesn't count: it goes by itself.
+/// A store with the group that it has explicitly, as staged or else in force, and whether this only
+/// observes there. A group that is there by break-glass doesn't count: it goes by itself.
 fn explicit(model: &Model, row: &Item) -> Option<(StoreCode, GroupLabel, bool)> {
     let Item::Store { store, group, over, .. } = row else { return None };
     if let Some((to, observes)) = model.stage.allocation(&store.code) {
@@ -386,8 +387,8 @@ fn explicit(model: &Model, row: &Item) -> Option<(StoreCode, GroupLabel, bool)> 
     Some((store.code.clone(), group, store.observe))
 }
 
-/// Makes the groups of the chosen stores only observe (AG-33), or enforce again if all of them observe. Stores that inherit
-/// the default are left out: they observe if the default does.
+/// Makes the groups of the chosen stores only observe (AG-33), or enforce again if all of them
+/// observe. Stores that inherit the default are left out: they observe if the default does.
 fn observe(model: &mut Model) {
     let Some(org) = model.org.clone() else { return };
     let stores: Vec<_> = chosen(model).filter_map(|row| explicit(model, row)).collect();
@@ -417,7 +418,8 @@ fn observe(model: &mut Model) {
     );
 }
 
-/// An object that can be suspended or resumed, and whether it is active by itself: a place above may close it.
+/// An object that can be suspended or resumed, and whether it is active by itself: a place above
+/// may close it.
 fn target(item: &Item) -> Option<(ObjectId, bool)> {
     let active = match item {
         Item::Zone { zone, .. } => !zone.suspended,
@@ -539,7 +541,8 @@ fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
-/// Whether an object is active, or will be after the staged edits. It is closed if a place above it is suspended.
+/// Whether an object is active, or will be after the staged edits. It is closed if a place above it
+/// is suspended.
 pub fn status(model: &Model, item: &Item) -> Cell {
     let theme = &model.theme;
     let Some((id, active)) = target(item) else { return Cell::default() };

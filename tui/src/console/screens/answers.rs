@@ -58,7 +58,8 @@ impl Output {
         matches!(subcommand, Some(Subcommand::Cluster(args::ClusterVerb::Upgrade { .. })))
     }
 
-    /// Draws the lines that the filter lets through. `empty` is the message if there are none yet, and a hint.
+    /// Draws the lines that the filter lets through. `empty` is the message if there are none yet,
+    /// and a hint.
     fn draw(
         &self,
         model: &Model,
@@ -295,14 +296,16 @@ fn is_trying(model: &Model) -> bool {
     model.asked.get(&TRIAL).is_some_and(|asked| asked.request.command.words == model.jobs.words)
 }
 
-/// Forgets the import that was tried before if this is another one: only what the screen shows can be confirmed.
+/// Forgets the import that was tried before if this is another one: only what the screen shows can
+/// be confirmed.
 pub fn forget_tried(model: &mut Model, command: &Invocation) {
     if command.is_import() && !model.jobs.is_running {
         model.jobs = command.clone().into();
     }
 }
 
-/// Goes to a screen where an answer has come. If the operator does something else by now, it only says where the answer is.
+/// Goes to a screen where an answer has come. If the operator does something else by now, it only
+/// says where the answer is.
 fn lead(model: &mut Model, view: View, told: &str, is_busy: bool) {
     if !is_busy {
         go(model, view);
@@ -311,7 +314,8 @@ fn lead(model: &mut Model, view: View, told: &str, is_busy: bool) {
     }
 }
 
-/// Shows what a command line would do. One that a typed text confirms is asked about at once, unless the operator is busy.
+/// Shows what a command line would do. One that a typed text confirms is asked about at once,
+/// unless the operator is busy.
 pub fn on_tried(
     model: &mut Model,
     command: Invocation,

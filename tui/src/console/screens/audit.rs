@@ -1,4 +1,5 @@
-//! Audit: who changed what, the newest first, with the details of the entry under the cursor, and undo.
+//! Audit: who changed what, the newest first, with the details of the entry under the cursor, and
+//! undo.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +26,8 @@ const PAGE: usize = 100;
 const HELD_MAX: usize = 5_000;
 /// Rows from the end at which older entries are asked for.
 const MARGIN_ROWS: usize = 40;
-/// Pages without an entry after which only Enter goes on. For each of them, a node looks through some thousand entries.
+/// Pages without an entry after which only Enter goes on. For each of them, a node looks through
+/// some thousand entries.
 const EMPTY_PAGES_MAX: usize = 10;
 /// Lines about the changes of an entry. An import changes thousands of objects.
 const LINES_MAX: usize = 300;
@@ -155,8 +157,8 @@ fn filter(model: &Model) -> Result<AuditQuery, String> {
         at: model.at(),
         ..AuditQuery::default()
     };
-    // Lengths of time count from a whole minute, so that the query doesn't change more often. `since` counts from the last one and
-    // `until` from the next one: no entry is left out.
+    // Lengths of time count from a whole minute, so that the query doesn't change more often.
+    // `since` counts from the last one and `until` from the next one: no entry is left out.
     let (last_minute, next_minute) = (
         Tick(model.wall_ms / MINUTE_MS * MINUTE_MS),
         Tick(model.wall_ms.next_multiple_of(MINUTE_MS)),
@@ -188,8 +190,8 @@ fn is_paused(audit: &Audit) -> bool {
     audit.loaded.next.is_some() && audit.empty_pages >= EMPTY_PAGES_MAX
 }
 
-/// The entries to show: none until the cluster has answered the filter. While that is being typed, the earlier ones stay: no
-/// key acts on them then.
+/// The entries to show: none until the cluster has answered the filter. While that is being typed,
+/// the earlier ones stay: no key acts on them then.
 pub fn rows(model: &Model) -> &[AuditEntry] {
     if is_held(model) || model.is_filtering { &model.audit.loaded.entries } else { &[] }
 }
@@ -208,7 +210,8 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
         _ => return,
     };
     if filter(model).is_err() {
-        // Which filter this answers isn't known any more. It is asked for again once the filter can be read.
+        // Which filter this answers isn't known any more. It is asked for again once the filter can
+        // be read.
         return model.requests.forget(key);
     }
     let of = (model.org.clone(), model.filter_text(View::Audit).to_owned());
@@ -231,7 +234,8 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
         && loaded.entries.len() < HELD_MAX
         && reply.next.is_none_or(|next| next <= loaded.revision);
     if held && !joins && at > 0 {
-        // The entry that is being read would leave the list. New ones come when the cursor is at the top again.
+        // The entry that is being read would leave the list. New ones come when the cursor is at
+        // the top again.
         return;
     }
     if joins {
@@ -258,7 +262,8 @@ fn current(model: &Model) -> Option<&AuditEntry> {
     rows(model).get(model.cursor(View::Audit).at)
 }
 
-/// Asks for what undoes a change, given by its revision and its title, and stages that. It may be a change of another organisation.
+/// Asks for what undoes a change, given by its revision and its title, and stages that. It may be a
+/// change of another organisation.
 pub fn undo(model: &mut Model, of: Option<(Revision, String)>) {
     let Some((revision, what)) = of else { return };
     let is_free = !model.asked.contains_key(&QueryKey::Words);

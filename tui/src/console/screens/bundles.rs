@@ -1,4 +1,5 @@
-//! Permission sets, access controls and roles: bundles of rights, each kind with its list and its sheet.
+//! Permission sets, access controls and roles: bundles of rights, each kind with its list and its
+//! sheet.
 
 use std::collections::BTreeMap;
 

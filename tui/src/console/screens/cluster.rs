@@ -1,5 +1,6 @@
-//! Cluster: every node with its figures, the members, and the progress of each in the log. Also changes of the members: what
-//! a change would do is shown first, and typing the node's id confirms it.
+//! Cluster: every node with its figures, the members, and the progress of each in the log. Also
+//! changes of the members: what a change would do is shown first, and typing the node's id confirms
+//! it.
 
 mod node;
 

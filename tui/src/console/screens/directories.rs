@@ -1,5 +1,5 @@
-//! Directories: what each one manages, and when it last synchronised. The rows are applications, and
-//! a report, which only owners and operators can read, adds the other columns.
+//! Directories: what each one manages, and when it last synchronised. The rows are applications,
+//! and a report, which only owners and operators can read, adds the other columns.
 
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::report::list::{Anchor, ListQuery};

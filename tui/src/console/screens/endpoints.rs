@@ -1,5 +1,6 @@
-//! The endpoints of a resource, with the ones that the group permits. A cell can be narrowed to some endpoints, or to all but
-//! some (AG-6). If endpoints of both classes are marked, both cells are narrowed.
+//! The endpoints of a resource, with the ones that the group permits. A cell can be narrowed to
+//! some endpoints, or to all but some (AG-6). If endpoints of both classes are marked, both cells
+//! are narrowed.
 
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
 use bailiwick_policy::ids::EndpointId;
@@ -118,8 +119,8 @@ fn as_endpoint(item: &Item) -> Option<&Arc<Endpoint>> {
     if let Item::Endpoint { endpoint } = item { Some(endpoint) } else { None }
 }
 
-/// Opens the endpoints of the resource under the cursor. The filter of a sheet stays, if it matched an endpoint and not the
-/// resource.
+/// Opens the endpoints of the resource under the cursor. The filter of a sheet stays, if it matched
+/// an endpoint and not the resource.
 pub fn open(model: &mut Model) {
     let Some(Item::Resource { resource, .. }) = model.item().cloned() else { return };
     if model.view != View::Grants {
@@ -212,7 +213,8 @@ fn verdict(model: &Model, endpoint: &Endpoint) -> Cell {
     }
 }
 
-/// The notes below the list: how the resource's cells are narrowed, and how many endpoints are marked.
+/// The notes below the list: how the resource's cells are narrowed, and how many endpoints are
+/// marked.
 fn notes(model: &Model) -> Vec<TextLine> {
     let theme = &model.theme;
     let mut notes = Vec::new();

@@ -67,7 +67,8 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     canvas.lines(Rect { x: inner.x + 2, width: inner.width.saturating_sub(2), ..inner }, &lines);
 }
 
-/// The next steps for an org without stores. Empty once it has some, and for those who may not see all of them.
+/// The next steps for an org without stores. Empty once it has some, and for those who may not see
+/// all of them.
 pub fn next_steps(model: &Model) -> Vec<String> {
     if model.org_record.is_none() || model.org_counts.0 > 0 || !model.sees_all() {
         return Vec::new();

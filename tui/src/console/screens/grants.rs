@@ -336,8 +336,8 @@ fn open_id(model: &mut Model, id: ObjectId) {
     go(model, View::Grants);
 }
 
-/// Opens the sheet of the bundle under the cursor, or of the group in force for what the cursor is on. If that can't have a
-/// group, opens the last sheet again, or a picker.
+/// Opens the sheet of the bundle under the cursor, or of the group in force for what the cursor is
+/// on. If that can't have a group, opens the last sheet again, or a picker.
 pub fn open_in_force(model: &mut Model) {
     match model.item().cloned() {
         Some(Item::Store { group, .. }) => open_group(model, group.map(|(id, _)| id)),
@@ -367,7 +367,8 @@ fn pick(model: &mut Model, title: &'static str, picked: fn(&mut Model, &Item)) {
     Picker::open(model, title, &[sheet(model).view], picked);
 }
 
-/// The value of a cell and what it is narrowed to (AG-6), as staged or else as committed, and whether it is staged.
+/// The value of a cell and what it is narrowed to (AG-6), as staged or else as committed, and
+/// whether it is staged.
 pub fn cell_state(
     model: &Model,
     bundle: &Bundle,

@@ -115,7 +115,8 @@ pub fn on_watch(model: &mut Model, read: &Read, mut reply: WatchReply) {
         (Read::Watch(WatchRequest { from: None, .. }), _) => {
             reply.next = Revision(reply.next.0.saturating_sub(CHANGES_MAX as u64))
         }
-        // Where changes are missing, or a backup was restored, those before don't belong to the new ones.
+        // Where changes are missing, or a backup was restored, those before don't belong to the new
+        // ones.
         (_, Some((_, Response::Watch(before)))) if reply.compacted.is_none() => {
             reply.events.extend(before.events)
         }

@@ -1,4 +1,5 @@
-//! Marks: the records of a list that the next change is about. A range marks all between its start and the cursor.
+//! Marks: the records of a list that the next change is about. A range marks all between its start
+//! and the cursor.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -77,8 +78,8 @@ pub fn in_reach(model: &Model) -> Result<(), &'static str> {
     }
 }
 
-/// Marks what lies in the range now, and updates what is known of the marked records. While a dialog asks what to do with them,
-/// they stay as they are.
+/// Marks what lies in the range now, and updates what is known of the marked records. While a
+/// dialog asks what to do with them, they stay as they are.
 pub fn refresh(model: &mut Model) {
     let list = model.lists.get(&QueryKey::Rows(model.view, 0)).filter(|_| model.overlay.is_none());
     let (Some(list), Some(marks)) = (list, model.marks.get_mut(&model.view)) else { return };

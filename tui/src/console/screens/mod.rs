@@ -1,4 +1,5 @@
-//! The screens, one file for each with its keys, its queries and its drawing. `view` draws the model and does nothing else.
+//! The screens, one file for each with its keys, its queries and its drawing. `view` draws the
+//! model and does nothing else.
 
 pub mod access_groups;
 pub mod allocate;
@@ -78,7 +79,8 @@ use super::{sign_in, signed_out, tour};
 /// Draws a screen, or a part of one.
 pub type Draw = fn(&Model, &mut Canvas<'_>, Rect);
 
-/// Draws two panes side by side, with these shares of the width. Where there is no room for both, only the one with the focus.
+/// Draws two panes side by side, with these shares of the width. Where there is no room for both,
+/// only the one with the focus.
 pub fn panes(
     model: &Model,
     canvas: &mut Canvas<'_>,

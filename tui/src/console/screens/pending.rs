@@ -1,5 +1,6 @@
-//! Pending changes: the staged edits, and exactly what the one under the cursor would do. If others have changed its objects, their
-//! version stands beside the operator's, who applies the edit on top of it, keeps it staged, or drops it.
+//! Pending changes: the staged edits, and exactly what the one under the cursor would do. If others
+//! have changed its objects, their version stands beside the operator's, who applies the edit on
+//! top of it, keeps it staged, or drops it.
 
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
@@ -364,7 +365,8 @@ pub(super) fn section(theme: &Theme, title: String, lines: Vec<TextLine>) -> Vec
     out
 }
 
-/// What the operator can do after a conflict, and what others have changed. What the edit changes stands below.
+/// What the operator can do after a conflict, and what others have changed. What the edit changes
+/// stands below.
 fn conflict_lines(
     model: &Model,
     message: &str,

@@ -1,4 +1,5 @@
-//! Proposals: changes that wait for a second person's approval. The screen shows what each would do now.
+//! Proposals: changes that wait for a second person's approval. The screen shows what each would do
+//! now.
 
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::proposal::Proposal;

@@ -29,7 +29,8 @@ use crate::console::filter::{split, status};
 use crate::console::listing::Listing;
 use crate::show;
 
-/// A column and its content: the field of this name as the command line shows it, unless a function makes the cells.
+/// A column and its content: the field of this name as the command line shows it, unless a function
+/// makes the cells.
 pub struct Field {
     pub column: Column,
     name: &'static str,
@@ -136,7 +137,8 @@ pub const RECORDS: Screen = Screen {
 /// The columns of a filter for records.
 const COLUMNS: &str = "status:active|inactive kind:WORD";
 
-/// Splits a filter into a list, which the cluster filters by `status:` and `kind:`, and the text to search for.
+/// Splits a filter into a list, which the cluster filters by `status:` and `kind:`, and the text to
+/// search for.
 pub fn only(list: List, text: &str) -> Result<(List, String), String> {
     let (columns, text) = split(text, COLUMNS)?;
     let active = columns.get("status").map(|word| status(word, "inactive")).transpose()?;

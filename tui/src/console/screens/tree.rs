@@ -1,5 +1,6 @@
-//! The tree of an org as a flat list: zones or groups, their stores, their tills. The children of a branch are a list of their
-//! own, of which the part around the cursor is loaded; the whole tree is never loaded. Each branch appears once.
+//! The tree of an org as a flat list: zones or groups, their stores, their tills. The children of a
+//! branch are a list of their own, of which the part around the cursor is loaded; the whole tree is
+//! never loaded. Each branch appears once.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -17,8 +18,9 @@ use crate::console::filter::{STORE_COLUMNS, parse_stores};
 use crate::console::listing::Listing;
 use crate::console::places;
 
-/// Children asked for at once. Stores in no zone are searched for among all stores, so a page is large. But it must stay smaller than
-/// what a list holds: otherwise each page pushes out the one before it, which is then read again.
+/// Children asked for at once. Stores in no zone are searched for among all stores, so a page is
+/// large. But it must stay smaller than what a list holds: otherwise each page pushes out the one
+/// before it, which is then read again.
 const PAGE_ROWS: usize = 500;
 /// Rows below the screen whose children are loaded already.
 const MARGIN_ROWS: usize = 20;

@@ -1,4 +1,5 @@
-//! What can be staged: a command with its description, and for the edit of a bundle the cells that the command is made of.
+//! What can be staged: a command with its description, and for the edit of a bundle the cells that
+//! the command is made of.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -43,7 +44,8 @@ pub struct Staged {
     /// The edits of a bundle that the command comes from.
     pub cells: Option<Cells>,
     pub phase: Phase,
-    /// Whether the change is proposed instead of made, because the org wants a second person's approval.
+    /// Whether the change is proposed instead of made, because the org wants a second person's
+    /// approval.
     pub propose: bool,
     /// When the change runs, if it is scheduled.
     pub timing: Option<Timing>,
@@ -136,7 +138,8 @@ impl Staged {
         self.words.clone().or_else(|| to_words(&self.command))
     }
 
-    /// What it changes, as far as that is known without a preview: the command line, or else the stores.
+    /// What it changes, as far as that is known without a preview: the command line, or else the
+    /// stores.
     pub fn text(&self) -> String {
         let stores: Vec<&str> = self.stores().map(StoreCode::as_str).collect();
         match self.words() {
@@ -170,8 +173,8 @@ impl Staged {
         }
     }
 
-    /// Lets the edits of a bundle start from the state that their preview has read. Returns whether others have changed the bundle by
-    /// then.
+    /// Lets the edits of a bundle start from the state that their preview has read. Returns whether
+    /// others have changed the bundle by then.
     pub fn rebase(&mut self, reply: &PreviewReply) -> bool {
         let Some(cells) = &self.cells else { return false };
         let change = reply.changes.iter().find(|change| change.id() == self.target);
@@ -205,7 +208,8 @@ impl Staged {
 pub struct CellEdit {
     /// One of the sheet's values.
     pub to: u8,
-    /// The endpoints that the cell is narrowed to (AG-6). The inner none lets it reach all, the outer one keeps what it has.
+    /// The endpoints that the cell is narrowed to (AG-6). The inner none lets it reach all, the
+    /// outer one keeps what it has.
     pub narrow: Option<Option<Narrow>>,
 }
 
@@ -239,8 +243,8 @@ pub struct Cells {
 }
 
 impl Cells {
-    /// Makes the command. Cells that were set back to their old value are removed, unless their narrowing changes too. None if a new
-    /// bundle's name gives no id.
+    /// Makes the command. Cells that were set back to their old value are removed, unless their
+    /// narrowing changes too. None if a new bundle's name gives no id.
     pub fn ready(mut self) -> Option<Staged> {
         let (sheet, Bundle { id, item, .. }) = (self.bundle.sheet(), &self.bundle);
         self.cells.retain(|(row, column), cell| {
@@ -264,14 +268,16 @@ impl Cells {
         object_of(self.bundle.item.clone()).map(|object| object.meta().revision)
     }
 
-    /// Whether others have made the same change already, as its preview says. An older state says nothing about it.
+    /// Whether others have made the same change already, as its preview says. An older state says
+    /// nothing about it.
     pub fn is_made(&self, reply: &PreviewReply) -> bool {
         let is_newer = !self.bundle.is_new && self.revision() <= Some(reply.revision);
         is_newer && reply.rejected.is_none() && reply.changes_total == 0
     }
 
-    /// How this edit changes the ticks, and the rows that its command names. `held` has those with a tick now. If ticks are only
-    /// set, or only taken away, the others aren't named: they stay as others leave them until the command is applied.
+    /// How this edit changes the ticks, and the rows that its command names. `held` has those with
+    /// a tick now. If ticks are only set, or only taken away, the others aren't named: they stay as
+    /// others leave them until the command is applied.
     pub fn ticks<T: FromStr + Clone + PartialEq>(&self, held: &[T]) -> (Verb, Vec<T>) {
         let rows = |to: u8| -> Vec<T> {
             self.cells

@@ -1,8 +1,9 @@
-//! Staged edits: changes that the operator has made in the console and not yet sent to the cluster, and the state of each on
-//! its way there.
+//! Staged edits: changes that the operator has made in the console and not yet sent to the cluster,
+//! and the state of each on its way there.
 //!
-//! Invariants: an edit that has been sent can't be touched until its outcome is known; the command that is sent is the one
-//! that was previewed last; a write whose outcome is unknown is never forgotten and never taken for cancelled.
+//! Invariants: an edit that has been sent can't be touched until its outcome is known; the command
+//! that is sent is the one that was previewed last; a write whose outcome is unknown is never
+//! forgotten and never taken for cancelled.
 
 mod baseline;
 pub mod draft;
@@ -27,7 +28,8 @@ pub use baseline::Baseline;
 pub use draft::{Bundle, CellEdit, Cells, GroupLabel, Staged};
 pub use risk::Risk;
 
-/// A new token, key or code, with its description. It is shown once and then forgotten; the cluster knows only its hash.
+/// A new token, key or code, with its description. It is shown once and then forgotten; the cluster
+/// knows only its hash.
 pub type Secret = (String, Token);
 
 /// Identifies a staged edit for as long as the console runs.
@@ -37,7 +39,8 @@ pub struct StagedId(pub u64);
 /// A preview, and the command that it was made of.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Previewed {
-    /// The request id under which the command will be sent. It applies only once, however often it is sent.
+    /// The request id under which the command will be sent. It applies only once, however often it
+    /// is sent.
     pub id: RequestId,
     /// The command, encoded: what will be sent.
     pub command: ByteBuf,
@@ -49,11 +52,13 @@ pub enum Phase {
     /// The edit is known to this console only.
     Staged,
     Previewed(Box<Previewed>),
-    /// Others have changed the objects that the edit is based on. It stays staged, to be previewed again.
+    /// Others have changed the objects that the edit is based on. It stays staged, to be previewed
+    /// again.
     Conflict {
         message: String,
         sent: Box<Previewed>,
-        /// A preview of the same on top of the others' changes, or why there is none; none until it has come.
+        /// A preview of the same on top of the others' changes, or why there is none; none until it
+        /// has come.
         theirs: Option<Result<Box<PreviewReply>, String>>,
     },
     /// The cluster has rejected the edit, at its preview or when it was sent.
@@ -67,7 +72,8 @@ pub enum Phase {
         /// Why its outcome is unknown; none while the first answer may still come.
         unknown: Option<String>,
         asked: u32,
-        /// Whether a node has said that the write wasn't applied by then, so that it makes sense to send it again.
+        /// Whether a node has said that the write wasn't applied by then, so that it makes sense to
+        /// send it again.
         not_applied: bool,
     },
 }
@@ -96,8 +102,9 @@ pub struct Stage {
     next: u64,
     /// The revisions that this console has made. They are never reported as conflicts.
     own: BTreeSet<Revision>,
-    /// The stores that the commands name, sorted, each with the place of its edit and its own place in the command. Each visible row
-    /// of a list looks for its store here. Every change of the edits empties it, and the next look fills it again.
+    /// The stores that the commands name, sorted, each with the place of its edit and its own place
+    /// in the command. Each visible row of a list looks for its store here. Every change of the
+    /// edits empties it, and the next look fills it again.
     stores: OnceLock<Vec<(StoreCode, usize, usize)>>,
 }
 
@@ -135,7 +142,8 @@ impl Stage {
             self.latest = Some(same.id);
             return Ok(same.id);
         }
-        // Commands from command lines don't replace each other: two assignments to a user are two changes.
+        // Commands from command lines don't replace each other: two assignments to a user are two
+        // changes.
         let is_replaceable = |staged: &Staged| staged.target.is_some() && staged.words.is_none();
         let is_alike = |staged: &Staged| {
             staged.target == new.target
@@ -217,8 +225,8 @@ impl Stage {
         rows.filter(|row| !row.zone.is_keep()).last().map(|row| row.zone.value())
     }
 
-    /// Whether an object will be active after the staged edits: true if it is to be resumed, false if it is to be suspended,
-    /// none if neither.
+    /// Whether an object will be active after the staged edits: true if it is to be resumed, false
+    /// if it is to be suspended, none if neither.
     pub fn active(&self, id: &ObjectId) -> Option<bool> {
         let is_group = |named: &GroupRef| matches!(id, ObjectId::Group(_, group) if *named.0 == *group.as_str());
         let alone = self.commands().find_map(|command| match command {
@@ -247,7 +255,8 @@ impl Stage {
             .find(|cells| cells.bundle.id == *id)
     }
 
-    /// Changes the staged edit of a bundle, as it was read last. An edit that no longer changes anything is removed.
+    /// Changes the staged edit of a bundle, as it was read last. An edit that no longer changes
+    /// anything is removed.
     pub fn edit(
         &mut self,
         bundle: &Bundle,
@@ -279,7 +288,8 @@ impl Stage {
         Ok(())
     }
 
-    /// Allocates a group to stores; none makes them inherit. The stores are removed from other staged allocations.
+    /// Allocates a group to stores; none makes them inherit. The stores are removed from other
+    /// staged allocations.
     pub fn allocate(
         &mut self,
         org: &OrgCode,
@@ -315,7 +325,8 @@ impl Stage {
             };
             let before = stores.clone();
             stores.retain(|store| !wanted.contains(store));
-            // An edit of the same group is filled first, so that ten marks make one change. The title of a remedy names its store.
+            // An edit of the same group is filled first, so that ten marks make one change. The
+            // title of a remedy names its store.
             if title.contains("{}") && (&*group, *observes) == (&to, observe) {
                 self.latest = left.peek().map(|_| *id).or(self.latest);
                 stores.extend(left.by_ref().take(ALLOCATE_STORES_MAX.saturating_sub(stores.len())));
@@ -348,7 +359,8 @@ impl Stage {
         Ok(())
     }
 
-    /// The group that is staged for a store, by id and name, and whether it only observes. The inner none makes the store inherit.
+    /// The group that is staged for a store, by id and name, and whether it only observes. The
+    /// inner none makes the store inherit.
     pub fn allocation(&self, store: &StoreCode) -> Option<(Option<(&str, &str)>, bool)> {
         let allocations = self.naming(store).filter_map(|(staged, _)| match &staged.command {
             Command::Allocate { group, observe, .. } => Some((

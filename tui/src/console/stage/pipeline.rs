@@ -1,7 +1,9 @@
-//! Makes a change of a staged edit: previews it, has it confirmed, sends it, and finds out its outcome.
+//! Makes a change of a staged edit: previews it, has it confirmed, sends it, and finds out its
+//! outcome.
 //!
-//! The command that is sent is the one that was previewed, with the objects that the preview read and the preview's digest.
-//! Only `send` sends a new write, and only a confirmation calls it. `resend` repeats a write under its old id.
+//! The command that is sent is the one that was previewed, with the objects that the preview read
+//! and the preview's digest. Only `send` sends a new write, and only a confirmation calls it.
+//! `resend` repeats a write under its old id.
 
 use bailiwick_policy::codec;
 use bailiwick_policy::ids::{RequestId, StoreCode, Tick};
@@ -23,7 +25,8 @@ use crate::console::widgets::canvas::TextLine;
 use crate::console::widgets::dialog::{Act, Confirm, Overlay};
 use crate::show::object_of;
 
-/// Milliseconds before an unknown outcome is asked for the first time, and the longest pause between later questions.
+/// Milliseconds before an unknown outcome is asked for the first time, and the longest pause
+/// between later questions.
 const ASK_MS: (u64, u64) = (300, 5_000);
 /// The preview of the edit under the cursor.
 pub const PREVIEW: QueryKey = QueryKey::Data(View::Pending, 0);
@@ -96,8 +99,9 @@ pub fn unsent(model: &Model) -> impl Iterator<Item = &Staged> {
     model.stage.edits.iter().filter(|staged| !staged.phase.is_under_way())
 }
 
-/// The queries for what the edit under the cursor would do, and what all edits would do together. Nothing is asked about an edit that
-/// is being confirmed: the cluster then compares the impact itself.
+/// The queries for what the edit under the cursor would do, and what all edits would do together.
+/// Nothing is asked about an edit that is being confirmed: the cluster then compares the impact
+/// itself.
 pub fn queries(model: &Model) -> Vec<Query> {
     let is_confirming = matches!(model.overlay, Some(Overlay::Confirm(_)));
     let is_several = (2..=TOGETHER_MAX).contains(&unsent(model).count());
@@ -117,7 +121,8 @@ pub fn queries(model: &Model) -> Vec<Query> {
         .collect()
 }
 
-/// Has the edit under the cursor previewed again. It becomes a proposal again if the org still wants that.
+/// Has the edit under the cursor previewed again. It becomes a proposal again if the org still
+/// wants that.
 pub fn preview_again(model: &mut Model) {
     let is_shown = model.view == View::Pending;
     if let Some(staged) =
@@ -127,7 +132,8 @@ pub fn preview_again(model: &mut Model) {
     }
 }
 
-/// The stores for which the edit under the cursor was refused, because they are gone. A refusal names at most 20.
+/// The stores for which the edit under the cursor was refused, because they are gone. A refusal
+/// names at most 20.
 pub fn gone(model: &Model) -> Vec<StoreCode> {
     // A command line stays as it was entered.
     let Some(staged @ Staged { words: None, phase: Phase::Refused(refusal), .. }) = current(model)
@@ -145,7 +151,8 @@ pub fn gone(model: &Model) -> Vec<StoreCode> {
     staged.stores().filter(is_gone).cloned().collect()
 }
 
-/// Has the edit under the cursor previewed on top of others' changes, without the stores that are gone.
+/// Has the edit under the cursor previewed on top of others' changes, without the stores that are
+/// gone.
 pub fn rebase(model: &mut Model) {
     let gone = gone(model);
     let Some(staged) = current_mut(model) else { return };
@@ -213,7 +220,8 @@ pub fn on_preview(
             Phase::Staged
         }
         Some((_, body)) => Phase::Refused(body.clone()),
-        // The command may set all that the bundle grants: it is made again from what others have left there.
+        // The command may set all that the bundle grants: it is made again from what others have
+        // left there.
         None if is_behind => Phase::Staged,
         None => Phase::Previewed(Box::new(Previewed { id, command: command.clone(), reply })),
     };
@@ -294,7 +302,8 @@ fn remove(model: &mut Model, id: StagedId) {
     if let Some(cells) = cells
         .filter(|cells| cells.bundle.is_new && model.grants.open.as_ref() == Some(&cells.bundle.id))
     {
-        // The new bundle is discarded or has another id now, so its sheet is closed and Esc leads to the list.
+        // The new bundle is discarded or has another id now, so its sheet is closed and Esc leads
+        // to the list.
         let list = cells.bundle.sheet().view;
         model.grants = Default::default();
         model

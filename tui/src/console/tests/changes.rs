@@ -1,4 +1,5 @@
-//! Making a change: its title, its preview and confirmation, conflicts, and what is offered to whom.
+//! Making a change: its title, its preview and confirmation, conflicts, and what is offered to
+//! whom.
 
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;

@@ -1,5 +1,5 @@
-//! Drives a console step by step: presses keys, delivers or holds back answers, and reads the screen. There is no runtime and
-//! no clock.
+//! Drives a console step by step: presses keys, delivers or holds back answers, and reads the
+//! screen. There is no runtime and no clock.
 
 use std::collections::VecDeque;
 
@@ -49,7 +49,8 @@ pub struct Driver {
     /// If set, the outcome of writes, which then aren't executed.
     pub write_fate: Option<SubmitOutcome>,
     pub now_ms: u64,
-    /// What the cluster says that its clock says; none if it doesn't, so that the console goes by the driver's.
+    /// What the cluster says that its clock says; none if it doesn't, so that the console goes by
+    /// the driver's.
     pub cluster_clock: Option<Tick>,
 }
 
@@ -238,7 +239,8 @@ impl Driver {
         self.wake();
     }
 
-    /// Takes the reads of a query out of what waits. They are answered late, once a test has put them back.
+    /// Takes the reads of a query out of what waits. They are answered late, once a test has put
+    /// them back.
     pub fn hold(&mut self, key: QueryKey) -> VecDeque<Effect> {
         let is_its =
             |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == key);

@@ -10,7 +10,8 @@ use super::records::id;
 use super::world::{ORG, retailer};
 use crate::console::effect::{Effect, Read};
 
-/// The console of somebody who administers a place. In zone `north` lies zone `dales`, with the store `north-4`.
+/// The console of somebody who administers a place. In zone `north` lies zone `dales`, with the
+/// store `north-4`.
 fn admin_of(place: &str) -> Driver {
     let (world, org) = (retailer(), || id::<OrgCode>(ORG));
     let zone =

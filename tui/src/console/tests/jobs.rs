@@ -1,4 +1,5 @@
-//! Imports from the console: tried first, then sent. Faults of a file are shown before anything is sent.
+//! Imports from the console: tried first, then sent. Faults of a file are shown before anything is
+//! sent.
 
 use std::collections::VecDeque;
 

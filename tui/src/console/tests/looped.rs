@@ -1,4 +1,5 @@
-//! The event loop as it runs in production, with a screen and a cluster in memory and a paused clock.
+//! The event loop as it runs in production, with a screen and a cluster in memory and a paused
+//! clock.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,7 +75,8 @@ where
     Ran { host, model, screen: text_of(terminal.backend().buffer()) }
 }
 
-/// Sends keys one by one, each when the console has nothing left to do: the time is paused, and moves on only then.
+/// Sends keys one by one, each when the console has nothing left to do: the time is paused, and
+/// moves on only then.
 async fn press(keys: &UnboundedSender<Input>, list: &str) {
     for key in list.split_whitespace() {
         let _ended = keys.unbounded_send(event_of(key));

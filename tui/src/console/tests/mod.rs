@@ -1,4 +1,5 @@
-//! Tests of the whole console with a cluster in memory: what it shows, what it allows, and what it sends.
+//! Tests of the whole console with a cluster in memory: what it shows, what it allows, and what it
+//! sends.
 
 mod attachments;
 mod changes;

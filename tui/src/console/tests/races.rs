@@ -1,5 +1,5 @@
-//! What happens while an answer is on its way, or while others change the same: nothing is done to an object other than the
-//! one that the screen shows.
+//! What happens while an answer is on its way, or while others change the same: nothing is done to
+//! an object other than the one that the screen shows.
 
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{ObjectId, Revision, ScopeId, StoreCode, Tick};
@@ -690,8 +690,8 @@ fn staged_edits_wait_for_one_that_is_to_come_and_for_no_export() {
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
 }
 
-/// Answers the questions for entries with `nowhere` in them as a node does that has looked through some thousand and found none.
-/// Returns the number of questions, at most 100.
+/// Answers the questions for entries with `nowhere` in them as a node does that has looked through
+/// some thousand and found none. Returns the number of questions, at most 100.
 fn find_nothing(driver: &mut Driver) -> u64 {
     let mut asked = 0;
     while asked < 100

@@ -1,6 +1,6 @@
-//! Random keys against answers that are late, out of order, missing or failures. Whatever happens: nothing panics,
-//! cursors stay in range, Esc leads home, nothing is sent without a confirmation or other than it was previewed, and
-//! nothing at all from a read-only console.
+//! Random keys against answers that are late, out of order, missing or failures. Whatever happens:
+//! nothing panics, cursors stay in range, Esc leads home, nothing is sent without a confirmation or
+//! other than it was previewed, and nothing at all from a read-only console.
 
 use std::collections::BTreeSet;
 
@@ -92,7 +92,8 @@ fn send(driver: &mut Driver, msg: Msg) {
         if let Effect::Write(request) = effect {
             assert!(!driver.model.read_only, "a read-only console sends nothing");
             if under_way.contains(&request.request_id) {
-                // The key that sends it again, or chooses that in the palette, may have waited for an answer.
+                // The key that sends it again, or chooses that in the palette, may have waited for
+                // an answer.
                 let is_it = ["r", "enter"].iter().any(|key| waiting.contains(&event_of(key)));
                 let was_released = is_it && driver.model.typeahead.len() < waiting.len();
                 assert!(by_key || was_released, "only a key sends again");
@@ -213,7 +214,8 @@ fn run(steps: Vec<Step>, read_only: bool) {
                 if let Some(other @ (Effect::Write(_) | Effect::AskOutcome { .. })) =
                     take(&mut driver, at)
                 {
-                    // Writes are never lost by the runtime: their task outlives everything but the process.
+                    // Writes are never lost by the runtime: their task outlives everything but the
+                    // process.
                     driver.waiting.push_back(other);
                 }
             }

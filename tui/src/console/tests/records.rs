@@ -1,4 +1,5 @@
-//! The screens of records: with data at four sizes, and for a user who may see little. Also the screen of organisations.
+//! The screens of records: with data at four sizes, and for a user who may see little. Also the
+//! screen of organisations.
 
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
@@ -245,8 +246,9 @@ fn switches_of_an_org_are_changed_from_its_row() {
     assert!(driver.world.org(ORG).settings.is_none(), "the org that is looked at keeps its own");
 }
 
-/// The loaded rows of a view's main list. Checks that the command line which the console offers for the view prints the same
-/// number of rows, with these among them. None for a view whose command shows one record.
+/// The loaded rows of a view's main list. Checks that the command line which the console offers for
+/// the view prints the same number of rows, with these among them. None for a view whose command
+/// shows one record.
 fn listed_both_ways(driver: &Driver, view: View) -> Option<Vec<serde_json::Value>> {
     let list = driver.model.lists.get(&QueryKey::Rows(view, 0))?;
     let mut words = (view.screen().command_line)(&driver.model)?;

@@ -1,4 +1,5 @@
-//! Undo, the audit, denies and their remedies, the tree, narrowing, observing, conflicts: each test is one story.
+//! Undo, the audit, denies and their remedies, the tree, narrowing, observing, conflicts: each test
+//! is one story.
 
 use bailiwick_policy::access::{Class, Levels, Narrow};
 use bailiwick_policy::command::Command;

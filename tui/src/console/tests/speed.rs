@@ -1,5 +1,6 @@
-//! How long a frame takes, and how long from a key to its frame, over as many stores as `STORES` says, and over
-//! matrices of `MATRIX_PERCENT` percent of the target size. No test fails because of a time: the measurements are printed, and `scripts/bench console` shows them.
+//! How long a frame takes, and how long from a key to its frame, over as many stores as `STORES`
+//! says, and over matrices of `MATRIX_PERCENT` percent of the target size. No test fails because of
+//! a time: the measurements are printed, and `scripts/bench console` shows them.
 
 use std::time::{Duration, Instant};
 

@@ -274,7 +274,8 @@ fn stale_answers_are_dropped() {
 fn keys_typed_ahead_of_a_list_wait_for_it() {
     let mut driver = Driver::settled();
     driver.press("3");
-    // The filter's answer is still on its way when the first mark is typed: it must not hit a row of the old list.
+    // The filter's answer is still on its way when the first mark is typed: it must not hit a row
+    // of the old list.
     for key in ["/", "z", "o", "n", "e", ":", "w", "e", "s", "t", "enter", "space", "space", "a"] {
         driver.send(Msg::Input(event_of(key)));
     }
@@ -754,7 +755,8 @@ fn a_key_behind_a_jump_waits_for_the_rows_there() {
         driver.model.row(STORES).map(|row| row.key()).into_iter().collect::<Vec<_>>()
     );
     assert_eq!(driver.model.lists.get(&STORES).and_then(|list| list.position()), Some(2_112));
-    // The first row never comes: the key behind the jump is dropped, and Esc gives the keys back to the rows that are there.
+    // The first row never comes: the key behind the jump is dropped, and Esc gives the keys back to
+    // the rows that are there.
     ["home", "space"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
     driver.drop_reads(STORES);
     driver.wait(1_500);

@@ -53,7 +53,8 @@ fn one_dump_for_each_theme() {
     }
 }
 
-/// The contrast of two colours, from 1 to 21, as the Web Content Accessibility Guidelines define it.
+/// The contrast of two colours, from 1 to 21, as the Web Content Accessibility Guidelines define
+/// it.
 fn contrast(one: Color, other: Color) -> f64 {
     let light = |colour: Color| {
         let Color::Rgb(red, green, blue) = colour else {

@@ -1,4 +1,5 @@
-//! Several operators at once: what others have done meanwhile is neither taken back nor left untold.
+//! Several operators at once: what others have done meanwhile is neither taken back nor left
+//! untold.
 
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;

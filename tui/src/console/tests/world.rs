@@ -18,7 +18,8 @@ pub fn bare() -> Fake {
     Fake::at(WALL_MS - 60_000)
 }
 
-/// A retailer: four zones, 212 stores with three tills each, eight resources, three groups of its own.
+/// A retailer: four zones, 212 stores with three tills each, eight resources, three groups of its
+/// own.
 pub fn retailer() -> Fake {
     static MADE: LazyLock<Fake> = LazyLock::new(made);
     MADE.copy()

@@ -1,5 +1,5 @@
-//! The canvas: writes text in its place, cuts it where there is no room, and removes characters that could change the text
-//! around it.
+//! The canvas: writes text in its place, cuts it where there is no room, and removes characters
+//! that could change the text around it.
 
 use std::borrow::Cow;
 
@@ -25,7 +25,8 @@ pub struct Canvas<'a> {
     pub cursor: Option<Position>,
     /// The last line from which a text that was drawn can start.
     pub scroll_end: usize,
-    /// The first and the last line from which that text can start so that the line chosen in it is seen.
+    /// The first and the last line from which that text can start so that the line chosen in it is
+    /// seen.
     pub scroll_chosen: (usize, usize),
     /// The clickable areas, in the order in which they were drawn.
     pub targets: Vec<(Rect, Target)>,
@@ -53,8 +54,8 @@ impl<'a> Canvas<'a> {
         if width == 0 || !self.buffer.area.contains(at.into()) {
             return;
         }
-        // U+FE0F asks for a character's coloured form. Terminals disagree on the width of that, so that what follows would be
-        // out of its place.
+        // U+FE0F asks for a character's coloured form. Terminals disagree on the width of that, so
+        // that what follows would be out of its place.
         let is_unsafe = |c: char| c.is_control() || is_bidirectional_control(c) || c == '\u{fe0f}';
         let text: Cow<'_, str> = if text.chars().any(is_unsafe) {
             text.chars().filter(|c| !is_unsafe(*c)).collect()
@@ -77,7 +78,8 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// Draws a text from its line `top` on. The last lines fill the area, however far the text is scrolled.
+    /// Draws a text from its line `top` on. The last lines fill the area, however far the text is
+    /// scrolled.
     pub fn scrolled(&mut self, area: Rect, lines: &[TextLine], top: usize) {
         self.scroll_end = lines.len().saturating_sub(usize::from(area.height));
         self.lines(area, lines.get(top.min(self.scroll_end)..).unwrap_or_default());

@@ -31,7 +31,8 @@ pub enum Overlay {
     Picker(Picker),
     Form(Box<Form>),
     Confirm(Box<Confirm>),
-    /// The first of the secrets, and whether the operator was warned that it is forgotten when the dialog closes.
+    /// The first of the secrets, and whether the operator was warned that it is forgotten when the
+    /// dialog closes.
     Secret {
         warned: bool,
     },
@@ -46,7 +47,8 @@ pub fn queries(model: &Model) -> Vec<Query> {
     }
 }
 
-/// Handles a key for the overlay. The overlay is taken out of the model meanwhile, and put back unless it closes.
+/// Handles a key for the overlay. The overlay is taken out of the model meanwhile, and put back
+/// unless it closes.
 pub fn on_key(model: &mut Model, key: &KeyEvent, fx: &mut Effects) {
     let Some(overlay) = model.overlay.take() else { return };
     let stays = match overlay {
@@ -68,8 +70,8 @@ pub fn on_key(model: &mut Model, key: &KeyEvent, fx: &mut Effects) {
     }
 }
 
-/// Inserts a pasted text into the line that has the focus. A name that confirms a change must be typed and can't be pasted.
-/// Returns false if the line has no room for it.
+/// Inserts a pasted text into the line that has the focus. A name that confirms a change must be
+/// typed and can't be pasted. Returns false if the line has no room for it.
 pub fn on_paste(model: &mut Model, pasted: &str) -> bool {
     match &mut model.overlay {
         Some(Overlay::Palette { input, .. }) => input.insert(pasted),

@@ -32,8 +32,8 @@ pub struct Form {
     pub note: &'static str,
     /// The start of the equivalent command line, if the form runs a subcommand.
     pub words: Vec<String>,
-    /// The label of each line, and the text that it had at first. If a label starts with two dashes, the line is a flag of the form's
-    /// command line.
+    /// The label of each line, and the text that it had at first. If a label starts with two
+    /// dashes, the line is a flag of the form's command line.
     pub lines: Vec<(&'static str, String)>,
     pub inputs: Vec<TextInput>,
     pub focus: usize,
@@ -43,7 +43,8 @@ pub struct Form {
     pub about: Option<Item>,
     pub submit: Submit,
     pub builder: Option<Builder>,
-    /// Whether lines that weren't changed are left out of the command line. A line that was emptied is kept.
+    /// Whether lines that weren't changed are left out of the command line. A line that was emptied
+    /// is kept.
     pub only_changed: bool,
     /// The refused edit that it corrects.
     pub corrects: Option<StagedId>,
@@ -88,7 +89,8 @@ impl Form {
         }
     }
 
-    /// Opens the form. If it was left, or if the edit that it made last was refused or discarded, it has the texts of then.
+    /// Opens the form. If it was left, or if the edit that it made last was refused or discarded,
+    /// it has the texts of then.
     pub fn open(mut self, model: &mut Model) {
         let is_refused = |id: StagedId| {
             model

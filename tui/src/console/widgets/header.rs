@@ -119,7 +119,8 @@ fn right_parts(model: &Model) -> Vec<(String, Style)> {
         .collect()
 }
 
-/// How old the data on the screen can be. Data without an age, such as a preview, gives its revision instead.
+/// How old the data on the screen can be. Data without an age, such as a preview, gives its
+/// revision instead.
 fn age(model: &Model) -> Option<(String, Style)> {
     let theme = &model.theme;
     let answered = model.view.age_query().and_then(|key| model.requests.answered(key));

@@ -1,5 +1,5 @@
-//! The help: the keys of the view as they are mapped now, the command line that prints the same, and the columns of the
-//! filter.
+//! The help: the keys of the view as they are mapped now, the command line that prints the same,
+//! and the columns of the filter.
 
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::layout::Rect;
@@ -50,7 +50,8 @@ fn text(model: &Model) -> Vec<TextLine> {
     out
 }
 
-/// The command line that prints what the view shows, on the same cluster, quoted for a shell; none if there isn't one.
+/// The command line that prints what the view shows, on the same cluster, quoted for a shell; none
+/// if there isn't one.
 fn command_line(model: &Model) -> Option<String> {
     let words = (model.view.screen().command_line)(model)?;
     Some(quoted(

@@ -214,8 +214,8 @@ pub fn is_expected(model: &Model, text: &str, cursor: usize) -> bool {
     !text.is_empty() && is_searching && cursor >= actions(model, text).0.len()
 }
 
-/// Whether a label contains the typed text, or words of the label that follow each other begin with parts of it: `ag` finds
-/// Access groups, and `user` doesn't find Cl-us-t-er.
+/// Whether a label contains the typed text, or words of the label that follow each other begin with
+/// parts of it: `ag` finds Access groups, and `user` doesn't find Cl-us-t-er.
 fn is_found(typed: &str, label: &str) -> bool {
     fn begin(typed: &str, words: &[&str]) -> bool {
         let Some((word, rest)) = words.split_first() else { return typed.is_empty() };

@@ -28,7 +28,8 @@ pub struct Picker {
     pick: fn(&mut Model, &Item),
     /// The row that it is about, if it is about one.
     row: Option<String>,
-    /// Whether the picked record is assigned, so that only those are listed that the user may assign.
+    /// Whether the picked record is assigned, so that only those are listed that the user may
+    /// assign.
     assigns: bool,
 }
 
@@ -52,7 +53,8 @@ impl Picker {
         }));
     }
 
-    /// Opens a picker of something for the row under the cursor. If that isn't there any more, nothing is done.
+    /// Opens a picker of something for the row under the cursor. If that isn't there any more,
+    /// nothing is done.
     pub fn open_for_row(
         model: &mut Model,
         title: &'static str,

@@ -1,5 +1,6 @@
-//! The table that all screens use: headings, columns that are hidden by priority, the visible rows, and the cursor. Also the
-//! message that is shown if there are no rows, or if they couldn't be loaded.
+//! The table that all screens use: headings, columns that are hidden by priority, the visible rows,
+//! and the cursor. Also the message that is shown if there are no rows, or if they couldn't be
+//! loaded.
 
 use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::ApiError;
@@ -14,13 +15,15 @@ use crate::console::mouse::Target;
 use crate::console::query::{Load, QueryKey};
 use crate::console::theme::Theme;
 
-/// Rows beside the visible ones that count for the widths of the columns. These change at most once while so many rows are scrolled.
+/// Rows beside the visible ones that count for the widths of the columns. These change at most once
+/// while so many rows are scrolled.
 const MEASURED_ROWS: usize = 16;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Column {
     pub title: &'static str,
-    /// The smallest width, in columns of the terminal. It is less where its own texts leave room that those of other columns need.
+    /// The smallest width, in columns of the terminal. It is less where its own texts leave room
+    /// that those of other columns need.
     pub min: u16,
     /// The largest width, if there is room.
     pub max: u16,
@@ -81,11 +84,12 @@ impl Cell {
     }
 }
 
-/// Whether a text is empty, its characters ignoring case, and the text. A number counts as one character, with its length and its
-/// digits.
+/// Whether a text is empty, its characters ignoring case, and the text. A number counts as one
+/// character, with its length and its digits.
 pub type Natural = (bool, Vec<(char, usize, String)>, String);
 
-/// What a text is sorted by in natural order: `north-2` comes before `north-10`, and `17` before `1,204`. Empty texts come last.
+/// What a text is sorted by in natural order: `north-2` comes before `north-10`, and `17` before
+/// `1,204`. Empty texts come last.
 pub fn natural(text: &str) -> Natural {
     let mut rest = text.chars().flat_map(char::to_lowercase).peekable();
     let parts = std::iter::from_fn(|| {
@@ -137,7 +141,8 @@ impl<'a> Table<'a> {
         Self { title, note: String::new(), focused, columns, order: None }
     }
 
-    /// Draws the visible ones of `all` rows; without a cursor, from the first. Returns the area below them.
+    /// Draws the visible ones of `all` rows; without a cursor, from the first. Returns the area
+    /// below them.
     pub fn rows<T>(
         &self,
         canvas: &mut Canvas<'_>,
@@ -199,7 +204,8 @@ impl<'a> Table<'a> {
         Rect { y, height: inner.bottom().saturating_sub(y), ..inner }
     }
 
-    /// Draws a list from the cluster. `empty` is the message for a list without rows, and a hint what to do.
+    /// Draws a list from the cluster. `empty` is the message for a list without rows, and a hint
+    /// what to do.
     pub fn list(
         mut self,
         canvas: &mut Canvas<'_>,
@@ -316,15 +322,17 @@ fn place(list: &Listing) -> String {
     }
 }
 
-/// The first row to show in `height` lines. The cursor is always visible, and the rows scroll only when it reaches an edge.
+/// The first row to show in `height` lines. The cursor is always visible, and the rows scroll only
+/// when it reaches an edge.
 pub fn first_shown(top: usize, cursor: usize, len: usize, height: usize) -> usize {
     let height = height.max(1);
     let top = top.min(len.saturating_sub(height));
     top.min(cursor).max((cursor + 1).saturating_sub(height))
 }
 
-/// Columns of the terminal that the heading and the widest cell of each column need. Figures and times need the column's smallest width
-/// at least: they change by themselves, and mustn't move the columns behind them.
+/// Columns of the terminal that the heading and the widest cell of each column need. Figures and
+/// times need the column's smallest width at least: they change by themselves, and mustn't move the
+/// columns behind them.
 fn wanted(columns: &[Column], titles: &[Cell], rows: &[(usize, Row)]) -> Vec<u16> {
     let rows = || {
         rows.iter()
@@ -341,7 +349,8 @@ fn wanted(columns: &[Column], titles: &[Cell], rows: &[(usize, Row)]) -> Vec<u16
     columns.iter().enumerate().map(widest).collect()
 }
 
-/// The columns that fit: their index, left edge and width. Each one gets the width that it wants before any gets more.
+/// The columns that fit: their index, left edge and width. Each one gets the width that it wants
+/// before any gets more.
 fn fit(columns: &[Column], wanted: &[u16], width: u16) -> Vec<(usize, u16, u16)> {
     const GAP: u16 = 2;
     let mut shown: Vec<(usize, &Column, u16)> =

@@ -36,7 +36,8 @@ pub enum OwnReach {
 }
 
 impl<'a> MatchedEndpoint<'a> {
-    /// Step 4: finds the endpoint. A path that a server may read as another endpoint's is malformed.
+    /// Step 4: finds the endpoint. A path that a server may read as another endpoint's is
+    /// malformed.
     pub fn find(
         platform: &'a Platform,
         org: &'a OrgState,
@@ -132,8 +133,8 @@ impl<'a> MatchedEndpoint<'a> {
         }
     }
 
-    /// Returns whether the endpoint has no resource, scopes, privileges or permissions, so that no grant could permit a
-    /// call.
+    /// Returns whether the endpoint has no resource, scopes, privileges or permissions, so that no
+    /// grant could permit a call.
     pub fn is_unmapped(&self, org: &OrgState) -> bool {
         match self {
             Self::Own(_) => {
@@ -156,8 +157,8 @@ impl<'a> MatchedEndpoint<'a> {
         }
     }
 
-    /// Whether calls leave out card data when an application makes them. An endpoint of the org doesn't lift that from the calls
-    /// that it takes from the platform's (APP-9).
+    /// Whether calls leave out card data when an application makes them. An endpoint of the org
+    /// doesn't lift that from the calls that it takes from the platform's (APP-9).
     pub fn leaves_out_card_data(&self, platform: &Platform) -> bool {
         let own = || method_and_parts(self.id().as_str());
         match self {
@@ -176,9 +177,9 @@ impl<'a> MatchedEndpoint<'a> {
         }
     }
 
-    /// Step 5: applications may use an endpoint about registrations only for extensions. The type is taken from the stored
-    /// application, else from the request's body, else from the query. If it is missing, unknown or given twice, the call is
-    /// denied (APP-3, APP-4).
+    /// Step 5: applications may use an endpoint about registrations only for extensions. The type
+    /// is taken from the stored application, else from the request's body, else from the query. If
+    /// it is missing, unknown or given twice, the call is denied (APP-3, APP-4).
     pub fn is_forbidden(&self, org: &OrgState, path: &str, body_type: Option<&str>) -> bool {
         let Self::Platform(endpoint) = self else { return false };
         endpoint.by_type
@@ -217,8 +218,8 @@ fn last_parameter(endpoint: &PlatformEndpoint, path: &str) -> Option<String> {
     taken.last().map(|(_, segment)| segment.decoded().into_owned())
 }
 
-/// Returns the endpoints that calls can match: the org's own, and those of the platform that the org doesn't replace
-/// (APP-6).
+/// Returns the endpoints that calls can match: the org's own, and those of the platform that the
+/// org doesn't replace (APP-6).
 pub fn endpoints<'a>(
     platform: &'a Platform,
     org: &'a OrgState,
@@ -252,8 +253,8 @@ impl<'a> Templates<'a> {
         self.0.get(&method_and_parts(id.as_str())).copied()
     }
 
-    /// Returns the endpoints that get the calls of another one while that isn't there. `None` stands for calls that no endpoint
-    /// gets.
+    /// Returns the endpoints that get the calls of another one while that isn't there. `None`
+    /// stands for calls that no endpoint gets.
     pub fn behind(&self, id: &EndpointId) -> Vec<Option<MatchedEndpoint<'a>>> {
         let key = method_and_parts(id.as_str());
         let (method, parts) = &key;
@@ -280,10 +281,11 @@ impl<'a> Templates<'a> {
     }
 }
 
-/// Step 4: matches a path to an endpoint of the method. From the left, a literal wins over text with a parameter, that over
-/// a parameter, and that over a tail. The winner is the same whether or not it has a resource. HEAD uses its own endpoints,
-/// or GET's if none matches; every other method uses only its own (AG-4). An endpoint of the org hides the platform's
-/// endpoint of the same method and template.
+/// Step 4: matches a path to an endpoint of the method. From the left, a literal wins over text
+/// with a parameter, that over a parameter, and that over a tail. The winner is the same whether or
+/// not it has a resource. HEAD uses its own endpoints, or GET's if none matches; every other method
+/// uses only its own (AG-4). An endpoint of the org hides the platform's endpoint of the same
+/// method and template.
 pub fn matched<'a>(
     platform: &'a Platform,
     org: &'a OrgState,
@@ -293,8 +295,8 @@ pub fn matched<'a>(
     winners(platform, org, method, &path.decoded(), false).first().copied()
 }
 
-/// Returns the best endpoints for a decoded path. There can be several only if case is ignored; they then differ only by
-/// case.
+/// Returns the best endpoints for a decoded path. There can be several only if case is ignored;
+/// they then differ only by case.
 fn winners<'a>(
     platform: &'a Platform,
     org: &'a OrgState,

@@ -1,4 +1,5 @@
-//! The results of all grants that were tried for a user or an application, and the decision that they give together.
+//! The results of all grants that were tried for a user or an application, and the decision that
+//! they give together.
 
 use std::sync::Arc;
 
@@ -10,7 +11,8 @@ use crate::model::permission::Permission;
 use crate::model::reach::Reach;
 use crate::model::scopes::HeldScope;
 
-/// What an attempt is based on. If no set, role or group is given, nothing that the subject holds would permit.
+/// What an attempt is based on. If no set, role or group is given, nothing that the subject holds
+/// would permit.
 #[derive(Clone, Debug)]
 pub enum Basis<'a> {
     /// The user owns the org.
@@ -37,10 +39,11 @@ pub struct Attempt<'a> {
     pub reason: Reason,
     /// Obligations of a permit by this grant.
     pub obligations: Obligations,
-    /// The places where this grant permits, within the subject's own places. With `store_inactive`, the closed places where it
-    /// would.
+    /// The places where this grant permits, within the subject's own places. With `store_inactive`,
+    /// the closed places where it would.
     pub reach: Reach,
-    /// Whether the grant holds at the requested place, but the place is outside the subject's own places (UM-2).
+    /// Whether the grant holds at the requested place, but the place is outside the subject's own
+    /// places (UM-2).
     pub beyond_own: bool,
 }
 
@@ -62,7 +65,8 @@ impl<'a> Attempt<'a> {
     }
 }
 
-/// All attempts for a request. One permit is enough; if there is none, the nearest deny gives the reason.
+/// All attempts for a request. One permit is enough; if there is none, the nearest deny gives the
+/// reason.
 #[derive(Clone, Debug)]
 pub struct Outcomes<'a> {
     /// The attempts. The first one that permits gives the reason.
@@ -74,7 +78,8 @@ pub struct Outcomes<'a> {
 }
 
 impl<'a> Outcomes<'a> {
-    /// Creates the outcomes of a store or a till that asks for anything but a call. No grant can permit that.
+    /// Creates the outcomes of a store or a till that asks for anything but a call. No grant can
+    /// permit that.
     pub fn none(ask: Ask<'_>) -> Self {
         let otherwise = match ask {
             Ask::Endpoint { .. } | Ask::Module { .. } => Reason::PermissionMissing,
@@ -83,8 +88,9 @@ impl<'a> Outcomes<'a> {
         Self { attempts: Vec::new(), otherwise, always: Obligations::empty() }
     }
 
-    /// Returns the decision. The first permit gives the reason. An obligation applies only if every permit has it (see
-    /// `Obligations::either`). Without a permit, the nearest deny gives the reason.
+    /// Returns the decision. The first permit gives the reason. An obligation applies only if every
+    /// permit has it (see `Obligations::either`). Without a permit, the nearest deny gives the
+    /// reason.
     pub fn decision(&self) -> Decision {
         match permit(&self.attempts) {
             Some((reason, obligations)) => {
@@ -94,8 +100,8 @@ impl<'a> Outcomes<'a> {
         }
     }
 
-    /// Returns the places where permits hold that have no more obligations than the decision. These are the places of the
-    /// obligation `places` (AC-22).
+    /// Returns the places where permits hold that have no more obligations than the decision. These
+    /// are the places of the obligation `places` (AC-22).
     pub fn reach(&self) -> Reach {
         reach(&self.attempts)
     }

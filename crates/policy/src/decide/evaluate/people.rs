@@ -42,8 +42,8 @@ impl<'a> Principal<'a> {
         }
     }
 
-    /// Step 3: checks that the user or the application is active. An application that has keys needs a valid one, unless a token of an
-    /// identity provider names it.
+    /// Step 3: checks that the user or the application is active. An application that has keys
+    /// needs a valid one, unless a token of an identity provider names it.
     pub fn check_active(self, state: &State, by_token: bool) -> Result<(), Reason> {
         match self {
             Self::User(user) if !user.active => Err(Reason::SubjectInactive),
@@ -75,10 +75,11 @@ impl<'a> Principal<'a> {
     }
 }
 
-/// Step 6 for users and applications: the named place must exist. It must also be open, except for administration. A till
-/// stands for its store.
+/// Step 6 for users and applications: the named place must exist. It must also be open, except for
+/// administration. A till stands for its store.
 pub fn named_place(org: &OrgState, text: &str, administers: bool) -> Result<Place, Reason> {
-    // The kind of place is read in any case (UM-16), so that another spelling can't avoid this check.
+    // The kind of place is read in any case (UM-16), so that another spelling can't avoid this
+    // check.
     let subject = text.trim().split_once(':').and_then(|(level, id)| {
         match level.trim().to_ascii_lowercase().as_str() {
             "store" => Some(Subject::Store(id)),
@@ -114,8 +115,9 @@ pub fn administers(ask: Ask<'_>) -> bool {
     matches!(ask, Ask::Module { module, .. } if module.starts_with(ADMINISTRATION))
 }
 
-/// Returns the places where a permit with the obligation `places` holds (AC-22), without those that lie in another one. The
-/// list is empty if the grants and the limits on them have no open store in common at present.
+/// Returns the places where a permit with the obligation `places` holds (AC-22), without those that
+/// lie in another one. The list is empty if the grants and the limits on them have no open store in
+/// common at present.
 pub fn places(state: &State, request: &Request<'_>) -> Vec<Place> {
     let (_, trace) = super::evaluate(state, request);
     trace
@@ -184,8 +186,8 @@ pub(crate) fn outcomes<'a>(
 /// Properties of the requested operation that matter for own scopes and for places.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Operation {
-    /// Whether it only reads. Without a place in the request, a read is permitted where the grant holds; other operations
-    /// are denied (AC-22).
+    /// Whether it only reads. Without a place in the request, a read is permitted where the grant
+    /// holds; other operations are denied (AC-22).
     is_read: bool,
     /// Making a new instance, which manageOwn may (AC-18).
     is_create: bool,
@@ -362,8 +364,8 @@ impl<'a> Evaluator<'a, '_> {
         }
     }
 
-    /// Tries one scope: it must be held, at the place, and for an own scope the instance must be the subject's (AC-15 to
-    /// AC-18, AC-22).
+    /// Tries one scope: it must be held, at the place, and for an own scope the instance must be
+    /// the subject's (AC-15 to AC-18, AC-22).
     fn scope(&self, scope: &ScopeId, operation: Operation) -> Vec<Attempt<'a>> {
         let platform = &self.state.platform;
         let found = scopes::find(platform, self.org, scope);
@@ -411,7 +413,8 @@ impl<'a> Evaluator<'a, '_> {
         if is_own { Ok((Reason::PermitOwn, Obligations::empty())) } else { Err(Reason::NotOwner) }
     }
 
-    /// Tries scopes of which one is enough. A scope for all instances gives the reason before an own scope does (AC-17).
+    /// Tries scopes of which one is enough. A scope for all instances gives the reason before an
+    /// own scope does (AC-17).
     fn any_scope(&self, wanted: &[ScopeId], operation: Operation) -> Vec<Attempt<'a>> {
         let mut all: Vec<_> = wanted.iter().map(|scope| self.scope(scope, operation)).collect();
         all.sort_by_key(|one| permit(one).map(|(reason, _)| reason));
@@ -436,7 +439,8 @@ impl<'a> Evaluator<'a, '_> {
         }
     }
 
-    /// Tries scopes that are all needed. The result is that of the worst one, and holds only where each of them holds.
+    /// Tries scopes that are all needed. The result is that of the worst one, and holds only where
+    /// each of them holds.
     fn every_scope(&self, wanted: &'a [ScopeId], operation: Operation) -> Attempt<'a> {
         let each: Vec<_> = wanted.iter().map(|scope| self.scope(scope, operation)).collect();
         let closed = each.iter().filter(|one| permit(one).is_none()).filter_map(|one| {
@@ -487,8 +491,9 @@ impl<'a> Evaluator<'a, '_> {
         }
     }
 
-    /// Tries the scopes that open a node of the navigation tree (AC-14). Any scope of the node's domain opens it. A custom
-    /// entity's node is open to every employee with a control, but is empty without a scope of the entity.
+    /// Tries the scopes that open a node of the navigation tree (AC-14). Any scope of the node's
+    /// domain opens it. A custom entity's node is open to every employee with a control, but is
+    /// empty without a scope of the entity.
     fn node(&self, node: &str, audience: Audience) -> Vec<Attempt<'a>> {
         let is_custom = self.org.entities.contains_key(node);
         if !is_custom
@@ -515,10 +520,12 @@ impl<'a> Evaluator<'a, '_> {
         full.chain(others.map(|held| opens(held, Obligations::EMPTY))).collect()
     }
 
-    /// Tries the permission sets of a user, at their places (UM-8, UM-9), and adds masking if needed.
+    /// Tries the permission sets of a user, at their places (UM-8, UM-9), and adds masking if
+    /// needed.
     fn permission(&self, user: &'a User, permission: &Permission) -> Vec<Attempt<'a>> {
         let mut attempts = self.set(user, permission);
-        // Users who can't see personal data at the same place see a customer's profile masked (UM-21).
+        // Users who can't see personal data at the same place see a customer's profile masked
+        // (UM-21).
         if permission.module.as_str() == CUSTOMER_PROFILE
             && matches!(permission.action, Action::View | Action::Edit)
             && let Ok(module) = CUSTOMER_PII.parse()

@@ -79,8 +79,8 @@ impl Index {
         }
     }
 
-    /// Updates the stores of a zone or a concept that was suspended, resumed or moved. A move matters only if a place is
-    /// suspended now, or was before these changes (`gates`).
+    /// Updates the stores of a zone or a concept that was suspended, resumed or moved. A move
+    /// matters only if a place is suspended now, or was before these changes (`gates`).
     fn put_stores_below(&mut self, state: &State, change: &Delta, gates: bool) {
         let place = match change.after.as_ref().or(change.before.as_ref()) {
             Some(Stored::Zone(zone)) => Place::Zone(zone.code.clone()),
@@ -143,8 +143,8 @@ impl Index {
             if renamed {
                 record.refresh_names(&state.platform, org, shared);
             }
-            // Endpoints that narrowed cells name have cells of their own. A change to either changes the numbers of these
-            // cells.
+            // Endpoints that narrowed cells name have cells of their own. A change to either
+            // changes the numbers of these cells.
             let mut places = of_org.iter().filter(|(_, what)| what.people().is_none()).peekable();
             let narrowed = places.peek().is_some()
                 && (record.is_narrowed()
@@ -220,7 +220,8 @@ impl Index {
     }
 }
 
-/// Returns what decides whether a zone or a concept closes its stores: its own flag, and the place above it (AG-37).
+/// Returns what decides whether a zone or a concept closes its stores: its own flag, and the place
+/// above it (AG-37).
 fn gate(object: &Option<Stored>) -> (bool, Option<Place>) {
     match object {
         Some(Stored::Zone(zone)) => (zone.suspended, zone.parent.clone().map(Place::Zone)),
@@ -236,8 +237,9 @@ fn is_of_platform(change: &Delta) -> bool {
     is(&change.before) || is(&change.after)
 }
 
-/// Returns what a changed object makes stale for decisions about stores and tills. Orgs, stores and tills are updated
-/// directly, and the stores of zones and concepts after all changes. For users and applications see `Touched`.
+/// Returns what a changed object makes stale for decisions about stores and tills. Orgs, stores and
+/// tills are updated directly, and the stores of zones and concepts after all changes. For users
+/// and applications see `Touched`.
 fn stale_by(id: &ObjectId) -> Option<(OrgCode, Stale)> {
     match id {
         ObjectId::Resource(org, _) => Some((org.clone(), Stale::All)),
@@ -265,7 +267,8 @@ fn stale_by(id: &ObjectId) -> Option<(OrgCode, Stale)> {
     }
 }
 
-/// Part of an org's record that must be read again. `Whole` includes all others; `All` includes `Endpoints` and `Group`.
+/// Part of an org's record that must be read again. `Whole` includes all others; `All` includes
+/// `Endpoints` and `Group`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Stale {
     /// Everything except stores and tills.

@@ -1,7 +1,8 @@
 //! The zones or the concepts of an org by number, each with all places above it.
 //!
-//! A number stays the same for as long as the index lives, so that records of stores and people can contain it. A code that
-//! a store or an assignment names has a number even if the org has no such place.
+//! A number stays the same for as long as the index lives, so that records of stores and people can
+//! contain it. A code that a store or an assignment names has a number even if the org has no such
+//! place.
 
 use std::borrow::Borrow;
 
@@ -58,7 +59,8 @@ impl<C: Ord + Clone + Borrow<str>> Tree<C> {
         number
     }
 
-    /// Returns the ancestors of a code, and whether the place is open; `None` if the org has no such place.
+    /// Returns the ancestors of a code, and whether the place is open; `None` if the org has no
+    /// such place.
     pub fn known(&self, code: &str) -> Option<(&Ancestors, bool)> {
         let node = self.nodes.get(self.number(code)? as usize)?;
         node.known.then_some((&node.chain, node.open))
@@ -74,8 +76,8 @@ impl<C: Ord + Clone + Borrow<str>> Tree<C> {
         self.nodes.get(number as usize).map_or(&NO_ANCESTORS, |node| &node.chain)
     }
 
-    /// Reads the tree again. `above` returns the parent of a code, or `None` if the org has no such place. `is_open` tells
-    /// whether a place is open.
+    /// Reads the tree again. `above` returns the parent of a code, or `None` if the org has no such
+    /// place. `is_open` tells whether a place is open.
     pub fn refresh<'a>(
         &mut self,
         codes: impl Iterator<Item = &'a C>,

@@ -1,5 +1,5 @@
-//! A leaf: the packed bytes of one bucket, with about sixteen stores and their tills. It is one allocation, so that a check
-//! touches few cache lines.
+//! A leaf: the packed bytes of one bucket, with about sixteen stores and their tills. It is one
+//! allocation, so that a check touches few cache lines.
 //!
 //! ```text
 //! leaf    count:u16  tag:u8 × count  bound:u16 × (count + 1)  entry × count
@@ -8,11 +8,12 @@
 //! site    length:u8  0xff  zone, concept and name, each plus one:varint, at the entry's end; absent where all are none
 //! ```
 //!
-//! A site is encoded like a till whose code isn't text, so that the search for a till needn't treat it specially.
+//! A site is encoded like a till whose code isn't text, so that the search for a till needn't treat
+//! it specially.
 //!
-//! Bounds are counted from the first entry. A leaf with more than 64 KiB of entries, which only a flood of hash collisions
-//! can cause, is wide: the top bit of its count is set, and its bounds are `u32`. Tags only speed up the search: the full
-//! key is always compared.
+//! Bounds are counted from the first entry. A leaf with more than 64 KiB of entries, which only a
+//! flood of hash collisions can cause, is wide: the top bit of its count is set, and its bounds are
+//! `u32`. Tags only speed up the search: the full key is always compared.
 
 use std::sync::Arc;
 
@@ -135,8 +136,8 @@ impl<'a> Entry<'a> {
 /// The part of a store's record that decisions read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Record {
-    /// Whether the store and all places above it are active. Computed when any of them changes, so that a check reads a
-    /// single bit.
+    /// Whether the store and all places above it are active. Computed when any of them changes, so
+    /// that a check reads a single bit.
     pub open: bool,
     /// The slot of its explicit group.
     pub group: Option<u32>,
@@ -193,7 +194,8 @@ fn find_in_any<'a>(leaf: &'a [u8], tag: u8, key: Key<'_>) -> Option<Entry<'a>> {
     parse(split_key(entry)?.1, at)
 }
 
-/// Returns the bytes of the first entry with this tag, which is most likely the entry that is searched for.
+/// Returns the bytes of the first entry with this tag, which is most likely the entry that is
+/// searched for.
 #[inline(always)]
 pub fn likely(leaf: &[u8], tag: u8) -> Option<&[u8]> {
     let shape = Shape::read(leaf)?;
@@ -335,8 +337,9 @@ impl<'a> Shape<'a> {
         Some(Self { leaf, count: usize::from(head & !WIDE), wide: head & WIDE != 0 })
     }
 
-    /// Returns a bit for each entry with this tag, and rarely for one without it. `None` if the leaf has more than 32
-    /// entries, or is too short. All tags are compared at once, without branches to mispredict.
+    /// Returns a bit for each entry with this tag, and rarely for one without it. `None` if the
+    /// leaf has more than 32 entries, or is too short. All tags are compared at once, without
+    /// branches to mispredict.
     #[inline(always)]
     fn hits(self, tag: u8) -> Option<u32> {
         const ONES: u64 = u64::MAX / 255;
@@ -348,7 +351,8 @@ impl<'a> Shape<'a> {
         let mut hits = 0;
         for (eight, shift) in tags.as_chunks::<8>().0.iter().zip([0, 8, 16, 24]) {
             let differing = u64::from_le_bytes(*eight) ^ (u64::from(tag) * ONES);
-            // Sets the top bit of each byte that equals the tag, and rarely of a byte above such a byte.
+            // Sets the top bit of each byte that equals the tag, and rarely of a byte above such a
+            // byte.
             let equal = differing.wrapping_sub(ONES) & !differing & (ONES << 7);
             hits |= ((equal >> 7).wrapping_mul(GATHER) >> 56) << shift;
         }
@@ -416,7 +420,8 @@ fn parse((flags, rest): (u8, &[u8]), at: usize) -> Option<Entry<'_>> {
     Some(Entry { flags, group, tills, at })
 }
 
-/// Writes a number with seven bits in each byte, the lowest first. The top bit of a byte says that another one follows.
+/// Writes a number with seven bits in each byte, the lowest first. The top bit of a byte says that
+/// another one follows.
 fn write_number(out: &mut Vec<u8>, mut number: u32) {
     while let [low, ..] = number.to_le_bytes()
         && number > 0x7f

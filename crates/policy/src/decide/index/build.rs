@@ -14,7 +14,8 @@ use crate::model::state::{OrgState, State};
 impl Index {
     /// The index of a state.
     pub fn build(state: &State) -> Self {
-        // The seed only has to be unknown to those who choose codes. The same state may always have the same seed.
+        // The seed only has to be unknown to those who choose codes. The same state may always have
+        // the same seed.
         let seed = state.history.first_chunk().map_or(0, |eight| u64::from_le_bytes(*eight));
         let mut subjects = Builder::new(seed);
         let mut orgs = Vec::new();

@@ -1,5 +1,5 @@
-//! Checks of users and applications, and all requests other than endpoint calls: steps 2 to 6 of the rules, on the numbers
-//! of the index. Allocates nothing.
+//! Checks of users and applications, and all requests other than endpoint calls: steps 2 to 6 of
+//! the rules, on the numbers of the index. Allocates nothing.
 
 use std::sync::atomic::Ordering;
 
@@ -64,8 +64,9 @@ impl PendingCheck<'_> {
 }
 
 impl Index {
-    /// Looks up the subject, the place and the endpoint of a request that isn't an endpoint call by a store or a till.
-    /// Prefetches the memory that the decision will need, and matches the endpoint meanwhile.
+    /// Looks up the subject, the place and the endpoint of a request that isn't an endpoint call by
+    /// a store or a till. Prefetches the memory that the decision will need, and matches the
+    /// endpoint meanwhile.
     #[inline(always)]
     pub(crate) fn begin<'a>(&'a self, request: &Request<'a>) -> PendingCheck<'a> {
         let Some(org) = self.orgs.get(request.org) else {
@@ -107,7 +108,8 @@ impl Index {
         request: &Request<'_>,
         pending: &PendingCheck<'_>,
     ) -> (Decision, Use) {
-        // The marks of an application's grants also stand for its key, which a call by an identity provider's token doesn't use.
+        // The marks of an application's grants also stand for its key, which a call by an identity
+        // provider's token doesn't use.
         if request.context.by_token && matches!(request.subject, Subject::Application(_)) {
             let decision = self.decide(request, pending);
             return (decision, Use::Untracked.if_permitted(decision));
@@ -146,7 +148,8 @@ impl Index {
             Subject::User(_) | Subject::Application(_) => {
                 pending.person.ok_or(Reason::SubjectUnknown)?
             }
-            // Endpoint calls by stores and tills never get here, and no grant permits them anything else.
+            // Endpoint calls by stores and tills never get here, and no grant permits them anything
+            // else.
             Subject::Store(_) | Subject::Till(_) if !knows_module(org, request.ask) => {
                 return Err(Reason::ModuleUnknown);
             }
@@ -267,7 +270,8 @@ impl Index {
         }
     }
 
-    /// Step 6 for users and applications: a named place must exist. It must also be open, except for administration.
+    /// Step 6 for users and applications: a named place must exist. It must also be open, except
+    /// for administration.
     fn gate(
         &self,
         org: &OrgRecord,

@@ -1,5 +1,6 @@
-//! Checks of endpoint calls by stores and tills. This is the hot path: it touches few cache lines, allocates nothing, and
-//! writes only the marks of grants that are used for the first time in a while.
+//! Checks of endpoint calls by stores and tills. This is the hot path: it touches few cache lines,
+//! allocates nothing, and writes only the marks of grants that are used for the first time in a
+//! while.
 
 use std::hint::select_unpredictable;
 use std::num::NonZeroU32;
@@ -52,7 +53,8 @@ impl Index {
         Check { org, key, till, named, probe, endpoint: Match::Unknown }
     }
 
-    /// Decides a check whose endpoint has been matched. The rules are applied in the same order as in `evaluate::decide`.
+    /// Decides a check whose endpoint has been matched. The rules are applied in the same order as
+    /// in `evaluate::decide`.
     #[inline(always)]
     pub(crate) fn finish(&self, check: &Check<'_>) -> Decision {
         self.decision::<false>(check).map_or_else(Decision::from, |(decision, _use)| decision)
@@ -97,8 +99,8 @@ impl Index {
         Ok(entry)
     }
 
-    /// Decides a call of an endpoint without a resource. No access group can permit it: it is open to everybody, needs other
-    /// grants, or can't be permitted at all.
+    /// Decides a call of an endpoint without a resource. No access group can permit it: it is open
+    /// to everybody, needs other grants, or can't be permitted at all.
     #[cold]
     #[inline(never)]
     fn without_resource(
@@ -148,7 +150,8 @@ impl Index {
             return Ok((self.without_resource(org, check, target.route)?, Use::Untracked));
         };
         let entry = self.entry(check)?;
-        // The processor can't predict which group and which answer it will be, so the code below avoids branches.
+        // The processor can't predict which group and which answer it will be, so the code below
+        // avoids branches.
         let inherits = entry.group_plus_one() == 0;
         let group = select_unpredictable(inherits, org.default, entry.group_plus_one());
         let Some(slot) = group.checked_sub(1) else { return Err(Reason::NoAccessGroup) };
@@ -180,8 +183,8 @@ impl Index {
     }
 }
 
-/// Decides a denied call in an org where cells are narrowed or groups observe. The reason may be another one, and an
-/// observing group turns the deny into a permit.
+/// Decides a denied call in an org where cells are narrowed or groups observe. The reason may be
+/// another one, and an observing group turns the deny into a permit.
 #[cold]
 fn unusual_deny(
     org: &OrgRecord,
@@ -212,7 +215,8 @@ impl Check<'_> {
         }
     }
 
-    /// Prefetches only the head of the store's bucket. For batches, which have the time to fetch the entry later.
+    /// Prefetches only the head of the store's bucket. For batches, which have the time to fetch
+    /// the entry later.
     #[inline(always)]
     pub(crate) fn prefetch_head(&self) {
         if let Some(probe) = self.probe {
@@ -242,8 +246,9 @@ impl Check<'_> {
     }
 }
 
-/// Identifies what a call was matched to. Two calls of one subject with the same trace are permitted by the same grants, as
-/// long as the org's endpoints don't change. Blank for other requests, and for calls that match no endpoint.
+/// Identifies what a call was matched to. Two calls of one subject with the same trace are
+/// permitted by the same grants, as long as the org's endpoints don't change. Blank for other
+/// requests, and for calls that match no endpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Trace {
     /// The numbers of the cell, the levels and the routes.

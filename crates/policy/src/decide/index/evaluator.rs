@@ -1,5 +1,5 @@
-//! Steps 7 and 8 for users and applications, on the numbers of the index. Gives the same results as `evaluate::people`,
-//! which uses the state. Allocates nothing.
+//! Steps 7 and 8 for users and applications, on the numbers of the index. Gives the same results as
+//! `evaluate::people`, which uses the state. Allocates nothing.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -194,7 +194,8 @@ impl Evaluator<'_> {
         held.map(|mark| self.uses.flag(mark)).count() > 0
     }
 
-    /// Returns the reason for denying an owner something that doesn't exist. An owner holds everything else.
+    /// Returns the reason for denying an owner something that doesn't exist. An owner holds
+    /// everything else.
     fn unheard_of(&self, ask: Ask<'_>) -> Option<Reason> {
         let names = &self.org.names;
         let (known, otherwise) = match ask {
@@ -249,7 +250,8 @@ impl Evaluator<'_> {
         tally.decision(route.always(), Reason::PermissionMissing)
     }
 
-    /// Returns the decision of an application's own access group; `None` for an endpoint without a resource.
+    /// Returns the decision of an application's own access group; `None` for an endpoint without a
+    /// resource.
     fn own_group(&self, target: Target) -> Option<Reason> {
         let cell = target.cell?;
         let Some(slot) = self.person.group.checked_sub(1) else {
@@ -267,7 +269,8 @@ impl Evaluator<'_> {
         })
     }
 
-    /// Returns whether something that is held in the whole org permits at the requested place, within the user's own places.
+    /// Returns whether something that is held in the whole org permits at the requested place,
+    /// within the user's own places.
     fn own_places(&self, is_read: bool) -> Result<Obligations, Reason> {
         let person = self.person;
         let holds = match self.at {
@@ -281,8 +284,8 @@ impl Evaluator<'_> {
         Ok(if limited { Obligations::PLACES } else { Obligations::empty() })
     }
 
-    /// Returns whether something that is held permits at the requested place. Gives the obligation `places` if it only holds
-    /// at some places, and a bit for each of its places that counts.
+    /// Returns whether something that is held permits at the requested place. Gives the obligation
+    /// `places` if it only holds at some places, and a bit for each of its places that counts.
     fn reaches(&self, held: Held<'_>, is_read: bool) -> Result<(Obligations, u32), Reason> {
         let person = self.person;
         let whole =
@@ -303,8 +306,8 @@ impl Evaluator<'_> {
         Ok((if limited { Obligations::PLACES } else { Obligations::empty() }, at))
     }
 
-    /// Returns the reason for denying what isn't held at the requested place. `meets` tells whether it would be permitted without
-    /// a place if no place were closed.
+    /// Returns the reason for denying what isn't held at the requested place. `meets` tells whether
+    /// it would be permitted without a place if no place were closed.
     fn elsewhere(&self, is_read: bool, meets: impl FnOnce() -> bool) -> Reason {
         if is_read && matches!(self.at, At::Unsaid) && meets() {
             Reason::StoreInactive
@@ -374,7 +377,8 @@ impl Evaluator<'_> {
         if let Some(unmasked) = self.org.names.unmasked_by(key)
             && let Some((_, obligations)) = &mut tally.permit
         {
-            // The permission that unmasks matters only if it holds everywhere, so its use isn't tracked.
+            // The permission that unmasks matters only if it holds everywhere, so its use isn't
+            // tracked.
             self.uses.found(Use::Untracked);
             let everywhere = self
                 .set(unmasked, true)
@@ -418,7 +422,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Tries one scope: it must be held, at the place, and for an own scope the instance must be the subject's.
+    /// Tries one scope: it must be held, at the place, and for an own scope the instance must be
+    /// the subject's.
     fn scope(&self, scope: u32, operation: Operation) -> Outcomes {
         let facts = self.org.names.scope(scope);
         let own = facts.is_some_and(|facts| facts.own);
@@ -450,7 +455,8 @@ impl Evaluator<'_> {
         tally
     }
 
-    /// Tries scopes of which one is enough. A scope for all instances gives the reason before an own scope does (AC-17).
+    /// Tries scopes of which one is enough. A scope for all instances gives the reason before an
+    /// own scope does (AC-17).
     fn any_scope(&self, wanted: &[u32], operation: Operation, tally: &mut Outcomes) {
         let mut any = Outcomes::default();
         for scope in wanted {
@@ -473,8 +479,8 @@ impl Evaluator<'_> {
             self.any_scope(&route.scopes, operation, tally);
             return;
         }
-        // All scopes are needed, so the result is that of the worst one. Single permits may then be useless, so their use
-        // isn't tracked.
+        // All scopes are needed, so the result is that of the worst one. Single permits may then be
+        // useless, so their use isn't tracked.
         self.uses.found(Use::Untracked);
         let (mut closed, mut open): (Option<Reason>, Option<(Reason, Obligations)>) = (None, None);
         for scope in &route.scopes {
@@ -545,8 +551,8 @@ impl Evaluator<'_> {
         if let Some(domain) = self.org.names.domain(node) {
             look(domain_key(domain), Obligations::empty());
         }
-        // Any scope from a control opens the node of a custom entity, but empty. If the scope is of the node's own domain,
-        // the node was opened above.
+        // Any scope from a control opens the node of a custom entity, but empty. If the scope is of
+        // the node's own domain, the node was opened above.
         if facts.custom && self.person.employee {
             look(CONTROLLED, Obligations::EMPTY);
         }

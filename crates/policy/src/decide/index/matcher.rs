@@ -1,14 +1,15 @@
-//! Matches a path to an org's endpoint with an automaton over segments: one step for each segment, without allocation or
-//! backtracking.
+//! Matches a path to an org's endpoint with an automaton over segments: one step for each segment,
+//! without allocation or backtracking.
 //!
-//! A state stands for all prefixes of templates that the path can still match, in order of precedence from the left: a
-//! literal, text with a parameter, a parameter, a tail. So the first endpoint of a method in a final state is the match for
-//! that method.
+//! A state stands for all prefixes of templates that the path can still match, in order of
+//! precedence from the left: a literal, text with a parameter, a parameter, a tail. So the first
+//! endpoint of a method in a final state is the match for that method.
 //!
-//! The automaton answers only for ordinary paths. While it reads a path, it notes everything that could make a server read
-//! another path (`path::readings`): special characters, and literals that differ by case. Such a path is matched by the
-//! general rules, on a trie of the templates. So is a path for which the automaton has no state: some catalogues would need
-//! exponentially many states, and then states are left out.
+//! The automaton answers only for ordinary paths. While it reads a path, it notes everything that
+//! could make a server read another path (`path::readings`): special characters, and literals that
+//! differ by case. Such a path is matched by the general rules, on a trie of the templates. So is a
+//! path for which the automaton has no state: some catalogues would need exponentially many states,
+//! and then states are left out.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -92,8 +93,8 @@ struct Accept {
     endpoint: u32,
     method: u16,
     needed: Levels,
-    /// Whether the template ends in a parameter or a tail. A server may then match a path that ends in `.json` to a literal
-    /// instead.
+    /// Whether the template ends in a parameter or a tail. A server may then match a path that ends
+    /// in `.json` to a literal instead.
     by_suffix: bool,
 }
 
@@ -137,7 +138,8 @@ impl Matcher {
         automaton::build(sources.into_iter(), automaton::Budget::default())
     }
 
-    /// Returns a number that differs between all matchers alive at the same time: the address of its endpoints.
+    /// Returns a number that differs between all matchers alive at the same time: the address of
+    /// its endpoints.
     pub fn identity(&self) -> u64 {
         Arc::as_ptr(&self.determined.accepts).addr() as u64
     }
@@ -181,7 +183,8 @@ impl Matcher {
         self.tries.find(self.method(method), path)
     }
 
-    /// Returns whether a path with dots matches the same endpoint, or none, if the part after any of the dots is left out.
+    /// Returns whether a path with dots matches the same endpoint, or none, if the part after any
+    /// of the dots is left out.
     fn has_no_suffix(&self, method: &str, path: &str, ours: &Accept) -> bool {
         suffixes(path.strip_suffix('/').unwrap_or(path)).all(|(at, path)| {
             match self.walk(method, path.as_bytes().get(..at).unwrap_or_default()) {
@@ -192,7 +195,8 @@ impl Matcher {
         })
     }
 
-    /// Walks a path that starts with a slash and doesn't have too many segments. `None` if the path isn't ordinary.
+    /// Walks a path that starts with a slash and doesn't have too many segments. `None` if the path
+    /// isn't ordinary.
     fn walk(&self, method: &str, path: &[u8]) -> Option<Option<&Accept>> {
         let walk = self.pass(method, path);
         let is_plain = walk.odd == 0
@@ -281,8 +285,8 @@ impl Accept {
 }
 
 impl Table {
-    /// Returns the state to which a literal segment leads; 0 if there is none. Also finds literals that differ only in the
-    /// `IGNORED` bits, and notes the path as odd.
+    /// Returns the state to which a literal segment leads; 0 if there is none. Also finds literals
+    /// that differ only in the `IGNORED` bits, and notes the path as odd.
     #[inline(always)]
     fn literal<const IGNORED: u64>(
         &self,
@@ -316,8 +320,8 @@ impl Table {
         }
     }
 
-    /// Compares a long literal with a text of the same length. Returns 0 if they are equal, `CASE` if they differ only by
-    /// case, and all bits otherwise.
+    /// Compares a long literal with a text of the same length. Returns 0 if they are equal, `CASE`
+    /// if they differ only by case, and all bits otherwise.
     #[inline(never)]
     fn differing(&self, edge: &Edge, text: &[u8]) -> u64 {
         let from = edge.text as usize;

@@ -1,12 +1,13 @@
-//! The index that checks use: a compact copy of the data that decisions need. It is built when a node starts, and advanced
-//! by the same changes as the state.
+//! The index that checks use: a compact copy of the data that decisions need. It is built when a
+//! node starts, and advanced by the same changes as the state.
 //!
-//! A check touches few cache lines: the org's record, a row of pointers, the bucket with the store, its group and its tills,
-//! a few steps of the matcher, and one word of the group. It allocates nothing, and writes only usage marks (`usage_bits`).
-//! Numbers and hash seeds of the index never affect an answer: `evaluate` gives the same one.
+//! A check touches few cache lines: the org's record, a row of pointers, the bucket with the store,
+//! its group and its tills, a few steps of the matcher, and one word of the group. It allocates
+//! nothing, and writes only usage marks (`usage_bits`). Numbers and hash seeds of the index never
+//! affect an answer: `evaluate` gives the same one.
 //!
-//! `build` creates the index, `advance` applies changes, `check_till` is the hot path, and `check_person` and `evaluator`
-//! answer all other requests.
+//! `build` creates the index, `advance` applies changes, `check_till` is the hot path, and
+//! `check_person` and `evaluator` answer all other requests.
 
 use std::sync::Arc;
 
@@ -44,7 +45,8 @@ pub use crate::decide::{decide, decide_batch};
 pub(crate) use check_till::Trace;
 pub(crate) use usage_bits::Use;
 
-/// The part of a state that decisions read. Cheap to clone; a clone doesn't change when the original is advanced.
+/// The part of a state that decisions read. Cheap to clone; a clone doesn't change when the
+/// original is advanced.
 #[derive(Clone, Debug)]
 pub struct Index {
     orgs: Orgs,
@@ -52,7 +54,8 @@ pub struct Index {
     subjects: StoreTable,
     /// The number that the next new org gets.
     next_org: u32,
-    /// The symbols of the platform's catalogue. Orgs without scopes or entities of their own share this table.
+    /// The symbols of the platform's catalogue. Orgs without scopes or entities of their own share
+    /// this table.
     names: Arc<SymbolTable>,
     /// The time for which the index has the assignments in force.
     clock: Tick,
@@ -68,14 +71,15 @@ impl Index {
         self.subjects.len()
     }
 
-    /// Returns a number that grows with every record that is written to the state or to the index. The difference between two
-    /// clones of one index tells how much of the older one the newer one doesn't share.
+    /// Returns a number that grows with every record that is written to the state or to the index.
+    /// The difference between two clones of one index tells how much of the older one the newer one
+    /// doesn't share.
     pub fn written(&self) -> u64 {
         self.written + self.subjects.written
     }
 
-    /// Returns the bytes that stores and tills take, without the allocator's overhead and without the tables of stores with
-    /// very many tills.
+    /// Returns the bytes that stores and tills take, without the allocator's overhead and without
+    /// the tables of stores with very many tills.
     pub fn subject_bytes(&self) -> usize {
         self.subjects.bytes()
     }
@@ -91,8 +95,8 @@ impl Index {
 pub struct Endpoints<'a>(&'a OrgRecord);
 
 impl Endpoints<'_> {
-    /// Returns the number of the cell that applies to a call, and the levels that permit it. `None` if no endpoint with a
-    /// resource matches. The numbers have no meaning outside this index.
+    /// Returns the number of the cell that applies to a call, and the levels that permit it. `None`
+    /// if no endpoint with a resource matches. The numbers have no meaning outside this index.
     #[inline]
     pub fn find(&self, method: &str, path: &str) -> Option<(u32, Levels)> {
         match self.0.matcher.find(method, path) {

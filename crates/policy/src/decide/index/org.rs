@@ -1,11 +1,14 @@
-//! What decisions read of an org: whether it is active, its default, its groups as bit sets, its endpoints.
+//! What decisions read of an org: whether it is active, its default, its groups as bit sets, its
+//! endpoints.
 //!
-//! Groups and resources have numbers that are only valid in this index. A group keeps its number (its slot) for as long as
-//! the index lives. Resources are numbered again whenever one is created or removed.
+//! Groups and resources have numbers that are only valid in this index. A group keeps its number
+//! (its slot) for as long as the index lives. Resources are numbered again whenever one is created
+//! or removed.
 //!
-//! An endpoint that any narrowed cell lists (AG-6) has a number of its own, after those of the resources, as if it were a
-//! resource. So a narrowed cell costs a check no extra time: the group's row says separately what the cell grants on each of
-//! these endpoints and on the rest of the resource.
+//! An endpoint that any narrowed cell lists (AG-6) has a number of its own, after those of the
+//! resources, as if it were a resource. So a narrowed cell costs a check no extra time: the group's
+//! row says separately what the cell grants on each of these endpoints and on the rest of the
+//! resource.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hint::select_unpredictable;
@@ -49,16 +52,18 @@ pub struct OrgRecord {
     /// Slots of groups. Groups that are only referred to have one too.
     slots: OrdMap<GroupId, u32>,
     resources: OrdMap<ResourceId, u32>,
-    /// Cells of endpoints that narrowed cells list. Only existing endpoints of existing resources have one.
+    /// Cells of endpoints that narrowed cells list. Only existing endpoints of existing resources
+    /// have one.
     own_cells: OrdMap<EndpointId, u32>,
     /// The same by the cell that the endpoint would share otherwise.
     own_cells_by_shared: Arc<BTreeMap<u32, Vec<(EndpointId, u32)>>>,
     /// Whether any group has a narrowed cell.
     narrowed: bool,
-    /// Whether a group has ever been seen to observe, in the org or at a store. It is never reset: it only says that checks
-    /// must look.
+    /// Whether a group has ever been seen to observe, in the org or at a store. It is never reset:
+    /// it only says that checks must look.
     observing: bool,
-    /// Routes to endpoints other than by their resource. The first is that of endpoints without any.
+    /// Routes to endpoints other than by their resource. The first is that of endpoints without
+    /// any.
     routes: Arc<[Route]>,
     /// The numbers of scopes, permissions and entities.
     pub names: Arc<SymbolTable>,
@@ -69,8 +74,8 @@ pub struct OrgRecord {
     endpoints_written: u64,
 }
 
-/// Some cells of a group, with the levels that were used lately: first by stores that have the group explicitly, then by
-/// stores that inherit it.
+/// Some cells of a group, with the levels that were used lately: first by stores that have the
+/// group explicitly, then by stores that inherit it.
 #[derive(Clone, Debug, Default)]
 struct Word {
     held: u64,
@@ -98,7 +103,8 @@ impl<'a> Held<'a> {
     }
 }
 
-/// A group as a bit set: a first pair of bits that says whether the group exists, then two bits for each resource and class.
+/// A group as a bit set: a first pair of bits that says whether the group exists, then two bits for
+/// each resource and class.
 #[derive(Clone, Debug, Default)]
 struct Row {
     words: [Word; WORDS],
@@ -172,8 +178,8 @@ impl OrgRecord {
         self.narrowed
     }
 
-    /// Returns whether a denied call needs a closer look, because cells are narrowed or groups observe. Other orgs need only
-    /// this one test.
+    /// Returns whether a denied call needs a closer look, because cells are narrowed or groups
+    /// observe. Other orgs need only this one test.
     #[inline(always)]
     pub fn is_unusual(&self) -> bool {
         self.narrowed | self.observing
@@ -207,8 +213,8 @@ impl OrgRecord {
         self.slots.get(group).copied()
     }
 
-    /// Reads everything of an org except stores and tills. `shared` are the platform's symbols. Returns the same stores as
-    /// `refresh_people`.
+    /// Reads everything of an org except stores and tills. `shared` are the platform's symbols.
+    /// Returns the same stores as `refresh_people`.
     pub fn refresh_all(
         &mut self,
         state: &State,
@@ -246,7 +252,8 @@ impl OrgRecord {
         });
     }
 
-    /// Gives scopes, entities and permissions new numbers. Endpoints and people must be read again afterwards.
+    /// Gives scopes, entities and permissions new numbers. Endpoints and people must be read again
+    /// afterwards.
     pub fn refresh_names(
         &mut self,
         platform: &Platform,
@@ -258,7 +265,8 @@ impl OrgRecord {
             if plain { shared.clone() } else { Arc::new(SymbolTable::new(platform, Some(org))) };
     }
 
-    /// Returns where a store lies; `None` if the index doesn't know yet that it lies there, or whether it is open.
+    /// Returns where a store lies; `None` if the index doesn't know yet that it lies there, or
+    /// whether it is open.
     pub fn known_site(&self, store: &Store, open: bool) -> Option<Site> {
         let zone = store
             .zone
@@ -297,8 +305,8 @@ impl OrgRecord {
         }
     }
 
-    /// Reads users and applications again. Returns the stores that assignments name for the first time: the entries of these
-    /// stores must be updated.
+    /// Reads users and applications again. Returns the stores that assignments name for the first
+    /// time: the entries of these stores must be updated.
     #[must_use]
     pub fn refresh_people(
         &mut self,
@@ -316,7 +324,8 @@ impl OrgRecord {
         Arc::make_mut(&mut self.people).refresh(state, org, touched, &self.names, trees, slot)
     }
 
-    /// Reads the endpoints again: the org's own, and the platform's without those that the org replaces.
+    /// Reads the endpoints again: the org's own, and the platform's without those that the org
+    /// replaces.
     pub fn refresh_endpoints(&mut self, platform: &Platform, state: &OrgState) {
         let mut routes = vec![Route::none()];
         let mut number = |route: Option<Route>| match route {
@@ -387,7 +396,8 @@ impl OrgRecord {
         self.own_cells_by_shared = Arc::new(by_shared);
     }
 
-    /// Returns how many cells the endpoints of resources share. The cells of single endpoints follow them.
+    /// Returns how many cells the endpoints of resources share. The cells of single endpoints
+    /// follow them.
     fn shared_cells(&self) -> u32 {
         cell(u32::try_from(self.resources.len()).unwrap_or(0), Class::Data)
     }
@@ -461,7 +471,8 @@ fn template_of(id: &EndpointId) -> &str {
     id.as_str().split_once(' ').map_or("", |(_, template)| template)
 }
 
-/// Returns the number of a resource's cell. Number 0 isn't a cell: its bits say whether the group exists.
+/// Returns the number of a resource's cell. Number 0 isn't a cell: its bits say whether the group
+/// exists.
 fn cell(resource: u32, class: Class) -> u32 {
     let class = match class {
         Class::Data => 0,

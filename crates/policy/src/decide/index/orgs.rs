@@ -1,8 +1,10 @@
-//! A hash table of orgs by code. Every check reads it, and it is small: a code of up to sixteen bytes is compared as two
-//! words. Only platform operators choose these codes, so the hash needs no seed.
+//! A hash table of orgs by code. Every check reads it, and it is small: a code of up to sixteen
+//! bytes is compared as two words. Only platform operators choose these codes, so the hash needs no
+//! seed.
 //!
-//! A change to one org copies the table, which increments a reference count for each org. Changes to stores and tills don't
-//! touch the table, unless assignments name the store or its location is new.
+//! A change to one org copies the table, which increments a reference count for each org. Changes
+//! to stores and tills don't touch the table, unless assignments name the store or its location is
+//! new.
 
 use std::sync::Arc;
 
@@ -107,8 +109,8 @@ fn place((first, last): (u64, u64), mask: usize) -> usize {
     ((product >> 64) as u64 ^ product as u64) as usize & mask
 }
 
-/// Returns the first and the last bytes of a text. They may overlap. For a text of up to sixteen bytes, they identify it
-/// together with its length.
+/// Returns the first and the last bytes of a text. They may overlap. For a text of up to sixteen
+/// bytes, they identify it together with its length.
 #[inline(always)]
 fn words(text: &[u8]) -> (u64, u64) {
     if let (Some(first), Some(last)) = (text.first_chunk(), text.last_chunk()) {

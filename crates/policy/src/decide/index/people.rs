@@ -26,7 +26,8 @@ fn table<K: Hash + Eq + Clone, V: Clone>(seed: u64) -> Table<K, V> {
     Table::with_hasher(FixedState::with_seed(seed))
 }
 
-/// Stores that assignments name, by number, with their locations. A number stays the same for as long as the index lives.
+/// Stores that assignments name, by number, with their locations. A number stays the same for as
+/// long as the index lives.
 #[derive(Clone, Debug)]
 pub struct NamedStores {
     numbers: Table<StoreCode, u32>,
@@ -129,7 +130,8 @@ impl People {
         Self { users: table(seed), applications: table(seed), stores, seed, written: 0 }
     }
 
-    /// Removes all users and applications. Stores keep their numbers, since the stores' entries contain them.
+    /// Removes all users and applications. Stores keep their numbers, since the stores' entries
+    /// contain them.
     pub fn forget(&mut self) {
         (self.users, self.applications) = (table(self.seed), table(self.seed));
     }
@@ -220,7 +222,8 @@ impl Touched {
         Some((object.org()?.clone(), what))
     }
 
-    /// Returns what is affected because time limits begin or end between two moments. The moments may be in any order.
+    /// Returns what is affected because time limits begin or end between two moments. The moments
+    /// may be in any order.
     pub fn by_clock(state: &State, from: Tick, to: Tick) -> Vec<(OrgCode, Self)> {
         let (first, last) = (from.min(to), from.max(to));
         let after = (Tick(first.0.saturating_add(1)), ObjectId::Cluster);
@@ -268,7 +271,8 @@ impl Touched {
 const KEYS_OF_RECORD: u64 = 80;
 
 impl People {
-    /// Reads the affected users and applications again. Returns the stores that assignments name for the first time.
+    /// Reads the affected users and applications again. Returns the stores that assignments name
+    /// for the first time.
     pub fn refresh(
         &mut self,
         state: &State,

@@ -1,6 +1,6 @@
-//! A persistent array: two levels of fixed blocks in `Arc`s. A clone only increments a reference count. A change to a shared
-//! array copies the list of blocks and one block. Blocks are small on purpose, since copying one increments a count for each
-//! item in it.
+//! A persistent array: two levels of fixed blocks in `Arc`s. A clone only increments a reference
+//! count. A change to a shared array copies the list of blocks and one block. Blocks are small on
+//! purpose, since copying one increments a count for each item in it.
 
 use std::sync::Arc;
 

@@ -1,10 +1,11 @@
-//! Places as single numbers, so that a comparison tells whether one covers another. A number can also stand for a list of
-//! places.
+//! Places as single numbers, so that a comparison tells whether one covers another. A number can
+//! also stand for a list of places.
 
 use super::ancestors::Ancestors;
 use crate::limits::TREE_LEVELS_MAX;
 
-/// Bits for the number of a zone, a concept, a store or a list. The bits above say which of these it is.
+/// Bits for the number of a zone, a concept, a store or a list. The bits above say which of these
+/// it is.
 const KIND: u32 = 29;
 const NUMBER: u32 = (1 << KIND) - 1;
 

@@ -1,5 +1,5 @@
-//! Asks the processor to fetch memory that a check will read soon. The only unsafe code of the crate: without it a
-//! check at a million stores takes half as long again.
+//! Asks the processor to fetch memory that a check will read soon. The only unsafe code of the
+//! crate: without it a check at a million stores takes half as long again.
 
 /// Bytes of a cache line.
 const LINE: usize = 64;

@@ -1,9 +1,10 @@
-//! The part of a user or an application that decisions read: everything that they hold now, by number, with the places where
-//! they hold it.
+//! The part of a user or an application that decisions read: everything that they hold now, by
+//! number, with the places where they hold it.
 //!
-//! A key stands for something that can be held: a scope, a permission or a domain. A scope is also held if another held
-//! scope includes it. The assignment that grants a key doesn't matter here, only its places. Assignments that aren't in
-//! force are left out; the records are created again when time limits begin or end.
+//! A key stands for something that can be held: a scope, a permission or a domain. A scope is also
+//! held if another held scope includes it. The assignment that grants a key doesn't matter here,
+//! only its places. Assignments that aren't in force are left out; the records are created again
+//! when time limits begin or end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -49,7 +50,8 @@ impl<'a> Held<'a> {
         self.holding.at.places(self.lists)
     }
 
-    /// Returns a bit for each of its places that meets a condition. The last bit stands for all further places.
+    /// Returns a bit for each of its places that meets a condition. The last bit stands for all
+    /// further places.
     #[inline(always)]
     pub fn which(self, such: impl Fn(PlaceId) -> bool) -> u32 {
         let is = |place: &PlaceId| place.places(self.lists).iter().any(|place| such(*place));
@@ -59,7 +61,8 @@ impl<'a> Held<'a> {
             .fold(0, |bits, (place, at)| bits | u32::from(is(place)) << at.min(u32::BITS - 1))
     }
 
-    /// Returns whether the holding was used lately at all of these places. `Untracked` if it has too many places for marks.
+    /// Returns whether the holding was used lately at all of these places. `Untracked` if it has
+    /// too many places for marks.
     #[inline]
     pub fn was_used(self, at: u32) -> Use {
         // Lists sort after places, so looking at the last item is enough.
@@ -103,11 +106,12 @@ pub struct PrincipalRecord {
     pub group: u32,
     /// The places where it may act at all.
     pub reach: Box<[PlaceId]>,
-    /// What is held, by key: a hash table with open addressing, at most two thirds full. So a lookup waits for memory once,
-    /// and once more if there is a list.
+    /// What is held, by key: a hash table with open addressing, at most two thirds full. So a
+    /// lookup waits for memory once, and once more if there is a list.
     keys: Box<[(u32, Holding)]>,
-    /// Lists of places, each after its length. Keys from the same assignment share a list. The lists of several assignments
-    /// are merged into one, or into a list of lists if there are too many places.
+    /// Lists of places, each after its length. Keys from the same assignment share a list. The
+    /// lists of several assignments are merged into one, or into a list of lists if there are too
+    /// many places.
     lists: Box<[PlaceId]>,
     /// Privileges, sorted.
     privileges: Box<[Right]>,
@@ -154,7 +158,8 @@ impl PrincipalRecord {
         self.privileges.get(at).map(|right| &right.used)
     }
 
-    /// Returns the mark that is set whenever anything of this record is used. An owner has no other marks.
+    /// Returns the mark that is set whenever anything of this record is used. An owner has no other
+    /// marks.
     pub fn itself(&self) -> &AtomicBool {
         &self.used
     }
@@ -169,17 +174,19 @@ impl PrincipalRecord {
     }
 }
 
-/// Returns the slot where the search for a key begins. Keys are consecutive numbers, so they are scattered by a
-/// multiplication.
+/// Returns the slot where the search for a key begins. Keys are consecutive numbers, so they are
+/// scattered by a multiplication.
 #[inline(always)]
 fn place(key: u32, places: usize) -> usize {
     ((u64::from(key.wrapping_mul(0x9e37_79b1)) * places as u64) >> u32::BITS) as usize
 }
 
-/// What user groups grant: for each list of places, the keys that are held there. A cache for creating several records.
+/// What user groups grant: for each list of places, the keys that are held there. A cache for
+/// creating several records.
 pub type GroupKeys<'a> = BTreeMap<&'a UserGroupId, BTreeMap<&'a [Place], Vec<u32>>>;
 
-/// What the access controls of a user group grant now. Their scopes overlap much, and each is listed once.
+/// What the access controls of a user group grant now. Their scopes overlap much, and each is
+/// listed once.
 fn keys_of_group<'a>(
     state: &State,
     org: &OrgState,
@@ -271,7 +278,8 @@ impl<'a, 'b> Maker<'a, 'b> {
     }
 }
 
-/// Merges the places of several assignments, without duplicates. `None` if they are too many for usage marks.
+/// Merges the places of several assignments, without duplicates. `None` if they are too many for
+/// usage marks.
 fn united(held: &[(u32, PlaceId)], lists: &[PlaceId]) -> Option<Vec<PlaceId>> {
     let mut all = BTreeSet::new();
     for place in held.iter().flat_map(|(_, at)| at.places(lists)) {

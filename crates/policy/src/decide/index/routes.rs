@@ -1,5 +1,5 @@
-//! Routes: the ways to get access to an endpoint other than by its resource, as numbers. An endpoint's target refers to its
-//! route.
+//! Routes: the ways to get access to an endpoint other than by its resource, as numbers. An
+//! endpoint's target refers to its route.
 
 use super::symbols::{NOBODY, SymbolTable};
 use crate::decide::request::Obligations;
@@ -41,7 +41,8 @@ pub struct Route {
     pub privileges: Box<[u32]>,
     /// Whether calls leave out card data when an application makes them.
     pub omits_card_data: bool,
-    /// Set if applications may only use it for extensions. The id serves to find the parameter that names a registration.
+    /// Set if applications may only use it for extensions. The id serves to find the parameter that
+    /// names a registration.
     pub by_type: Option<EndpointId>,
 }
 
@@ -51,7 +52,8 @@ impl Route {
         Self { closed: true, ..Self::default() }
     }
 
-    /// Returns the routes to an endpoint of an org; `None` if there is nothing to know besides its resource.
+    /// Returns the routes to an endpoint of an org; `None` if there is nothing to know besides its
+    /// resource.
     pub fn of_own(endpoint: &Endpoint, names: &SymbolTable, omits_card_data: bool) -> Option<Self> {
         let Some(routes) = endpoint.routes.as_deref() else {
             return omits_card_data.then(|| Self { omits_card_data, ..Self::none() });

@@ -1,8 +1,9 @@
-//! Stores and tills by their keys: a hash table with a seeded hash that grows by linear hashing. Each bucket is packed into
-//! one allocation, its leaf.
+//! Stores and tills by their keys: a hash table with a seeded hash that grows by linear hashing.
+//! Each bucket is packed into one allocation, its leaf.
 //!
-//! One bucket is split for every sixteen stores that are added, and never all at once. The seed is derived from the state's
-//! history, so nobody can choose codes that all fall into one bucket. It never affects an answer.
+//! One bucket is split for every sixteen stores that are added, and never all at once. The seed is
+//! derived from the state's history, so nobody can choose codes that all fall into one bucket. It
+//! never affects an answer.
 
 use std::hash::Hasher;
 use std::sync::Arc;
@@ -23,11 +24,12 @@ const LOAD: usize = 16;
 /// Bytes that the tags and bounds of a leaf usually take.
 const HEAD_BYTES: usize = 3 * LOAD + 16;
 
-/// Bytes of tills that an entry may contain; longer lists get a table of their own. This is room for some fifty tills, which
-/// are read in 50 ns.
+/// Bytes of tills that an entry may contain; longer lists get a table of their own. This is room
+/// for some fifty tills, which are read in 50 ns.
 const TILL_BYTES_MAX: usize = 240;
 
-/// A bucket: its leaf, if it has any stores, and the usage marks of the stores' allocations, by the index of their entries.
+/// A bucket: its leaf, if it has any stores, and the usage marks of the stores' allocations, by the
+/// index of their entries.
 #[derive(Clone, Debug, Default)]
 struct Bucket {
     leaf: Option<PackedBucket>,
@@ -44,7 +46,8 @@ pub struct StoreTable {
     rows: PersistentVec<Row>,
     buckets: usize,
     stores: usize,
-    /// Tables of the stores with too many tills for an entry: whether each till is active, by its code.
+    /// Tables of the stores with too many tills for an entry: whether each till is active, by its
+    /// code.
     crowds: OrdMap<u32, OrdMap<TillCode, bool>>,
     /// The number that the next such table gets.
     next_crowd: u32,
@@ -311,8 +314,8 @@ impl<'a> Probe<'a> {
         bucket::find(self.bucket?.leaf.as_deref()?, tag(self.hash), key)
     }
 
-    /// Returns the usage mark of a store's allocation. Without `counts` it is empty. `None` if the leaf has more entries
-    /// than marks.
+    /// Returns the usage mark of a store's allocation. Without `counts` it is empty. `None` if the
+    /// leaf has more entries than marks.
     #[inline(always)]
     pub fn allocation(self, entry: bucket::Entry<'_>, counts: bool) -> Option<Marked<'a>> {
         let Bucket { used: marks, .. } = self.bucket?;
@@ -344,7 +347,8 @@ impl Place {
 pub struct Builder {
     subjects: StoreTable,
     bytes: Vec<u8>,
-    /// The hash of each entry, and where the entry ends in `bytes`. An entry starts where the previous one ends.
+    /// The hash of each entry, and where the entry ends in `bytes`. An entry starts where the
+    /// previous one ends.
     entries: Vec<(u64, usize)>,
 }
 
@@ -432,7 +436,8 @@ fn hash(seed: &SharedSeed, key: Key<'_>) -> u64 {
     hasher.finish()
 }
 
-/// Returns the bucket of a hash: its low bits, one bit fewer for buckets that haven't been split yet.
+/// Returns the bucket of a hash: its low bits, one bit fewer for buckets that haven't been split
+/// yet.
 #[inline(always)]
 fn bucket(hash: u64, buckets: usize) -> usize {
     // As `next_power_of_two() - 1`, without its check for overflow.
@@ -442,7 +447,8 @@ fn bucket(hash: u64, buckets: usize) -> usize {
     if low < buckets { low } else { low & (mask >> 1) }
 }
 
-/// Returns the top byte of a hash. The bucket is chosen by the low bits, so the tag is independent of it.
+/// Returns the top byte of a hash. The bucket is chosen by the low bits, so the tag is independent
+/// of it.
 #[inline(always)]
 fn tag(hash: u64) -> u8 {
     (hash >> 56) as u8

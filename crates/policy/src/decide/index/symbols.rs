@@ -1,8 +1,9 @@
-//! The symbol table of an org: numbers for scopes, sub-modules, privileges and entities, and what each scope includes.
-//! Requests name these by text, and the records of people by number.
+//! The symbol table of an org: numbers for scopes, sub-modules, privileges and entities, and what
+//! each scope includes. Requests name these by text, and the records of people by number.
 //!
-//! All numbers are assigned again when a scope, an entity or the platform's catalogue changes; then every record of the org
-//! is created again too. Orgs without scopes or entities of their own share one table.
+//! All numbers are assigned again when a scope, an entity or the platform's catalogue changes; then
+//! every record of the org is created again too. Orgs without scopes or entities of their own share
+//! one table.
 
 use std::collections::BTreeMap;
 
@@ -108,8 +109,8 @@ impl SymbolTable {
         let generated = org.map(generated).unwrap_or_default();
         org.into_iter().flat_map(|org| org.scopes.keys()).for_each(|id| names.number_scope(id));
         generated.iter().for_each(|(.., id)| names.number_scope(id));
-        // Later entries replace earlier ones with the same number. So the platform's scopes come last and win over the org's
-        // own, which win over generated ones.
+        // Later entries replace earlier ones with the same number. So the platform's scopes come
+        // last and win over the org's own, which win over generated ones.
         let mut facts: BTreeMap<u32, ScopeFacts> = BTreeMap::new();
         for (entity, level, id) in &generated {
             let lower =
@@ -318,7 +319,8 @@ impl SymbolTable {
         self.defaults.get(&audience).map_or(&[], |scopes| scopes)
     }
 
-    /// Returns the numbers of scopes and of all that they include, sorted. Unknown scopes are left out.
+    /// Returns the numbers of scopes and of all that they include, sorted. Unknown scopes are left
+    /// out.
     pub fn closure<'a>(&self, held: impl IntoIterator<Item = &'a ScopeId>) -> Vec<u32> {
         let mut fresh: Vec<u32> =
             held.into_iter().filter_map(|id| self.asked_scope(id.as_str())).collect();

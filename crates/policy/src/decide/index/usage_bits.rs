@@ -1,9 +1,11 @@
-//! Usage marks: bits that say which grants were used lately. They are stored next to the data that a check reads anyway, so
-//! a check that finds nothing new needs no extra memory access and writes nothing.
+//! Usage marks: bits that say which grants were used lately. They are stored next to the data that
+//! a check reads anyway, so a check that finds nothing new needs no extra memory access and writes
+//! nothing.
 //!
-//! Marks only serve to find new uses. When an object changes, its marks are lost with its old record, and its next use
-//! counts as new again. A mark that another thread sets or clears while a record is copied may be missing in the copy. Then
-//! a use counts as new twice, or is taken for one of the previous minute.
+//! Marks only serve to find new uses. When an object changes, its marks are lost with its old
+//! record, and its next use counts as new again. A mark that another thread sets or clears while a
+//! record is copied may be missing in the copy. Then a use counts as new twice, or is taken for one
+//! of the previous minute.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -50,7 +52,8 @@ impl Marked<'_> {
     }
 }
 
-/// What the marks say about a permit. If a permit is based on several grants, the greatest value counts.
+/// What the marks say about a permit. If a permit is based on several grants, the greatest value
+/// counts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Use {
     /// Everything that the permit is based on was marked before.
@@ -69,8 +72,8 @@ impl Use {
     }
 }
 
-/// Marks what a permit is based on: the levels of a group's cell, and the group's allocation to the store. For a deny both
-/// are empty.
+/// Marks what a permit is based on: the levels of a group's cell, and the group's allocation to the
+/// store. For a deny both are empty.
 #[inline(always)]
 pub fn note(cell: Marked<'_>, allocation: Marked<'_>) -> Use {
     if cell.missing() | allocation.missing() == 0 {

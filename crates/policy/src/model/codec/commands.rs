@@ -86,7 +86,8 @@ impl Decoded {
 }
 
 impl From<&Command> for Mutation {
-    /// Decodes a command to describe it. One that planning cannot decode is described as an `Apply`.
+    /// Decodes a command to describe it. One that planning cannot decode is described as an
+    /// `Apply`.
     fn from(command: &Command) -> Self {
         let decoded = decode(command, ClusterVersion::V2);
         let decoded = decoded.or_else(|_| decode(command, ClusterVersion::V1));

@@ -3,8 +3,8 @@
 //! `Command`, `Object` and the types in them are released, so they cannot grow. Everything newer is
 //! encoded in their existing values, on disk and on the wire. Only this module knows how.
 //!
-//! - **Each value has one encoding.** Every node encodes the previous objects of an audit entry from
-//!   its own state, so one different byte would split the history hash of a mixed cluster.
+//! - **Each value has one encoding.** Every node encodes the previous objects of an audit entry
+//!   from its own state, so one different byte would split the history hash of a mixed cluster.
 //! - **An object is decoded only if it encodes to the same bytes again.**
 //! - **A stored command is never encoded again.** Proposals and schedules keep what was sent.
 //! - **At cluster version 1 nothing is unwrapped,** so that planning gives the released results.

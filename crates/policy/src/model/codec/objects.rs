@@ -60,8 +60,8 @@ impl From<Object> for Stored {
 }
 
 impl Stored {
-    /// Whether this claims to be an attachment, a record or an erasure marker, but this build cannot
-    /// decode it exactly. It is malformed, or a newer build wrote it.
+    /// Whether this claims to be an attachment, a record or an erasure marker, but this build
+    /// cannot decode it exactly. It is malformed, or a newer build wrote it.
     pub fn is_undecodable(&self) -> bool {
         let Self::Tombstone(tombstone) = self else { return false };
         [ATTACHMENT, RECORD, ERASURE].iter().any(|prefix| tombstone.what.starts_with(prefix))

@@ -51,7 +51,8 @@ impl Proposal {
     }
 }
 
-/// Blanks the hash of a command's secret. Policy files and undo entries never contain credentials, so they need no blanking.
+/// Blanks the hash of a command's secret. Policy files and undo entries never contain credentials,
+/// so they need no blanking.
 fn blank(command: &mut Command) {
     if let Some((mut plain, until)) = unwrap_expiry(command) {
         blank(&mut plain);

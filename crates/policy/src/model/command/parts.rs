@@ -80,7 +80,8 @@ pub enum PutMode {
     Create,
     /// Every row exists: an unknown key is refused.
     Edit,
-    /// A row creates an object, or updates the one with its key. Equal rows change nothing, and nothing is removed (AG-40).
+    /// A row creates an object, or updates the one with its key. Equal rows change nothing, and
+    /// nothing is removed (AG-40).
     Import,
 }
 
@@ -186,7 +187,8 @@ pub struct EndpointRow {
     pub method: Arc<str>,
     /// The path template as given; planning normalises it.
     pub path: Arc<str>,
-    /// The resource it belongs to. An import creates an unknown resource; creating or editing an endpoint refuses it.
+    /// The resource it belongs to. An import creates an unknown resource; creating or editing an
+    /// endpoint refuses it.
     #[serde(default)]
     pub resource: Field<ResourceId>,
     /// Data unless given.
@@ -197,8 +199,8 @@ pub struct EndpointRow {
     pub level: Option<Level>,
     #[serde(default)]
     pub name: Field<Name>,
-    /// Scopes that permit a call. Any of them is enough, unless `all_scopes` is set. An import creates unknown scopes;
-    /// creating or editing an endpoint refuses them.
+    /// Scopes that permit a call. Any of them is enough, unless `all_scopes` is set. An import
+    /// creates unknown scopes; creating or editing an endpoint refuses them.
     #[serde(default)]
     pub scopes: Field<Vec<ScopeId>>,
     /// All of the scopes are needed.
@@ -251,7 +253,8 @@ pub struct UserRow {
     /// Its address.
     #[serde(default)]
     pub email: Field<Arc<str>>,
-    /// Places where the user may act. An import adds to them; creating or editing a user replaces them (UM-18).
+    /// Places where the user may act. An import adds to them; creating or editing a user replaces
+    /// them (UM-18).
     #[serde(default)]
     pub places: Field<Vec<Place>>,
     /// Its designation (UM-17).
@@ -263,8 +266,8 @@ pub struct UserRow {
 }
 
 impl UserRow {
-    /// Returns the type and the details that the user has after this row. An import adds places, other modes replace them
-    /// (UM-18). An owner or a customer without places gets the whole org.
+    /// Returns the type and the details that the user has after this row. An import adds places,
+    /// other modes replace them (UM-18). An owner or a customer without places gets the whole org.
     pub fn applied_to(&self, present: Option<&User>, mode: PutMode) -> (UserType, UserMore) {
         let user_type =
             self.user_type.or(present.map(|user| user.user_type)).unwrap_or(UserType::Standard);
@@ -349,8 +352,8 @@ impl From<&str> for Reference {
 pub struct Assign {
     /// The bundle: an access control, a permission set, a role or a user group.
     pub bundle: Reference,
-    /// Where it holds. An access control without places holds in the whole org. A permission set needs a place (UM-9). Roles
-    /// and groups have none.
+    /// Where it holds. An access control without places holds in the whole org. A permission set
+    /// needs a place (UM-9). Roles and groups have none.
     #[serde(default)]
     pub places: Vec<Place>,
     #[serde(default)]

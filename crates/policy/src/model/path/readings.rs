@@ -1,6 +1,6 @@
-//! Other readings of a request's path. A gateway asks about a path and then forwards the request. The server behind it may
-//! drop, decode or fold parts of the path, and serve another endpoint than the one that was checked. docs/reference/paths.md says
-//! which server does what.
+//! Other readings of a request's path. A gateway asks about a path and then forwards the request.
+//! The server behind it may drop, decode or fold parts of the path, and serve another endpoint than
+//! the one that was checked. docs/reference/paths.md says which server does what.
 
 use bitflags::bitflags;
 
@@ -23,7 +23,8 @@ bitflags! {
     }
 }
 
-/// The kinds of servers, each with the characters that it treats differently. The last row has all habits together.
+/// The kinds of servers, each with the characters that it treats differently. The last row has all
+/// habits together.
 const SERVERS: [(Habits, &[char]); 5] = [
     // Express and Envoy: every escape matters.
     (Habits::KEEPS_ESCAPES, &[]),
@@ -39,11 +40,12 @@ const SERVERS: [(Habits, &[char]); 5] = [
 /// Number of dots in the last segment that are looked at. No literal has more.
 const DOTS_MAX: usize = 4;
 
-/// Returns the paths that servers may read a request's path as: decoded, with slashes between the segments, the standard
-/// reading included. Returns `None` if a server would follow a `..` that the standard reading doesn't see.
+/// Returns the paths that servers may read a request's path as: decoded, with slashes between the
+/// segments, the standard reading included. Returns `None` if a server would follow a `..` that the
+/// standard reading doesn't see.
 ///
-/// With `by_suffix`, the part after a dot in the last segment may be left out: Spring and Rails serve `export.json` by
-/// `export`, unless an endpoint has exactly that name.
+/// With `by_suffix`, the part after a dot in the last segment may be left out: Spring and Rails
+/// serve `export.json` by `export`, unless an endpoint has exactly that name.
 ///
 /// Callers must also ignore case when they match these paths, as Express and IIS do.
 pub fn readings(path: RequestPath<'_>, by_suffix: bool) -> Option<Vec<String>> {
@@ -54,7 +56,8 @@ pub fn readings(path: RequestPath<'_>, by_suffix: bool) -> Option<Vec<String>> {
             all.push(text);
         }
     };
-    // nginx, Tomcat and Jetty can choose an endpoint by the path's prefix. To them a trailing slash is one more segment.
+    // nginx, Tomcat and Jetty can choose an endpoint by the path's prefix. To them a trailing slash
+    // is one more segment.
     if path.slash {
         add(format!("{ours}/"));
     }
@@ -80,7 +83,8 @@ pub fn readings(path: RequestPath<'_>, by_suffix: bool) -> Option<Vec<String>> {
     Some(all)
 }
 
-/// Returns the positions of the dots in a path's last segment that have text before them, each with the path.
+/// Returns the positions of the dots in a path's last segment that have text before them, each with
+/// the path.
 pub fn suffixes(path: &str) -> impl Iterator<Item = (usize, &str)> {
     let last = path.rfind('/').map_or(0, |slash| slash + 1);
     path.match_indices('.')
@@ -129,7 +133,8 @@ fn without_parameters(path: &str) -> String {
     segments.join("/")
 }
 
-/// Decodes a path. Broken escapes stay. With `keeps`, escapes of characters that need none stay too.
+/// Decodes a path. Broken escapes stay. With `keeps`, escapes of characters that need none stay
+/// too.
 fn decoded(text: &str, keeps: bool) -> String {
     let (mut bytes, mut rest) = (Vec::with_capacity(text.len()), text.as_bytes());
     while let [first, behind @ ..] = rest {
@@ -149,8 +154,8 @@ pub(super) fn needs_no_escape(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@".contains(&byte)
 }
 
-/// Folds the case of a text, character by character, as servers do that ignore case. To them `\u{212a}`, the sign for Kelvin, is
-/// a `k`, and both the dotless and the dotted i are an `i`.
+/// Folds the case of a text, character by character, as servers do that ignore case. To them
+/// `\u{212a}`, the sign for Kelvin, is a `k`, and both the dotless and the dotted i are an `i`.
 pub fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();

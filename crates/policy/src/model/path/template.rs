@@ -12,10 +12,11 @@ use super::{PATH_BYTES_MAX, PATH_SEGMENTS_MAX, decoded_once};
 pub struct Template {
     /// The template as displayed: parameters keep their names and notation.
     pub shown: String,
-    /// The template as compared: `{}` stands for every parameter and `{+}` for a tail, so that templates that differ only by
-    /// parameter names are equal. Literals are decoded.
+    /// The template as compared: `{}` stands for every parameter and `{+}` for a tail, so that
+    /// templates that differ only by parameter names are equal. Literals are decoded.
     pub canonical: String,
-    /// The names of the parameters, with everything else between their braces; blank for a parameter without a name.
+    /// The names of the parameters, with everything else between their braces; blank for a
+    /// parameter without a name.
     pub parameters: Vec<String>,
     /// False if no request can match the template.
     pub matchable: bool,
@@ -44,7 +45,8 @@ pub enum TemplateNote {
     Optional,
     /// A tail isn't alone in the last segment: the template matches nothing.
     TailInside,
-    /// An escape is broken, or stands for a character that no literal can have: the template matches nothing.
+    /// An escape is broken, or stands for a character that no literal can have: the template
+    /// matches nothing.
     Escape,
     /// A pattern uses unknown syntax: the template matches nothing.
     NotUnderstood,
@@ -99,12 +101,14 @@ impl TemplateNote {
     }
 }
 
-/// What a segment of a canonical template matches. If several parts match a segment, the one that sorts first wins.
+/// What a segment of a canonical template matches. If several parts match a segment, the one that
+/// sorts first wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Part<'a> {
     /// This text.
     Literal(&'a str),
-    /// Text with parameters in it, like `{}:cancel`. Each parameter matches any text, even none. The longer pattern wins.
+    /// Text with parameters in it, like `{}:cancel`. Each parameter matches any text, even none.
+    /// The longer pattern wins.
     Text(Reverse<usize>, &'a str),
     /// Any one segment.
     Parameter,
@@ -162,7 +166,8 @@ impl<'a> Part<'a> {
     }
 }
 
-/// A text that no template can have, but a request can when it is encoded. Stands for the value of a parameter.
+/// A text that no template can have, but a request can when it is encoded. Stands for the value of
+/// a parameter.
 const UNHEARD_OF: &str = "|";
 
 /// Splits a pattern at its last parameter, into the text before it and the text after it.
@@ -193,7 +198,8 @@ pub fn canonical_segments(canonical: &str) -> impl Iterator<Item = Part<'_>> {
     })
 }
 
-/// Returns a request path that a canonical template matches, with `filling` as the value of each parameter.
+/// Returns a request path that a canonical template matches, with `filling` as the value of each
+/// parameter.
 pub fn example(canonical: &str, filling: &str) -> String {
     let mut path = String::new();
     for byte in canonical.replace(TAIL, filling).replace(PARAMETER, filling).bytes() {
@@ -213,8 +219,8 @@ pub fn method_and_parts(id: &str) -> (&str, Vec<Part<'_>>) {
     (method, canonical_segments(template).collect())
 }
 
-/// Returns whether an org's endpoint gets some calls that an endpoint of the platform would get without it. Both are given as
-/// `method_and_parts`.
+/// Returns whether an org's endpoint gets some calls that an endpoint of the platform would get
+/// without it. Both are given as `method_and_parts`.
 pub fn takes_calls(
     (method, own): &(&str, Vec<Part<'_>>),
     (other, theirs): &(&str, Vec<Part<'_>>),
@@ -231,8 +237,8 @@ pub fn parts_meet(one: &[Part<'_>], other: &[Part<'_>]) -> bool {
     (0..one.len().max(other.len())).all(|at| matches!((part(one, at), part(other, at)), (Some(one), Some(other)) if one.meet(other).is_some()))
 }
 
-/// Returns whether a template matches every path that another one matches. False in doubt: between two segments with text
-/// beside their parameters.
+/// Returns whether a template matches every path that another one matches. False in doubt: between
+/// two segments with text beside their parameters.
 pub fn covers(one: &[Part<'_>], other: &[Part<'_>]) -> bool {
     match (one, other) {
         ([], []) | ([Part::Tail, ..], [_, ..]) => true,
@@ -249,7 +255,8 @@ pub fn covers(one: &[Part<'_>], other: &[Part<'_>]) -> bool {
     }
 }
 
-/// Returns a request path that a canonical template matches, and no other one matches because of a literal.
+/// Returns a request path that a canonical template matches, and no other one matches because of a
+/// literal.
 pub fn unheard_of(canonical: &str) -> String {
     example(canonical, UNHEARD_OF)
 }
@@ -327,14 +334,15 @@ pub fn template(raw: &str) -> Result<Template, &'static str> {
     })
 }
 
-/// Returns whether a text begins with a server: `https://host/orders`, or `{{baseUrl}}/orders` as in Postman. Templates that are
-/// stored begin with a slash.
+/// Returns whether a text begins with a server: `https://host/orders`, or `{{baseUrl}}/orders` as
+/// in Postman. Templates that are stored begin with a slash.
 fn names_server(raw: &str) -> bool {
     raw.starts_with("{{")
         || raw.split_once("://").is_some_and(|(scheme, _)| !scheme.contains(['/', '?']))
 }
 
-/// Returns where the query begins. The `?` of an optional parameter, `{id?}` or `:id?`, begins none.
+/// Returns where the query begins. The `?` of an optional parameter, `{id?}` or `:id?`, begins
+/// none.
 fn query_at(raw: &str) -> Option<usize> {
     let is_query = |at: &usize| {
         let (before, behind) = raw.split_at(*at);
@@ -441,10 +449,12 @@ fn read_segment(
     Ok(canonical)
 }
 
-/// Characters that a literal can't have: those of patterns, and those that a request's path never has.
+/// Characters that a literal can't have: those of patterns, and those that a request's path never
+/// has.
 const NO_LITERAL: &str = "{}<>*[]|^\\\"`#?%";
 
-/// Returns the text up to the character that closes an opened bracket, and the text behind that character.
+/// Returns the text up to the character that closes an opened bracket, and the text behind that
+/// character.
 fn enclosed(behind: &str, open: char, close: char) -> Option<(&str, &str)> {
     let mut depth = 1;
     let end = behind.find(|c| {
@@ -454,8 +464,9 @@ fn enclosed(behind: &str, open: char, close: char) -> Option<(&str, &str)> {
     Some((behind.get(..end)?, behind.get(end + 1..)?))
 }
 
-/// Returns whether a parameter matches all segments that follow: `{rest+}`, `{**rest}`, `{*rest}`, `{+rest}`, `{rest...}`,
-/// `{rest:path}`, and Flask's `<path:rest>`. A regular expression, `{id:[0-9]+}`, matches a single segment.
+/// Returns whether a parameter matches all segments that follow: `{rest+}`, `{**rest}`, `{*rest}`,
+/// `{+rest}`, `{rest...}`, `{rest:path}`, and Flask's `<path:rest>`. A regular expression,
+/// `{id:[0-9]+}`, matches a single segment.
 fn is_tail(sign: char, name: &str) -> bool {
     match sign {
         '{' => {

@@ -23,7 +23,8 @@ impl State {
         }
     }
 
-    /// Returns the credential with a secret. It can be revoked. If several have the secret, one that isn't revoked wins.
+    /// Returns the credential with a secret. It can be revoked. If several have the secret, one
+    /// that isn't revoked wins.
     pub fn credential_with(&self, secret: &Secret) -> Option<&Arc<Credential>> {
         let (of, _, id) = self.by_secret.range((secret.clone(), false, Arc::default())..).next()?;
         self.credentials.get(&**id).filter(|_| of == secret)
@@ -39,7 +40,8 @@ impl State {
         })
     }
 
-    /// Returns the credentials of a holder (see `CredentialKind::holder`), revoked ones too, in order of their ids.
+    /// Returns the credentials of a holder (see `CredentialKind::holder`), revoked ones too, in
+    /// order of their ids.
     pub fn credentials_of(
         &self,
         holder: ObjectId,
@@ -68,7 +70,8 @@ impl State {
         ))
     }
 
-    /// Returns the credentials that let a holder in now, if the holder is active. An invitation has to be redeemed first.
+    /// Returns the credentials that let a holder in now, if the holder is active. An invitation has
+    /// to be redeemed first.
     pub fn valid_credentials_of(
         &self,
         holder: ObjectId,

@@ -1,5 +1,5 @@
-//! Finds objects by name (AG-9). `plan` checks new names only. Older names may break the present rules, so two objects can
-//! have the same name here; both are kept.
+//! Finds objects by name (AG-9). `plan` checks new names only. Older names may break the present
+//! rules, so two objects can have the same name here; both are kept.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,7 +8,8 @@ use super::OrgState;
 use crate::model::name::{Name, confusable, fold, lookup_keys};
 use crate::model::stored::Stored;
 
-/// The kinds of names. A name is unique in an org among names of its kind. This is the kind of access controls' names.
+/// The kinds of names. A name is unique in an org among names of its kind. This is the kind of
+/// access controls' names.
 pub const CONTROL: &str = "access-control";
 /// Kind of access groups' names.
 pub const GROUP: &str = "access-group";
@@ -36,8 +37,8 @@ pub struct NameEntry {
     pub id: Arc<str>,
 }
 
-/// Returns the name that must be unique among objects of a kind, with the kind and the object's id. For a user, it is the
-/// e-mail address.
+/// Returns the name that must be unique among objects of a kind, with the kind and the object's id.
+/// For a user, it is the e-mail address.
 pub fn unique_name(object: &Stored) -> Option<(&'static str, Arc<str>, Arc<str>)> {
     match object {
         Stored::Group(o) => Some((GROUP, o.id.clone().into(), o.name.clone().into())),
@@ -105,8 +106,8 @@ impl OrgState {
         self.names.range(first..).take_while(move |entry| entry.kind == kind && entry.key == key)
     }
 
-    /// Returns the id of the object of a kind with this name. If several have it, the one that is spelled exactly so wins,
-    /// then the first by name: the same one on every replica.
+    /// Returns the id of the object of a kind with this name. If several have it, the one that is
+    /// spelled exactly so wins, then the first by name: the same one on every replica.
     pub fn named(&self, kind: &'static str, name: &str) -> Option<&Arc<str>> {
         let folded = fold(name);
         let same = || self.under(kind, &folded).filter(|entry| fold(&entry.name) == folded);
@@ -116,8 +117,9 @@ impl OrgState {
             .map(|entry| &entry.id)
     }
 
-    /// Returns the id of the one user with this e-mail address. The case of the letters A to Z is ignored, and nothing else:
-    /// another provider may have given an address that only looks the same to somebody else.
+    /// Returns the id of the one user with this e-mail address. The case of the letters A to Z is
+    /// ignored, and nothing else: another provider may have given an address that only looks the
+    /// same to somebody else.
     pub fn user_with_email(&self, address: &str) -> Option<&Arc<str>> {
         let folded = fold(address);
         let mut same =
@@ -125,7 +127,8 @@ impl OrgState {
         same.next().filter(|_| same.next().is_none()).map(|entry| &entry.id)
     }
 
-    /// Returns the ids of the objects of a kind whose names can't be told apart from this one (see `name::confusable`).
+    /// Returns the ids of the objects of a kind whose names can't be told apart from this one (see
+    /// `name::confusable`).
     pub fn confusable(&self, kind: &'static str, name: &str) -> BTreeSet<&Arc<str>> {
         let keys = lookup_keys(name);
         let near = keys.iter().flat_map(|key| self.under(kind, key));

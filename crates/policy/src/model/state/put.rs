@@ -1,4 +1,5 @@
-//! Changes to the state: adds and removes objects, and updates everything that is derived from them.
+//! Changes to the state: adds and removes objects, and updates everything that is derived from
+//! them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -70,8 +71,8 @@ pub(super) fn leave<K: Ord + Clone, V: Ord + Clone>(
 }
 
 impl State {
-    /// Applies one change. All policy changes go through this function. It can't fail, and applying a change twice is the
-    /// same as once.
+    /// Applies one change. All policy changes go through this function. It can't fail, and applying
+    /// a change twice is the same as once.
     pub fn apply(&mut self, change: &Delta) {
         match (&change.after, &change.before) {
             (Some(object), _) => self.put(object),
@@ -80,7 +81,8 @@ impl State {
         }
     }
 
-    /// Adds an object, or replaces the one with its id. A state is loaded by calling this for each of its objects.
+    /// Adds an object, or replaces the one with its id. A state is loaded by calling this for each
+    /// of its objects.
     pub fn put(&mut self, object: &Stored) {
         if let Some(old) = is_noted(object).then(|| self.get(&object.id())).flatten() {
             self.note(&old, false);
@@ -338,8 +340,8 @@ impl OrgState {
         });
     }
 
-    /// Changes a zone or a concept. Its stores are counted again only if the change may open or close them: the place was
-    /// suspended or resumed, or moved while any place is suspended.
+    /// Changes a zone or a concept. Its stores are counted again only if the change may open or
+    /// close them: the place was suspended or resumed, or moved while any place is suspended.
     fn put_place<T>(
         &mut self,
         place: &Place,

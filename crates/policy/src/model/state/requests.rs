@@ -1,8 +1,9 @@
 //! The stored outcomes of requests, and the limit that each org has for them.
 //!
-//! An org at its limit keeps the outcomes with the latest ids, but for those of a time that was wrong. Outcomes below its lowest kept id may have been forgotten, so
-//! that id is the org's floor. The floor needn't be stored: the org falls below its limit only when outcomes expire by age,
-//! and then the floor of the whole table has risen past them.
+//! An org at its limit keeps the outcomes with the latest ids, but for those of a time that was
+//! wrong. Outcomes below its lowest kept id may have been forgotten, so that id is the org's floor.
+//! The floor needn't be stored: the org falls below its limit only when outcomes expire by age, and
+//! then the floor of the whole table has risen past them.
 
 use std::sync::Arc;
 
@@ -42,7 +43,8 @@ impl State {
         Some(Outcome::Rejected(Rejection::new(NewerCode::IdempotencyKeyReused, message)))
     }
 
-    /// The org that an actor belongs to; none for the platform. It never changes: credentials are revoked, not removed.
+    /// The org that an actor belongs to; none for the platform. It never changes: credentials are
+    /// revoked, not removed.
     fn org_of(&self, actor: &Actor) -> Option<OrgCode> {
         match actor {
             Actor::System => None,
@@ -75,16 +77,16 @@ impl State {
         }
     }
 
-    /// Returns the lowest request id that the actor's org keeps, if the org has at least its limit plus `more_than`
-    /// outcomes.
+    /// Returns the lowest request id that the actor's org keeps, if the org has at least its limit
+    /// plus `more_than` outcomes.
     fn least_of_full(&self, actor: &Actor, more_than: usize) -> Option<RequestId> {
         let org = self.org_of(actor);
         let own = self.org_requests.get(&org)?;
         (own.len() >= share(org.as_ref()) + more_than).then(|| own.get_min().copied()).flatten()
     }
 
-    /// The request of an actor's org whose outcome goes first, if the org has more than its share: the oldest, unless some are of a time
-    /// that was wrong.
+    /// The request of an actor's org whose outcome goes first, if the org has more than its share:
+    /// the oldest, unless some are of a time that was wrong.
     pub fn excess_request(&self, actor: &Actor) -> Option<RequestId> {
         let least = self.least_of_full(actor, 1)?;
         let latest = self.org_requests.get(&self.org_of(actor))?.get_max().copied();

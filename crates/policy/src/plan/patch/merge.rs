@@ -295,8 +295,8 @@ fn user(users: Versions<&User>) -> Result<User, Conflict> {
     Ok(User { name, user_type, active, ..users.current.with_more(more) })
 }
 
-/// Fails if the proposal replaces a place that has been removed since. Places contain each other, so
-/// the replacement may be a part of what was revoked.
+/// Fails if the proposal replaces a place that has been removed since. Places contain each other,
+/// so the replacement may be a part of what was revoked.
 fn check_replaced_places(places: Versions<BTreeSet<&Place>>) -> Result<(), Conflict> {
     let Versions { base, wanted, current } = places;
     let adds = wanted.difference(&base).any(|place| !current.contains(place));

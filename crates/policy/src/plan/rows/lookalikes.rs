@@ -1,6 +1,7 @@
-//! Finds rows of an import that would create something beside an object that they probably mean (AG-40): a store `12` beside `0012`,
-//! whose zeros a spreadsheet has dropped, or a zone `NORTH` beside `north`. Both may exist, but that is hardly ever intended. So an
-//! import reports it as a fault; single commands may do it.
+//! Finds rows of an import that would create something beside an object that they probably mean
+//! (AG-40): a store `12` beside `0012`, whose zeros a spreadsheet has dropped, or a zone `NORTH`
+//! beside `north`. Both may exist, but that is hardly ever intended. So an import reports it as a
+//! fault; single commands may do it.
 
 use std::borrow::Borrow;
 use std::cell::LazyCell;
@@ -18,12 +19,14 @@ use crate::model::state::OrgState;
 
 /// Number of leading zeros that are tried.
 const ZEROS_MAX: usize = 12;
-/// Number of spellings that are followed from letter to letter. An org could have thousands, and each would cost every row its steps.
+/// Number of spellings that are followed from letter to letter. An org could have thousands, and
+/// each would cost every row its steps.
 const SPELLINGS_MAX: usize = 16;
 const ZEROS_DROPPED: &str =
     "spreadsheets drop leading zeros unless the column is formatted as Text";
 
-/// Adds a fault for each row of an import that would create such a lookalike, and a hint to faults about unknown stores.
+/// Adds a fault for each row of an import that would create such a lookalike, and a hint to faults
+/// about unknown stores.
 pub(super) fn add_faults(org: &OrgState, command: &Command, faults: &mut Vec<RowFault>) {
     let mut report =
         |row: usize, column: &'static str, what: &str, new: &str, present: Option<&str>| {
@@ -122,8 +125,9 @@ fn first<'a, K: Borrow<str> + AsRef<str> + Ord, V>(
         .map(|(code, _)| code.as_ref())
 }
 
-/// Returns the existing code that equals a new one but for capitals, or for zeros before a number. `first` gives the first existing code
-/// that is a text or comes after it. So a row takes a few steps, however many codes there are.
+/// Returns the existing code that equals a new one but for capitals, or for zeros before a number.
+/// `first` gives the first existing code that is a text or comes after it. So a row takes a few
+/// steps, however many codes there are.
 fn lookalike<'a>(new: &str, first: &dyn Fn(&str) -> Option<&'a str>) -> Option<&'a str> {
     let existing = |code: &str| first(code).filter(|found| *found == code);
     if existing(new).is_some() {

@@ -164,8 +164,8 @@ fn address(
     }
 }
 
-/// Checks that an e-mail address has text before and after a single `@`, and no blanks. Whether mail arrives there isn't
-/// checked.
+/// Checks that an e-mail address has text before and after a single `@`, and no blanks. Whether
+/// mail arrives there isn't checked.
 fn validate_email(email: &str) -> Result<(), String> {
     let no = |why: &str| Err(format!("invalid email address `{}`: {why}", abbreviate(email)));
     match email.split_once('@') {

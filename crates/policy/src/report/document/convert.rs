@@ -20,7 +20,8 @@ use crate::plan::{endpoint_id, is_instance};
 /// Collects the differences between an org and a document, object by object.
 pub(super) struct Difference<'a> {
     pub(super) before: &'a State,
-    /// The state with all objects added so far. References and other spellings in the document are resolved with it.
+    /// The state with all objects added so far. References and other spellings in the document are
+    /// resolved with it.
     after: State,
     pub(super) code: OrgCode,
     /// The ids of the document's objects, numbered in their order.
@@ -240,7 +241,8 @@ pub(super) fn endpoint_part(endpoint: &Endpoint) -> EndpointPart {
     }
 }
 
-/// Creates an endpoint from a document. An existing endpoint keeps its id, even if its template would now give another one.
+/// Creates an endpoint from a document. An existing endpoint keeps its id, even if its template
+/// would now give another one.
 pub(super) fn endpoint(
     org: &OrgCode,
     key: &str,
@@ -365,7 +367,8 @@ pub(super) fn control_part(control: &Control) -> ControlPart {
     ControlPart { name, description, audience: control.audience, scopes: (*control.scopes).clone() }
 }
 
-/// Converts a user group. A control that holds in the whole org says so: without places it would keep those that it has.
+/// Converts a user group. A control that holds in the whole org says so: without places it would
+/// keep those that it has.
 pub(super) fn user_group_part(org: &OrgState, group: &UserGroup) -> UserGroupPart {
     let part = |grant: &ControlGrant| {
         let part = AssignedPart::new(grant.control.as_str(), &grant.places, grant.bounds);
@@ -425,7 +428,8 @@ pub(super) fn set_grants(part: &SetPart) -> Arc<Vec<ModuleGrant>> {
     )
 }
 
-/// Converts a store with its tills. During break-glass, the store has the group that it gets back afterwards.
+/// Converts a store with its tills. During break-glass, the store has the group that it gets back
+/// afterwards.
 pub(super) fn store_part(org: &OrgState, store: &Store) -> StorePart {
     let (group, observe) = org.group_after_break_glass(store);
     let tills = org.tills_of(&store.code).map(|till| {
@@ -444,10 +448,11 @@ pub(super) fn store_part(org: &OrgState, store: &Store) -> StorePart {
     }
 }
 
-/// Returns the store that a document describes, if break-glass runs there. If the document gives the group that the store
-/// gets back afterwards, the store keeps the group from break-glass until the end. If it gives another group, the store gets
-/// that one, and break-glass ends. If it gives the very group from break-glass, the store doesn't change, so the end of
-/// break-glass is returned as a change of its own.
+/// Returns the store that a document describes, if break-glass runs there. If the document gives
+/// the group that the store gets back afterwards, the store keeps the group from break-glass until
+/// the end. If it gives another group, the store gets that one, and break-glass ends. If it gives
+/// the very group from break-glass, the store doesn't change, so the end of break-glass is returned
+/// as a change of its own.
 pub(super) fn under_break_glass(org: &OrgState, said: Store) -> (Store, Option<Delta>) {
     let (Some(present), Some(running)) =
         (org.stores.get(&said.code), org.overrides.get(&said.code))

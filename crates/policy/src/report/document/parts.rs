@@ -1,8 +1,8 @@
 //! The parts of a document in their written form.
 //!
-//! Each part has a second type for files, in which every field is optional. A file's part is completed from the present
-//! object: a missing field stays as it is, `null` empties a field, and a given list or map replaces the whole one. Parts within a
-//! part are completed in the same way.
+//! Each part has a second type for files, in which every field is optional. A file's part is
+//! completed from the present object: a missing field stays as it is, `null` empties a field, and a
+//! given list or map replaces the whole one. Parts within a part are completed in the same way.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,8 +27,8 @@ pub trait Part: Clone {
     /// The same part in a file, where fields are optional.
     type InFile;
 
-    /// Completes a file's part from the present one. `null` as the whole part gives no fields. `prune` says that whatever the result
-    /// lacks will be removed.
+    /// Completes a file's part from the present one. `null` as the whole part gives no fields.
+    /// `prune` says that whatever the result lacks will be removed.
     fn over(
         said: Option<Self::InFile>,
         present: Option<&Self>,
@@ -36,7 +36,8 @@ pub trait Part: Clone {
     ) -> Result<Self, BadDocument>;
 }
 
-/// Parts by their ids. The result only has those that the file contains. If the file lacks the whole section, pruning keeps all of it.
+/// Parts by their ids. The result only has those that the file contains. If the file lacks the
+/// whole section, pruning keeps all of it.
 impl<K: Ord + Clone + fmt::Display, P: Part> Part for BTreeMap<K, P> {
     type InFile = BTreeMap<K, Option<P::InFile>>;
 
@@ -98,8 +99,9 @@ impl Part for Name {
     }
 }
 
-/// Declares parts, each with its type for files. First come the fields that a new object needs, then those that may be
-/// empty, then nested parts. Behind a `+` are nested parts that `null` empties.
+/// Declares parts, each with its type for files. First come the fields that a new object needs,
+/// then those that may be empty, then nested parts. Behind a `+` are nested parts that `null`
+/// empties.
 macro_rules! parts {
     ($(
         $(#[$about:meta])* $part:ident, $in_file:ident
@@ -152,7 +154,8 @@ macro_rules! parts {
     )*};
 }
 
-/// The error for a section that is `null` when pruning: somebody may have deleted all that it had, or only cut the file off there.
+/// The error for a section that is `null` when pruning: somebody may have deleted all that it had,
+/// or only cut the file off there.
 const NOTHING_FOLLOWS: &str =
     "the section is empty: write `{}` to remove all its entries, or omit the section to keep them";
 
@@ -423,7 +426,8 @@ pub struct Cells {
     pub config: Option<CellPart>,
 }
 
-/// One cell: `Read`, `Write` or `Read+Write`, alone or with the endpoints that it is narrowed to or excludes.
+/// One cell: `Read`, `Write` or `Read+Write`, alone or with the endpoints that it is narrowed to or
+/// excludes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(
     untagged,
@@ -451,8 +455,8 @@ pub struct NarrowedCell {
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct AssignedPart {
     pub id: Arc<str>,
-    /// The places where it holds. An access control of a user group for which this is absent keeps the places that it has; a new
-    /// one holds in the whole org.
+    /// The places where it holds. An access control of a user group for which this is absent keeps
+    /// the places that it has; a new one holds in the whole org.
     #[serde(default, deserialize_with = "value_or_empty", skip_serializing_if = "Option::is_none")]
     pub at: Option<Vec<Place>>,
     /// Written in milliseconds since 1970, and read as a date or a time too, as `until`.
@@ -490,7 +494,8 @@ fn end<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
 }
 
 fn read(written: Written, parse: fn(&str) -> Result<Moment, String>) -> Result<Tick, String> {
-    /// Seconds since 1970, of the years 2000 to 2286. As milliseconds they would lie in the first months of 1970.
+    /// Seconds since 1970, of the years 2000 to 2286. As milliseconds they would lie in the first
+    /// months of 1970.
     const SECONDS: std::ops::Range<u64> = 946_684_800..10_000_000_000;
     /// Milliseconds since 1970, of April 1970 to 9999. What is less or more was meant otherwise.
     const MILLISECONDS: std::ops::Range<u64> = 10_000_000_000..253_402_300_800_000;
@@ -518,7 +523,8 @@ fn read(written: Written, parse: fn(&str) -> Result<Moment, String>) -> Result<T
     ))
 }
 
-/// Whether a number is a year or a date without dashes, perhaps with a time: `2031`, `20310501`, `20310501083000`.
+/// Whether a number is a year or a date without dashes, perhaps with a time: `2031`, `20310501`,
+/// `20310501083000`.
 fn is_date(digits: &str) -> bool {
     let mut date = String::new();
     for (at, digit) in digits.chars().enumerate() {

@@ -1,4 +1,5 @@
-//! Finds remedies for users and applications: assignments of existing bundles that would permit a request.
+//! Finds remedies for users and applications: assignments of existing bundles that would permit a
+//! request.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,7 +22,8 @@ use crate::model::state::{OrgState, State, Via};
 /// Number of remedies of one kind that are offered at most. The smallest come first.
 const OFFERED_MAX: usize = 3;
 
-/// Returns assignments that might permit a user's or an application's request. The caller must try each.
+/// Returns assignments that might permit a user's or an application's request. The caller must try
+/// each.
 pub fn fixes(state: &State, org: &OrgState, request: &Request<'_>, trace: &Trace<'_>) -> Vec<Fix> {
     let at = trace.place.as_ref().and_then(|place| place.as_ref().ok()).unwrap_or(&Place::Org);
     match trace.principal {
@@ -278,8 +280,8 @@ fn join(
     groups.into_iter().take(OFFERED_MAX).map(fix).collect()
 }
 
-/// Returns assignments of controls with one of the scopes, at the place, to a group of the user. All members of the group would get
-/// the control. One whose limits that would lift is left out.
+/// Returns assignments of controls with one of the scopes, at the place, to a group of the user.
+/// All members of the group would get the control. One whose limits that would lift is left out.
 fn control(
     state: &State,
     org: &OrgState,

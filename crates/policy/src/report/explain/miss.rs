@@ -96,7 +96,8 @@ fn methods(platform: &Platform, org: &OrgState, path: RequestPath<'_>) -> Vec<Ar
         .collect()
 }
 
-/// The endpoint of the method that shares most segments from the left, at least one; of equals the org's own, and the first by id.
+/// The endpoint of the method that shares most segments from the left, at least one; of equals the
+/// org's own, and the first by id.
 fn closest(
     platform: &Platform,
     org: &OrgState,

@@ -194,8 +194,8 @@ fn listed(places: &[Place]) -> String {
     places.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// Describes the grant that gives the reason. If several do, prefers one that would permit if it weren't for the subject's
-/// own places.
+/// Describes the grant that gives the reason. If several do, prefers one that would permit if it
+/// weren't for the subject's own places.
 fn deciding(explanation: &Explanation) -> Option<String> {
     let ways = explanation
         .steps

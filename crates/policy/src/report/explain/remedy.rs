@@ -1,5 +1,5 @@
-//! The smallest changes that would allow what was denied. Each is tried on a copy of the state before it is offered,
-//! so that none is offered in vain.
+//! The smallest changes that would allow what was denied. Each is tried on a copy of the state
+//! before it is offered, so that none is offered in vain.
 //!
 //! No remedy creates an object: an unknown store, till or endpoint is usually a typing error.
 
@@ -25,8 +25,8 @@ use crate::plan::plan;
 /// Commands of a remedy at most: org, store, till, group and cell may each need one.
 const STEPS_MAX: usize = 5;
 
-/// Id of the credential with which remedies are tried. It only exists in the copy of the state, so it can't conflict with a
-/// real one.
+/// Id of the credential with which remedies are tried. It only exists in the copy of the state, so
+/// it can't conflict with a real one.
 const TRIED_BY: &str = "explain..";
 
 /// A command, with a description.
@@ -36,8 +36,8 @@ pub struct Fix {
     pub text: String,
 }
 
-/// Returns the remedies for a request. For each way to remove the first obstacle, further commands are added until the
-/// request is permitted.
+/// Returns the remedies for a request. For each way to remove the first obstacle, further commands
+/// are added until the request is permitted.
 pub fn remedies(state: &State, request: &Request<'_>) -> Vec<Remedy> {
     let mut sized: Vec<(Size, Remedy)> =
         fixes(state, request).into_iter().filter_map(|fix| follow(state, request, fix)).collect();
@@ -128,7 +128,8 @@ fn permits(state: &State, request: &Request<'_>) -> bool {
     decision.verdict() == Verdict::Permit && decision.would_deny.is_none()
 }
 
-/// Leaves out memberships without which the request is permitted all the same. Other steps may be a part of those after them.
+/// Leaves out memberships without which the request is permitted all the same. Other steps may be a
+/// part of those after them.
 fn needed(start: &State, request: &Request<'_>, mut steps: Vec<Fix>) -> Vec<Fix> {
     for at in (0..steps.len()).rev() {
         if !matches!(steps.get(at), Some(Fix { command: Command::AssignMembers { .. }, .. })) {
@@ -217,8 +218,9 @@ fn store_of<'a>(org: &'a OrgState, request: &Request<'_>) -> Option<&'a Arc<Stor
     codes(request.subject).and_then(|(store, _)| org.stores.get(store))
 }
 
-/// Returns the suspended place that closes the one that a user's or an application's request names. If it names none, returns one
-/// that closes where a grant would permit the request: of these places, the one that the fewest suspended places close.
+/// Returns the suspended place that closes the one that a user's or an application's request names.
+/// If it names none, returns one that closes where a grant would permit the request: of these
+/// places, the one that the fewest suspended places close.
 pub(super) fn closing(org: &OrgState, request: &Request<'_>, trace: &Trace<'_>) -> Option<Place> {
     let places: Vec<Place> = match request.context.place {
         Some(text) => named_place(org, text, true).into_iter().collect(),
@@ -288,8 +290,8 @@ fn cell(org: &OrgState, request: &Request<'_>) -> Option<(ResourceId, Class, Lev
     Some((endpoint.resource.clone()?, endpoint.class, endpoint.needed()))
 }
 
-/// The active group that would permit the request. One that also grants what the `present` group does comes first, then the one
-/// with the fewest grants, and a wildcard last of all.
+/// The active group that would permit the request. One that also grants what the `present` group
+/// does comes first, then the one with the fewest grants, and a wildcard last of all.
 fn permitting<'a>(
     org: &'a OrgState,
     request: &Request<'_>,

@@ -16,7 +16,8 @@ use crate::model::scopes::HeldScope;
 pub struct Way {
     /// What would permit: `scope:…`, `permission:…`, `privilege:…`, `access-group:…` or `owner`.
     pub what: Arc<str>,
-    /// The assignments by which the subject holds it, starting from the subject; empty if the subject doesn't hold it.
+    /// The assignments by which the subject holds it, starting from the subject; empty if the
+    /// subject doesn't hold it.
     #[serde(default)]
     pub through: Vec<Arc<str>>,
     /// Where it is held; empty means the whole org.
@@ -27,11 +28,12 @@ pub struct Way {
     /// Obligations of a permit by this grant.
     #[serde(default)]
     pub obligations: Obligations,
-    /// The places where a permit by this grant holds, if it has the obligation `places`. With `store_inactive`, the closed places
-    /// where it would hold.
+    /// The places where a permit by this grant holds, if it has the obligation `places`. With
+    /// `store_inactive`, the closed places where it would hold.
     #[serde(default)]
     pub limits: Vec<Place>,
-    /// Whether the grant holds at the requested place, but the place is outside the subject's own places (UM-2).
+    /// Whether the grant holds at the requested place, but the place is outside the subject's own
+    /// places (UM-2).
     #[serde(default)]
     pub beyond_own: bool,
 }

@@ -1,9 +1,10 @@
 //! Calls before and after a change: which endpoint each reaches on either side.
 //!
-//! A new template takes calls from other endpoints, and a removed one leaves its calls to others, like `/x/export` and
-//! `/x/{id}`. Which template wins depends only on the templates, not on the path. So one path is tried for each pair of
-//! templates that can match the same path. The path is matched like that of any call, because it may be refused if another
-//! endpoint differs only by case.
+//! A new template takes calls from other endpoints, and a removed one leaves its calls to others,
+//! like `/x/export` and `/x/{id}`. Which template wins depends only on the templates, not on the
+//! path. So one path is tried for each pair of templates that can match the same path. The path is
+//! matched like that of any call, because it may be refused if another endpoint differs only by
+//! case.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +19,8 @@ use super::Side;
 
 /// A group of calls that match the same endpoint before the change, and the same endpoint after it.
 pub struct Call<'a> {
-    /// The endpoint under which they are reported. If the two endpoints differ, it is the one that is added or removed.
+    /// The endpoint under which they are reported. If the two endpoints differ, it is the one that
+    /// is added or removed.
     pub id: &'a EndpointId,
     /// The endpoint before the change; `None` if the calls match none.
     pub before: Option<MatchedEndpoint<'a>>,
@@ -27,8 +29,8 @@ pub struct Call<'a> {
 }
 
 impl Call<'_> {
-    /// Returns whether the endpoint hasn't changed. An endpoint of the platform only changes together with the whole
-    /// catalogue.
+    /// Returns whether the endpoint hasn't changed. An endpoint of the platform only changes
+    /// together with the whole catalogue.
     pub fn is_same(&self) -> bool {
         match (&self.before, &self.after) {
             (Some(MatchedEndpoint::Own(before)), Some(MatchedEndpoint::Own(after))) => {

@@ -1,5 +1,5 @@
-//! Finds users and applications whose decisions change, now or later, and what changes for them. Users with the same
-//! assignments are evaluated once.
+//! Finds users and applications whose decisions change, now or later, and what changes for them.
+//! Users with the same assignments are evaluated once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -276,7 +276,8 @@ impl Touched {
         let is_open =
             |org: &OrgState, place: &Place| place.is_known(org).then(|| org.is_place_open(place));
         touched.moved.retain(|place| is_open(old, place) == is_open(new, place));
-        // If an endpoint has no other routes than its resource, only owners and holders of access groups can call it.
+        // If an endpoint has no other routes than its resource, only owners and holders of access
+        // groups can call it.
         let for_people = |called: MatchedEndpoint<'_>| {
             matches!(called, MatchedEndpoint::Platform(_)) || called.routes().is_some()
         };
@@ -296,8 +297,8 @@ impl Touched {
         touched
     }
 
-    /// Returns how a subject's access changes, now and at each moment when one of its time limits begins or ends. Each
-    /// difference is reported once.
+    /// Returns how a subject's access changes, now and at each moment when one of its time limits
+    /// begins or ends. Each difference is reported once.
     fn differences(
         &self,
         before: &Side<'_>,

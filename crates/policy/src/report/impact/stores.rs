@@ -1,8 +1,8 @@
 //! Finds stores and tills whose calls get other decisions, by classes rather than one by one.
 //!
-//! A class has all stores and tills that change from the same (group, observing) pair to the same other one. All members of
-//! a class gain and lose the same calls. So a new default for a million stores is one class, and needs one comparison of two
-//! groups.
+//! A class has all stores and tills that change from the same (group, observing) pair to the same
+//! other one. All members of a class gain and lose the same calls. So a new default for a million
+//! stores is one class, and needs one comparison of two groups.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,8 +17,8 @@ use crate::report::entitlements::group_grants;
 use super::calls::Call;
 use super::{ImpactRow, Omitted, Side};
 
-/// The state of a store or a till: the group in force and whether it only observes. `None` if the store is closed or has no
-/// group.
+/// The state of a store or a till: the group in force and whether it only observes. `None` if the
+/// store is closed or has no group.
 type Standing = ClassKey;
 
 /// The stores and tills that change from one standing to another.
@@ -216,8 +216,8 @@ impl<'a> Access<'a> {
             && grants(self) == grants(other)
     }
 
-    /// Returns whether a call is permitted. An open endpoint is permitted to everybody, even in closed stores. A group that
-    /// observes permits every call that anybody could get permitted.
+    /// Returns whether a call is permitted. An open endpoint is permitted to everybody, even in
+    /// closed stores. A group that observes permits every call that anybody could get permitted.
     fn permits(&self, called: Option<&crate::decide::evaluate::MatchedEndpoint<'_>>) -> bool {
         called.filter(|_| self.org.org.active).is_some_and(|called| {
             let by_group = |group: &Arc<Group>| {
@@ -232,7 +232,8 @@ impl<'a> Access<'a> {
 
 type Cells = Vec<(ResourceId, Class, Levels)>;
 
-/// Returns the cells that are gained and lost. Only resources with endpoints count: other cells have no effect.
+/// Returns the cells that are gained and lost. Only resources with endpoints count: other cells
+/// have no effect.
 fn cells(
     old: &OrgState,
     new: &OrgState,

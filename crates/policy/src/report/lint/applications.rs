@@ -1,5 +1,5 @@
-//! The lint of roles and applications: unused roles, grants without effect, roles that narrow nothing, and applications
-//! without valid keys.
+//! The lint of roles and applications: unused roles, grants without effect, roles that narrow
+//! nothing, and applications without valid keys.
 
 use super::{Finding, LintCode, finding, listed};
 use crate::model::ids::RoleId;

@@ -1,4 +1,5 @@
-//! The lint of token issuers: those whose tokens aren't accepted any more, and those that others could impersonate.
+//! The lint of token issuers: those whose tokens aren't accepted any more, and those that others
+//! could impersonate.
 
 use super::{Finding, LintCode, finding};
 use crate::model::issuer::{EmailVerification, KeySource, host_of};

@@ -1,10 +1,12 @@
-//! Finds names that couldn't be given any more. They are older than the rules, and still work (AG-9).
+//! Finds names that couldn't be given any more. They are older than the rules, and still work
+//! (AG-9).
 
 use super::{Finding, LintCode, finding};
 use crate::model::name::{confusable, is_visible};
 use crate::model::state::{EMAIL, NameEntry, OrgState, shown_name};
 
-/// Returns findings about names without visible characters, and about names that can't be told apart.
+/// Returns findings about names without visible characters, and about names that can't be told
+/// apart.
 pub fn names(org: &OrgState) -> Vec<Finding> {
     let blank = |object: &_| shown_name(object).is_some_and(|name| !is_visible(name.as_str()));
     let blank = org.objects().filter(blank).map(|object| {

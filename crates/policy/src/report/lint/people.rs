@@ -1,5 +1,5 @@
-//! The lint of users and permission sets: misleading names, Create without View, unused sets, grants that the catalogue has
-//! dropped, and assignments that couldn't be made now (UM-4).
+//! The lint of users and permission sets: misleading names, Create without View, unused sets,
+//! grants that the catalogue has dropped, and assignments that couldn't be made now (UM-4).
 
 use std::collections::BTreeSet;
 
@@ -16,12 +16,13 @@ use crate::model::state::{OrgState, State};
 
 /// Words in a name that suggest that the set only lets its users view data.
 const LOOKING: &[&str] = &["view", "viewer", "explore", "explorer", "read", "reader"];
-/// Words in a name that suggest that the set lets its users move or count data, but not approve anything.
+/// Words in a name that suggest that the set lets its users move or count data, but not approve
+/// anything.
 const MOVING: &[&str] = &["import", "export", "report", "reports"];
 /// Words in a name that suggest that the set lets its users change data.
 const CHANGING: &[&str] = &["edit", "editor", "manage", "manager"];
-/// The words of `CHANGING` that are checked in standard sets. The vendors also call users managers who only create
-/// something.
+/// The words of `CHANGING` that are checked in standard sets. The vendors also call users managers
+/// who only create something.
 const EDITING: &[&str] = &["edit", "editor"];
 
 /// Everything odd about the users and permission sets of an org.
@@ -140,7 +141,8 @@ pub fn standard_sets(platform: &Platform) -> Vec<Finding> {
     platform.sets.iter().filter_map(of).collect()
 }
 
-/// Returns a finding about unknown sub-modules in a permission set of a file. They are probably other names of known ones.
+/// Returns a finding about unknown sub-modules in a permission set of a file. They are probably
+/// other names of known ones.
 pub fn unknown_modules(platform: &Platform, set: &StandardSet) -> Option<Finding> {
     let missing =
         set.grants.iter().filter(|grant| platform.module(grant.module.as_str()).is_none());
@@ -155,7 +157,8 @@ pub fn unknown_modules(platform: &Platform, set: &StandardSet) -> Option<Finding
     })
 }
 
-/// Returns how a set's name differs from what the set grants; `None` if they fit. `editing` are the words that suggest Edit.
+/// Returns how a set's name differs from what the set grants; `None` if they fit. `editing` are the
+/// words that suggest Edit.
 fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
     let folded = fold(name);
     let words: Vec<&str> = folded.split(|c: char| !c.is_alphanumeric()).collect();
@@ -188,7 +191,8 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
     None
 }
 
-/// Returns findings about assignments that the last user who changed them, or anybody, couldn't make now.
+/// Returns findings about assignments that the last user who changed them, or anybody, couldn't
+/// make now.
 fn unmakeable(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
     for user in org.users.values() {

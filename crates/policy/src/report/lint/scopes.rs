@@ -1,5 +1,6 @@
-//! The lint of scopes and access controls: endpoints that require too little or nothing, scopes that are unused or have odd
-//! names, unused controls, and references to what the catalogue has dropped.
+//! The lint of scopes and access controls: endpoints that require too little or nothing, scopes
+//! that are unused or have odd names, unused controls, and references to what the catalogue has
+//! dropped.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,8 @@ use crate::model::platform::ScopeLevel;
 use crate::model::scopes::{find, generated};
 use crate::model::state::{OrgState, State};
 
-/// Suffixes of an org's scopes that suggest reading. Decisions never depend on a name (AC-12), but people do.
+/// Suffixes of an org's scopes that suggest reading. Decisions never depend on a name (AC-12), but
+/// people do.
 const READING: [&str; 3] = ["_read", "_readOwn", "_read_own"];
 
 /// Everything odd about the scopes, the access controls and the user groups of an org.

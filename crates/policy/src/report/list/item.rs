@@ -54,8 +54,8 @@ pub enum Item {
         /// The break-glass allocation that runs there, if any. The group is then only temporary.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         over: Option<Arc<Override>>,
-        /// The place that closes the store: the store itself, or a zone or a concept above it (AG-37). `None` if the store
-        /// is open.
+        /// The place that closes the store: the store itself, or a zone or a concept above it
+        /// (AG-37). `None` if the store is open.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         closed_by: Option<Place>,
     },
@@ -202,7 +202,8 @@ impl Item {
         }
     }
 
-    /// Returns whether the object and all places above it are active; `None` if objects of its kind can't be suspended.
+    /// Returns whether the object and all places above it are active; `None` if objects of its kind
+    /// can't be suspended.
     pub fn is_active(&self) -> Option<bool> {
         Some(match self {
             Self::Org { org, .. } => org.active,

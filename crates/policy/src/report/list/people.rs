@@ -1,5 +1,5 @@
-//! Lists of scopes, controls, user groups, permission sets, roles, applications and proposals. They contain an org's own
-//! objects and the predefined ones of the platform.
+//! Lists of scopes, controls, user groups, permission sets, roles, applications and proposals. They
+//! contain an org's own objects and the predefined ones of the platform.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Walks sorted maps and sets from an end or from a key, forwards or backwards, and collects windows of lists.
+//! Walks sorted maps and sets from an end or from a key, forwards or backwards, and collects
+//! windows of lists.
 
 use std::sync::Arc;
 
@@ -26,7 +27,8 @@ where
     W: Fn(Bound, bool) -> Box<dyn Iterator<Item = T> + 'a>,
     K: Fn(&T) -> String,
 {
-    /// Walks from the anchor, collects the rows to keep, and checks whether there are more rows on either side.
+    /// Walks from the anchor, collects the rows to keep, and checks whether there are more rows on
+    /// either side.
     pub(super) fn window(
         &self,
         query: &ListQuery,
@@ -67,8 +69,8 @@ pub(super) type Walk<'a, T> = Box<dyn Iterator<Item = T> + 'a>;
 pub(super) type Ends<'k> = (std::ops::Bound<&'k str>, std::ops::Bound<&'k str>);
 
 impl Bound {
-    /// Returns the range of keys for a walk in a direction. A key that doesn't exist stands for the position where it would
-    /// be.
+    /// Returns the range of keys for a walk in a direction. A key that doesn't exist stands for the
+    /// position where it would be.
     pub(super) fn ends(&self, back: bool) -> Ends<'_> {
         use std::ops::Bound::{Excluded, Included, Unbounded};
         match (self, back) {
@@ -94,7 +96,8 @@ where
     }
 }
 
-/// Walks tills in order of their store and code. So `a/t1` comes before `a-b/t1`, although their texts sort the other way.
+/// Walks tills in order of their store and code. So `a/t1` comes before `a-b/t1`, although their
+/// texts sort the other way.
 pub(super) fn walk_tills(org: &OrgState, from: Bound, back: bool) -> Walk<'_, Arc<Till>> {
     use std::ops::Bound::{Excluded, Included, Unbounded};
     let parse = |key: &str| {

@@ -118,7 +118,8 @@ impl<'a> ObjectHistory<'a> {
             found.push((old.map_or(Action::Added, |old| Action::Changed(old.terms)), relation));
         }
         found.extend(replaced.into_values().flatten().map(|relation| (Action::Removed, relation)));
-        // A store has one zone, concept and access group, so any other is where it came from or went.
+        // A store has one zone, concept and access group, so any other is where it came from or
+        // went.
         let alternative = before
             .symmetric_difference(&after)
             .map(|it| &it.target)
@@ -126,7 +127,8 @@ impl<'a> ObjectHistory<'a> {
         self.describe_all(row, &holder, found, alternative)
     }
 
-    /// The relations that an unrestricted entry let expire, as far as the viewer sees their holders.
+    /// The relations that an unrestricted entry let expire, as far as the viewer sees their
+    /// holders.
     ///
     /// An expiry changes only the clock, so it is known for as long as the holder stores the
     /// relation. The event that removes an expired relation says when it expired.

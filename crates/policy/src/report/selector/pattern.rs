@@ -10,7 +10,8 @@ pub(super) enum Pattern {
     },
     /// An empty prefix matches every value.
     Prefix(String),
-    /// Inclusive bounds for the number with which a value starts, such as a ZIP+4 code's first part.
+    /// Inclusive bounds for the number with which a value starts, such as a ZIP+4 code's first
+    /// part.
     Numbers(f64, f64),
     /// Inclusive bounds in alphabetical order. The upper one includes the values that it starts.
     Texts(String, String),

@@ -1,7 +1,8 @@
 //! Lists the grants of an org in pages, sorted by key.
 //!
-//! Grants that nobody holds have no effect and are left out: cells of a group that no store or application has, permissions
-//! of a set that is not assigned, scopes of a control that no user group has, and rights of a role that nobody has.
+//! Grants that nobody holds have no effect and are left out: cells of a group that no store or
+//! application has, permissions of a set that is not assigned, scopes of a control that no user
+//! group has, and rights of a role that nobody has.
 
 use super::{KINDS, Used};
 use crate::model::access::{Level, Levels};
@@ -42,7 +43,8 @@ pub struct Page {
     pub more: bool,
 }
 
-/// Returns an error if grants can't be filtered by this kind of object. Doesn't check whether the object exists.
+/// Returns an error if grants can't be filtered by this kind of object. Doesn't check whether the
+/// object exists.
 pub fn unknown_kind(object: &str) -> Option<String> {
     let known =
         object.split_once(':').is_some_and(|(kind, id)| OBJECTS.contains(&kind) && !id.is_empty());
@@ -55,7 +57,8 @@ pub fn unknown_kind(object: &str) -> Option<String> {
     })
 }
 
-/// Returns at most `max` grants whose keys come after `after`: all of them, or those that involve an object.
+/// Returns at most `max` grants whose keys come after `after`: all of them, or those that involve
+/// an object.
 pub fn listed(
     state: &State,
     org: &OrgState,

@@ -29,8 +29,8 @@ pub fn used_by(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
         used.extend(trace.endpoint.map(|endpoint| Used::Open(endpoint.id().clone())));
     }
     if let Some((group, via)) = trace.group {
-        // If the group only observes, and its cell wouldn't permit the call, only the group's allocation counts as used
-        // (AG-33).
+        // If the group only observes, and its cell wouldn't permit the call, only the group's
+        // allocation counts as used (AG-33).
         used.extend(trace.endpoint.iter().flat_map(|endpoint| cells(org, group, *endpoint)));
         used.extend(trace.store.map(|store| match via {
             Via::Explicit => Used::Allocation(group.id.clone(), store.code.clone()),
@@ -47,8 +47,8 @@ pub fn used_by(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
     match trace.principal {
         Some(Principal::User(user)) => used.insert(Used::User(user.id.clone())),
         Some(Principal::Application(application)) => {
-            // Without a key in force its calls are denied, also if it shows that key to nobody. Only an identity provider's token
-            // needs no key.
+            // Without a key in force its calls are denied, also if it shows that key to nobody.
+            // Only an identity provider's token needs no key.
             let mut in_force =
                 state.valid_keys_of(application).filter(|_| !request.context.by_token);
             if let (Some(only), None) = (in_force.next(), in_force.next()) {
@@ -61,8 +61,8 @@ pub fn used_by(state: &State, request: &Request<'_>) -> BTreeSet<Used> {
     used
 }
 
-/// Returns what is used by whoever signs in with a credential. A user may then list and change things here, so all that they have
-/// for administration counts.
+/// Returns what is used by whoever signs in with a credential. A user may then list and change
+/// things here, so all that they have for administration counts.
 pub fn of_credential(state: &State, id: &CredentialId) -> BTreeSet<Used> {
     let mut used = BTreeSet::from([Used::Credential(id.clone())]);
     let Some(CredentialKind::User { org, user }) =
@@ -202,8 +202,9 @@ impl Collector<'_> {
         }
     }
 
-    /// Adds the membership, the control and the scope by which a scope is held. The platform's default scopes come with any
-    /// control, so for these all controls of the group are added (AC-4).
+    /// Adds the membership, the control and the scope by which a scope is held. The platform's
+    /// default scopes come with any control, so for these all controls of the group are added
+    /// (AC-4).
     fn scope(&self, user: &User, held: &HeldScope, opens_empty: bool, used: &mut BTreeSet<Used>) {
         let Some(group) = held.group.as_ref().and_then(|id| self.org.user_groups.get(id)) else {
             return;
@@ -241,7 +242,8 @@ impl Collector<'_> {
         listed.iter().filter(includes).map(|scope| scopes::canonical(self.org, scope))
     }
 
-    /// Adds the permission set at those of its places that count for this request, and its permission.
+    /// Adds the permission set at those of its places that count for this request, and its
+    /// permission.
     fn set(
         &self,
         user: &User,
@@ -266,7 +268,8 @@ impl Collector<'_> {
         used.insert(Used::Permission(grant.set.clone(), permission.clone()));
     }
 
-    /// Adds the grants that unmask a customer's profile. Without them the decision would have another obligation (UM-21).
+    /// Adds the grants that unmask a customer's profile. Without them the decision would have
+    /// another obligation (UM-21).
     fn unmasking(&self, used: &mut BTreeSet<Used>) {
         let ask = Ask::Module { module: CUSTOMER_PII, action: Action::View };
         used.extend(used_by(self.state, &Request { ask, ..*self.request }));

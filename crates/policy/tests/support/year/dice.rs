@@ -1,7 +1,7 @@
 //! Random numbers from a seed. The same seed gives the same year on every machine.
 
-/// A generator of random numbers (SplitMix64). Its quality doesn't matter, only that it gives the same numbers
-/// everywhere.
+/// A generator of random numbers (SplitMix64). Its quality doesn't matter, only that it gives the
+/// same numbers everywhere.
 #[derive(Clone, Debug)]
 pub struct Dice(u64);
 

@@ -64,7 +64,8 @@ impl Mirror {
         execute(&mut self.state, &envelope)
     }
 
-    /// The objects that the content hash covers: without times, authors, secrets, keys, codes and retired ids.
+    /// The objects that the content hash covers: without times, authors, secrets, keys, codes and
+    /// retired ids.
     pub fn content(&self) -> Vec<Stored> {
         let counts = |object: &Stored| match object {
             Stored::Tombstone(_) | Stored::Clock(_) => false,

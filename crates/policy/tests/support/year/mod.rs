@@ -1,8 +1,10 @@
-//! A year of a retailer, generated from a seed and run in memory. The org is created by ordinary commands, then it gets random
-//! valid changes one after the other, and then all of them are undone, starting with the last. A test that does the same on
-//! real nodes compares their state with this one.
+//! A year of a retailer, generated from a seed and run in memory. The org is created by ordinary
+//! commands, then it gets random valid changes one after the other, and then all of them are
+//! undone, starting with the last. A test that does the same on real nodes compares their state
+//! with this one.
 //!
-//! `dice` draws random numbers, `retailer` creates the org, `changes` draws changes, and `mirror` holds the state.
+//! `dice` draws random numbers, `retailer` creates the org, `changes` draws changes, and `mirror`
+//! holds the state.
 
 pub mod changes;
 pub mod dice;
@@ -61,7 +63,8 @@ pub enum Step {
 }
 
 impl Year {
-    /// Creates a new cluster in memory. Break-glass will last between these two numbers of milliseconds.
+    /// Creates a new cluster in memory. Break-glass will last between these two numbers of
+    /// milliseconds.
     pub fn new(cluster: &str, seed: u64, now: u64, break_glass_ms: (u64, u64)) -> Self {
         let mirror = Mirror::new(cluster, now);
         Self {
@@ -171,8 +174,8 @@ impl Year {
         }
     }
 
-    /// Returns why undoing this change may be refused, provided that every later change was undone or refused with an
-    /// excuse. `None` means that undoing it must succeed.
+    /// Returns why undoing this change may be refused, provided that every later change was undone
+    /// or refused with an excuse. `None` means that undoing it must succeed.
     pub fn excuse(&self, at: usize) -> Option<Excuse> {
         let done = self.done.get(at)?;
         let undid = done.undid.and_then(|at| self.done.get(at));
@@ -199,8 +202,8 @@ pub enum Excuse {
     Secret,
     /// Break-glass has gone back by itself.
     WentBack,
-    /// The creation of the user was undone during the year, and a deleted user doesn't come back. So there is nothing
-    /// to undo.
+    /// The creation of the user was undone during the year, and a deleted user doesn't come back.
+    /// So there is nothing to undo.
     UserTakenBack,
 }
 

@@ -1,4 +1,5 @@
-//! The commands that create a retailer: stores from a list, with tills, people, applications and bundles.
+//! The commands that create a retailer: stores from a list, with tills, people, applications and
+//! bundles.
 
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;

@@ -1,5 +1,5 @@
-//! Reduces the row of a `PUT` or a `PATCH` to the fields that it changes. A scheduled row is applied
-//! later, when its other fields would revert whatever has changed in between.
+//! Reduces the row of a `PUT` or a `PATCH` to the fields that it changes. A scheduled row is
+//! applied later, when its other fields would revert whatever has changed in between.
 
 use bailiwick_policy::command::{EndpointRow, Field, StoreRow, UserRow};
 use bailiwick_policy::object::{Endpoint, Store, User};

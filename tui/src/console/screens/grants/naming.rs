@@ -10,7 +10,8 @@ use crate::console::screens::prelude::*;
 use crate::console::screens::{access_groups, bundles};
 use crate::console::stage::Bundle;
 
-/// Makes the ID of a bundle that is only staged. No ID that the cluster derives from a name has `_`.
+/// Makes the ID of a bundle that is only staged. No ID that the cluster derives from a name has
+/// `_`.
 pub fn staged_id<T: std::str::FromStr>(name: &Name) -> Option<T> {
     let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(fold(name.as_str()));
     format!("new_{hash:x}").parse().ok()

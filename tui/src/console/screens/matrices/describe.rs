@@ -38,7 +38,8 @@ pub fn title(at: Located<'_>) -> String {
     format!("{} × {}", at.column.name, full_name(at.row))
 }
 
-/// The name of a row outside its section. That of a scope lacks its domain, so the ID stands for it.
+/// The name of a row outside its section. That of a scope lacks its domain, so the ID stands for
+/// it.
 pub fn full_name(row: &Heading) -> &str {
     if row.kind == HeadingKind::Scope { &row.id } else { &row.name }
 }

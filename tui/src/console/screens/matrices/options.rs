@@ -1,4 +1,5 @@
-//! The actions that change what a matrix shows: its variant, filters, folding, place and comparison.
+//! The actions that change what a matrix shows: its variant, filters, folding, place and
+//! comparison.
 
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::moment::{Direction, date_of, parse_past};
@@ -203,7 +204,8 @@ pub fn is_restricted(options: &Options) -> bool {
         || options.earlier.is_some()
 }
 
-/// Esc: closes the explanation, ends a selection, or resets the options once the row filter is gone.
+/// Esc: closes the explanation, ends a selection, or resets the options once the row filter is
+/// gone.
 pub fn close(model: &mut Model) -> bool {
     let has_row_filter = !model.filter_text(model.view).is_empty();
     let pane = current_mut(model);

@@ -133,8 +133,8 @@ pub fn kind(model: &Model) -> MatrixKind {
     variant.map(|(_, kind)| *kind).unwrap_or_default()
 }
 
-/// The folding to request. Permission sets grant few of the many sub-modules, so their matrix starts
-/// with the summaries of the modules, unless a filter asks for certain rows.
+/// The folding to request. Permission sets grant few of the many sub-modules, so their matrix
+/// starts with the summaries of the modules, unless a filter asks for certain rows.
 fn folding(model: &Model) -> Folding {
     let mut folding = current(model).options.folding.clone();
     if kind(model) == MatrixKind::SetsModules && model.filter_text(model.view).is_empty() {

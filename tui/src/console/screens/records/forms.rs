@@ -78,7 +78,8 @@ fn form_about<const N: usize, I: Into<Invocation>>(
     Form { about: Some(item.clone()), ..Form::command(title, note, &words, lines, build) }
 }
 
-/// A field of a record as a flag takes it: several values are separated by a sign alone, without blanks.
+/// A field of a record as a flag takes it: several values are separated by a sign alone, without
+/// blanks.
 pub fn typed(item: &Item, name: &str) -> String {
     match show::item(item).get(name) {
         Some(serde_json::Value::Array(values)) => values

@@ -164,7 +164,8 @@ fn usage_row(model: &Model, row: &UsageRow) -> Vec<Cell> {
     vec![last, kind, grant.into(), place.map_or(Cell::new("·", model.theme.dim), Cell::from)]
 }
 
-/// Splits the description of a grant into the grant itself and the place that it applies to, if any.
+/// Splits the description of a grant into the grant itself and the place that it applies to, if
+/// any.
 fn grant_and_place(description: &str) -> (String, Option<String>) {
     let parts = description.rsplit_once("` at ").or_else(|| description.rsplit_once("` of store "));
     let Some((grant, place)) = parts else { return (description.replace('`', ""), None) };

@@ -70,7 +70,8 @@ pub fn draw_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: u8, tit
 fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let title = model.view.title();
     draw_rows(model, canvas, area, 0, title);
-    // Enter opens the grants or endpoints of these records, so the key bar does not lead to the tabs.
+    // Enter opens the grants or endpoints of these records, so the key bar does not lead to the
+    // tabs.
     if let Some(
         Item::Group { .. }
         | Item::Set { .. }

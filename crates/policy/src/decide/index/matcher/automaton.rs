@@ -1,4 +1,5 @@
-//! Builds the automaton: first a trie of the templates, then deterministic states from it, as long as there are few enough.
+//! Builds the automaton: first a trie of the templates, then deterministic states from it, as long
+//! as there are few enough.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +24,8 @@ impl Default for Budget {
     }
 }
 
-/// A state while the matcher is built. In the trie it stands for one prefix of templates, in the automaton for several.
+/// A state while the matcher is built. In the trie it stands for one prefix of templates, in the
+/// automaton for several.
 #[derive(Debug, Default)]
 struct Node<'a> {
     literals: BTreeMap<&'a str, usize>,
@@ -120,10 +122,10 @@ fn number(method: &str, methods: &mut Vec<Box<str>>) -> Option<u16> {
     u16::try_from(at).ok()
 }
 
-/// Computes the deterministic states. Each is a list of trie nodes in order of precedence. Returns `None` if there would be
-/// too many. A step that depends on more than whether a segment equals a literal is left out, and the automaton is then
-/// partial. This concerns literals that differ only by case, and text with a parameter, unless only segments with a dot or a
-/// colon match it.
+/// Computes the deterministic states. Each is a list of trie nodes in order of precedence. Returns
+/// `None` if there would be too many. A step that depends on more than whether a segment equals a
+/// literal is left out, and the automaton is then partial. This concerns literals that differ only
+/// by case, and text with a parameter, unless only segments with a dot or a colon match it.
 fn determine<'a>(trie: &[Node<'a>], budget: Budget, partial: &mut bool) -> Option<Vec<Node<'a>>> {
     let states_max = budget.states_free + budget.states_per_node * trie.len();
     // Long lists cost as much as many states do, so their total length is limited too.
@@ -148,8 +150,8 @@ fn determine<'a>(trie: &[Node<'a>], budget: Budget, partial: &mut bool) -> Optio
         for literal in nodes.iter().flat_map(|node| node.literals.keys()) {
             literals.entry(fold(literal)).or_default().insert(literal);
         }
-        // A literal that other parts match when case is ignored is left to the general rules, as is one that is ASCII only then:
-        // a path in ASCII, which has another length, may mean it.
+        // A literal that other parts match when case is ignored is left to the general rules, as is
+        // one that is ASCII only then: a path in ASCII, which has another length, may mean it.
         let texts: Vec<(&Part<'a>, String)> = nodes
             .iter()
             .flat_map(|node| node.texts.keys())

@@ -1,5 +1,5 @@
-//! Reads a path eight bytes at a time. Finds the characters that only the general rules can handle, and splits the path into
-//! segments with their hashes.
+//! Reads a path eight bytes at a time. Finds the characters that only the general rules can handle,
+//! and splits the path into segments with their hashes.
 
 /// Characters of a path that may change how servers read it.
 #[derive(Clone, Copy, Debug)]
@@ -72,9 +72,9 @@ fn finish_long(path: &[u8], segment: &mut Segment) {
     }
 }
 
-/// Sets the highest bit of each byte that needs the general rules: `%`, `?`, `#`, `;`, a backslash, a blank, a control
-/// character, or a byte beyond ASCII. Some other rare characters are included, since one comparison finds several: `{`, and
-/// all from `!` to `'`.
+/// Sets the highest bit of each byte that needs the general rules: `%`, `?`, `#`, `;`, a backslash,
+/// a blank, a control character, or a byte beyond ASCII. Some other rare characters are included,
+/// since one comparison finds several: `{`, and all from `!` to `'`.
 #[inline(always)]
 fn oddities(word: u64) -> u64 {
     // Adding one sets the highest bit of no ASCII byte but 0x7f.

@@ -1,4 +1,5 @@
-//! Tests that the automaton and the trie match the same endpoints as a comparison with every template.
+//! Tests that the automaton and the trie match the same endpoints as a comparison with every
+//! template.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -173,7 +174,8 @@ proptest! {
         let mut router = matchit::Router::new();
         let mut known = Vec::new();
         for row in &plain {
-            // The router refuses different parameter names at the same position, so the position is the name.
+            // The router refuses different parameter names at the same position, so the position is
+            // the name.
             let named: Vec<String> = canonical_segments(&row.template)
                 .enumerate()
                 .map(|(at, part)| if let Part::Literal(text) = part { text.to_owned() } else { format!("{{p{at}}}") })
@@ -206,8 +208,8 @@ proptest! {
 
 #[test]
 fn a_catalogue_made_to_explode_has_its_trie_alone() {
-    // Each template has one literal, each at another position. A deterministic automaton would need a state for every subset
-    // of the positions.
+    // Each template has one literal, each at another position. A deterministic automaton would need
+    // a state for every subset of the positions.
     let rows: Vec<Row> = (0..24)
         .map(|at| {
             let segments: Vec<&str> =
@@ -262,7 +264,8 @@ fn a_literal_is_no_text_of_another_case() {
 
 #[test]
 fn ordinary_paths_need_the_automaton_alone() {
-    // Verbs, tails and literals with capitals don't make the automaton partial; literals that differ only by case do.
+    // Verbs, tails and literals with capitals don't make the automaton partial; literals that
+    // differ only by case do.
     let of = |templates: &[&str]| -> Vec<Row> {
         templates
             .iter()

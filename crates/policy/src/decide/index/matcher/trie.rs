@@ -1,5 +1,5 @@
-//! The general rules for matching, for paths that the automaton can't answer. They walk a trie of the org's templates with
-//! backtracking, and a second trie that ignores case.
+//! The general rules for matching, for paths that the automaton can't answer. They walk a trie of
+//! the org's templates with backtracking, and a second trie that ignores case.
 
 use std::sync::Arc;
 
@@ -32,7 +32,8 @@ pub struct Branch {
 }
 
 impl Tries {
-    /// Matches a path without its query. One that a server may take for another endpoint is malformed.
+    /// Matches a path without its query. One that a server may take for another endpoint is
+    /// malformed.
     pub fn find(&self, method: Option<u16>, path: &str) -> Match {
         let Some(path) = RequestPath::parse(path) else { return Match::Malformed };
         let Some(ours) = self.exact.winners(method, &path.decoded()).next() else {
@@ -66,8 +67,8 @@ impl Trie {
         })
     }
 
-    /// Matches the rest of a path from a state on. Tries the steps in order of precedence, and goes back if one leads to no
-    /// endpoint. No state is visited twice.
+    /// Matches the rest of a path from a state on. Tries the steps in order of precedence, and goes
+    /// back if one leads to no endpoint. No state is visited twice.
     fn climb(&self, method: u16, path: &str, state: u32, at: usize) -> Option<&[Accept]> {
         let ends = |state: u32| {
             Some(self.table.accepts_of(state))

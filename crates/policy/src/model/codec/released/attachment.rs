@@ -1,4 +1,5 @@
-//! The attachments of cluster version 2, as `bailiwick-client` exposes them. These types are frozen.
+//! The attachments of cluster version 2, as `bailiwick-client` exposes them. These types are
+//! frozen.
 
 use std::fmt;
 

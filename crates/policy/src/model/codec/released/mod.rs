@@ -1,5 +1,5 @@
-//! The released types and methods that reveal an encoding. They exist for programs that were written
-//! against a release, are frozen, and delegate to the engine's types wherever they can.
+//! The released types and methods that reveal an encoding. They exist for programs that were
+//! written against a release, are frozen, and delegate to the engine's types wherever they can.
 
 pub mod attachment;
 mod commands;

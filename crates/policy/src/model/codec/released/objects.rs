@@ -69,7 +69,8 @@ impl Change {
         Self { before: self.after.clone(), after: self.before.clone() }
     }
 
-    /// Returns the id of the changed object. `None` only if both sides are absent, which no planned change has.
+    /// Returns the id of the changed object. `None` only if both sides are absent, which no planned
+    /// change has.
     pub fn id(&self) -> Option<ObjectId> {
         self.after.as_ref().or(self.before.as_ref()).map(Object::id)
     }

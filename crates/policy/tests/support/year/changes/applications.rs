@@ -93,8 +93,8 @@ pub fn roles(draw: &mut Draw<'_>) -> Option<Command> {
     Some(Command::AssignRoles { org: draw.org(), application, verb, roles: vec![assign] })
 }
 
-/// Gives an application a new key. It must be from the beginning of the year: the registration of an application that
-/// has got a key since can't be undone.
+/// Gives an application a new key. It must be from the beginning of the year: the registration of
+/// an application that has got a key since can't be undone.
 pub fn rotate_key(draw: &mut Draw<'_>) -> Option<Command> {
     let application = some(draw).filter(|id| id.as_str().starts_with("app-"))?;
     let key =

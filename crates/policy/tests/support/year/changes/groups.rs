@@ -58,7 +58,8 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
     })
 }
 
-/// Narrows a cell of a group to some of its endpoints, or excludes some; or makes a narrowed cell whole again.
+/// Narrows a cell of a group to some of its endpoints, or excludes some; or makes a narrowed cell
+/// whole again.
 pub fn narrow(draw: &mut Draw<'_>) -> Option<Command> {
     let group = custom(draw)?;
     let record = draw.org.group(&group.0)?;

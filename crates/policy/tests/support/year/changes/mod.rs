@@ -1,5 +1,5 @@
-//! Draws random changes of every kind. Most of them are valid; if the plan refuses one, another is drawn. Stores, tills,
-//! users and applications are created and changed, but never removed.
+//! Draws random changes of every kind. Most of them are valid; if the plan refuses one, another is
+//! drawn. Stores, tills, users and applications are created and changed, but never removed.
 
 mod applications;
 mod bundles;
@@ -32,15 +32,16 @@ pub struct Draw<'a> {
     pub break_glass_ms: (u64, u64),
     /// A number that is different for each draw. New names and ids contain it.
     pub number: u64,
-    /// Stores where break-glass was used. An edit that outlives break-glass can't be undone, so these stores aren't
-    /// changed.
+    /// Stores where break-glass was used. An edit that outlives break-glass can't be undone, so
+    /// these stores aren't changed.
     pub burnt: &'a BTreeSet<StoreCode>,
 }
 
 /// Draws a change of one kind, or returns `None` if there is nothing to draw from.
 type Make = fn(&mut Draw<'_>) -> Option<Command>;
 
-/// The kinds of changes, with their weights. Changes of one object are drawn more often than those that affect all.
+/// The kinds of changes, with their weights. Changes of one object are drawn more often than those
+/// that affect all.
 pub const KINDS: &[(usize, Make)] = &[
     (12, groups::allocate),
     (4, groups::allocate_by_rows),

@@ -123,8 +123,8 @@ pub fn members(draw: &mut Draw<'_>) -> Option<Command> {
     })
 }
 
-/// Invites a user. Only users from the beginning of the year are invited: while an invitation lasts, the creation of
-/// its user can't be undone.
+/// Invites a user. Only users from the beginning of the year are invited: while an invitation
+/// lasts, the creation of its user can't be undone.
 pub fn invite(draw: &mut Draw<'_>) -> Option<Command> {
     let user = draw.user().filter(|user| user.as_str().starts_with("user-"))?;
     let (id, secret) = (draw.fresh("code"), secret((1 << 40) + draw.number));

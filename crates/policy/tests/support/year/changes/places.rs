@@ -158,7 +158,8 @@ pub fn suspend_stores(draw: &mut Draw<'_>) -> Option<Command> {
     })
 }
 
-/// Removes a zone, a concept, an endpoint or a resource. It is refused if something needs the object.
+/// Removes a zone, a concept, an endpoint or a resource. It is refused if something needs the
+/// object.
 pub fn remove(draw: &mut Draw<'_>) -> Option<Command> {
     let org = draw.org();
     let target = match draw.dice.below(4) {
@@ -182,7 +183,8 @@ pub fn remove(draw: &mut Draw<'_>) -> Option<Command> {
     Some(Command::Remove { target, force: draw.dice.one_in(2) })
 }
 
-/// Edits an endpoint's level, class, name, scopes or permissions, or whether it is about one instance.
+/// Edits an endpoint's level, class, name, scopes or permissions, or whether it is about one
+/// instance.
 pub fn endpoint(draw: &mut Draw<'_>) -> Option<Command> {
     let endpoint = draw.dice.nth(draw.org.endpoints.len(), draw.org.endpoints.values())?;
     let mut row = EndpointRow::new(endpoint.method.clone(), endpoint.template.clone());
