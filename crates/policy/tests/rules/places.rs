@@ -289,7 +289,7 @@ fn a_wrapper_reveals_no_rows_of_another_organisation() {
         let keyed = rows().with_idempotency(Idempotency::new(b"key", b"request"));
         let Command::Apply { changes, .. } = keyed else { panic!("a key is wrapped in an apply") };
         [
-            Command::Propose { org: id(org), command: rows(), lasts_ms: 1 },
+            Command::Propose { org: id(org), command: rows(), lasts_ms: None },
             ScheduleCommand::Create(schedule).into_command(&id(org)),
             Command::Apply { org: id(org), changes },
         ]

@@ -99,7 +99,7 @@ impl Snapshot {
     /// of a change's `reads`. What is absent has revision 0.
     pub fn versions(&self, id: &ObjectId) -> Vec<(ObjectId, Revision)> {
         let is_visible = visible(&self.viewer, &self.state, id);
-        let kinds = AttachmentKind::ALL.into_iter().filter(|kind| kind.applies_to(id));
+        let kinds = AttachmentKind::ALL.iter().filter(|kind| kind.applies_to(id));
         let attachments = kinds.filter_map(|kind| Some(kind.id(self.org_of(id)?, id)));
         let with_revision = |id: ObjectId| {
             let object = self.state.get(&id).filter(|_| is_visible);
