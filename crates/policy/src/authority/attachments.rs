@@ -74,7 +74,8 @@ pub(super) fn may_label(rights: &AdminRights<'_>, target: &ObjectId) -> bool {
         }
 }
 
-/// An external ID needs the same rights as the other details of its user or application.
+/// Whether a user other than an owner may change an attachment. `delegation` then checks what an
+/// external ID gives access to.
 fn is_delegated(
     rights: &AdminRights<'_>,
     after: &State,

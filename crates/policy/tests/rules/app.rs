@@ -16,7 +16,7 @@ use crate::world::*;
 
 pub const HOUR: u64 = 60 * 60 * 1_000;
 pub const DAY: u64 = 24 * HOUR;
-const DEFAULT_ROLE: &str = "ora.advancedApplicationPlusExtensionsRole";
+pub const DEFAULT_ROLE: &str = "ora.advancedApplicationPlusExtensionsRole";
 
 /// Registers an application of type application. `None` leaves the roles out of the command.
 pub fn register(name: &str, roles: Option<&[&str]>) -> Command {

@@ -6,7 +6,7 @@ use bailiwick_policy::action_table::{ActionRow, ActionTable, Condition, Property
 use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::codec;
 use bailiwick_policy::codec::Compound;
-use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
+use bailiwick_policy::command::{Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::object::{Meta, UserType};
 use bailiwick_policy::outcome::RejectionCode;
@@ -163,6 +163,23 @@ fn an_admin_gives_an_external_id_only_to_a_new_user() {
     assert_eq!(world.acme_state().attachments.user_with_external_id("x"), Some(&id("new")));
     let rejection = world.rejection_as(by("acme-nor"), identify(user_id("new"), "y"));
     assert_eq!(rejection.code, RejectionCode::OwnerOnly);
+}
+
+#[test]
+fn um_4_an_external_id_needs_all_access_of_its_application() {
+    let mut world = world();
+    world.ok(create_set("Integrations", &[("Administration/Applications", "VE")]));
+    world.ok(put_users(PutMode::Edit, vec![user_row("sam", &["org"])]));
+    world.ok(give("sam", "Integrations", "org"));
+    world.ok_as(by("acme-sam"), identify(erp(), "harmless"));
+
+    world.ok(crate::app::roles("erp", Verb::Add, &[crate::app::DEFAULT_ROLE]));
+    let replaced = world.ok_row(identify(erp(), "erp-client"));
+    for command in [identify(erp(), "sams-client"), undo(&replaced)] {
+        let rejection = world.rejection_as(by("acme-sam"), command);
+        assert_eq!(rejection.code, RejectionCode::DelegationExceedsOwn);
+    }
+    world.ok_as(by("acme-sam"), clear(erp(), AttachmentKind::ExternalId));
 }
 
 #[test]

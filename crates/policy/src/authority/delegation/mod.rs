@@ -17,7 +17,7 @@
 //! | open an endpoint through an access group | the same, org-wide |
 //! | open an endpoint to users | access to the same calls before the plan |
 //! | assign a role with application privileges | those privileges, which only owners have |
-//! | issue a credential | all access of the credential's subject |
+//! | issue a credential, or set an external ID | all access of its subject |
 //!
 //! The default scopes that come with a user's first access control (AC-4) are not checked: the
 //! platform grants them, not the giver.
@@ -140,6 +140,9 @@ impl<'a> Delegation<'a> {
                     recipients.users.extend(org.set_users.get(&set.id).into_iter().flatten());
                     recipients.groups.extend(org.attachments.groups_with_set(set.id.as_str()));
                 }
+                Stored::Attachment(attachment) if attachment.identifies_target() => {
+                    excess.extend(self.subject_excess(&attachment.target));
+                }
                 Stored::Attachment(attachment) => match attachment.grants() {
                     Grants::GroupSets(group, _) => {
                         recipients.groups.extend(org.user_groups.get(group).map(|it| &it.id))
@@ -240,23 +243,24 @@ impl<'a> Delegation<'a> {
         {
             return Vec::new();
         }
-        let org = self.after.org;
         match &credential.kind {
-            CredentialKind::Application { application, .. } => {
-                match org.applications.get(application) {
-                    Some(application) => self.application_excess(None, application),
-                    None => Vec::new(),
-                }
-            }
-            CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } => {
-                match org.users.get(user) {
-                    Some(subject) if *user != self.giver.user.id => self.user_excess(None, subject),
-                    Some(_) | None => Vec::new(),
-                }
-            }
+            CredentialKind::Application { .. }
+            | CredentialKind::User { .. }
+            | CredentialKind::Invitation { .. } => self.subject_excess(&credential.kind.holder()),
             CredentialKind::Operator | CredentialKind::EnforcementPoint { .. } => {
                 vec![credential.id.to_string()]
             }
+        }
+    }
+
+    /// What the giver would gain by authenticating as a user or an application.
+    fn subject_excess(&self, subject: &ObjectId) -> Vec<String> {
+        match self.after.state.get(subject) {
+            Some(Stored::Application(application)) => self.application_excess(None, &application),
+            Some(Stored::User(user)) if user.id != self.giver.user.id => {
+                self.user_excess(None, &user)
+            }
+            _other => Vec::new(),
         }
     }
 

@@ -97,14 +97,44 @@ pub enum Grants<'a> {
 impl Attachment {
     pub fn grants(&self) -> Grants<'_> {
         match (&self.value, &self.target) {
-            (AttachmentValue::PermissionSets(sets), ObjectId::UserGroup(_, group)) => Grants::GroupSets(group, sets),
-            (AttachmentValue::TemporaryPlaces(places), ObjectId::User(_, user)) => Grants::TemporaryPlaces(user, places),
+            (AttachmentValue::PermissionSets(sets), ObjectId::UserGroup(_, group)) => {
+                Grants::GroupSets(group, sets)
+            }
+            (AttachmentValue::TemporaryPlaces(places), ObjectId::User(_, user)) => {
+                Grants::TemporaryPlaces(user, places)
+            }
+            // These two apply to no other target.
+            (AttachmentValue::PermissionSets(_) | AttachmentValue::TemporaryPlaces(_), _) => {
+                Grants::Nothing
+            }
             (
-                AttachmentValue::ExternalId(_) | AttachmentValue::ServiceAccount | AttachmentValue::ActionTable(_) | AttachmentValue::SearchRight | AttachmentValue::Directory(_) | AttachmentValue::Link(_) | AttachmentValue::IssuerOptions(_) | AttachmentValue::SignIn(_) | AttachmentValue::Labels(_)
-                // These two apply to no other target.
-                | AttachmentValue::PermissionSets(_) | AttachmentValue::TemporaryPlaces(_),
+                AttachmentValue::ExternalId(_)
+                | AttachmentValue::ServiceAccount
+                | AttachmentValue::ActionTable(_)
+                | AttachmentValue::SearchRight
+                | AttachmentValue::Directory(_)
+                | AttachmentValue::Link(_)
+                | AttachmentValue::IssuerOptions(_)
+                | AttachmentValue::SignIn(_)
+                | AttachmentValue::Labels(_),
                 _,
             ) => Grants::Nothing,
+        }
+    }
+
+    /// Whether a token can name the target by this attachment, and so authenticate as it.
+    pub fn identifies_target(&self) -> bool {
+        match self.value.kind() {
+            AttachmentKind::ExternalId | AttachmentKind::Link => true,
+            AttachmentKind::ServiceAccount
+            | AttachmentKind::ActionTable
+            | AttachmentKind::SearchRight
+            | AttachmentKind::Directory
+            | AttachmentKind::IssuerOptions
+            | AttachmentKind::SignIn
+            | AttachmentKind::PermissionSets
+            | AttachmentKind::Labels
+            | AttachmentKind::TemporaryPlaces => false,
         }
     }
 
