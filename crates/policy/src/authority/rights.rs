@@ -97,6 +97,19 @@ pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
         .find(|module| reserved(module))
 }
 
+/// Whether a user administers anything, or can come to without a new assignment. Unlike
+/// [`AdminRights::administers`], it includes suspended users and assignments that start later.
+pub(crate) fn can_administer(state: &State, org: &OrgState, user: &User) -> bool {
+    let is_administrative = |grant: &ModuleGrant| {
+        AdminModule::ALL.iter().any(|sub| sub.module() == grant.module.as_str())
+    };
+    user.user_type != UserType::Standard
+        || org
+            .sets_of(user)
+            .filter(|set| set.bounds.not_after.is_none_or(|end| state.clock < end))
+            .any(|set| grants_of_set(state, org, &set.grant.set).iter().any(is_administrative))
+}
+
 /// The administrative rights of a user, computed from the state.
 #[derive(Clone, Copy, Debug)]
 pub struct AdminRights<'a> {

@@ -8,6 +8,7 @@ use super::directories::put_link;
 use super::draft::Draft;
 use super::{org as org_of, removals, user_groups};
 use crate::authority::directories::acting_directory;
+use crate::authority::rights::can_administer;
 use crate::limits::MEMBERS_MAX;
 use crate::model::command::Actor;
 use crate::model::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
@@ -119,7 +120,9 @@ impl<'a> Provisioner<'a> {
             let message = format!("`user:{id}` has changed since it was read: read it again");
             return Err(Rejection::new(RejectionCode::Conflict, message));
         }
-        check_identity_kept(user, before, attributes)?;
+        if can_administer(draft.state, self.org, user) {
+            check_identity_kept(user, before, attributes)?;
+        }
         if !attributes.active {
             self.check_not_last_owner(draft, user)?;
         }
@@ -223,15 +226,13 @@ fn check_identity_kept(
 ) -> Result<(), Rejection> {
     let email = |of: &DirectoryUser| of.email.as_deref().map(fold);
     let keeps_email = email(before) == email(after);
-    if user.user_type == UserType::Standard
-        || (keeps_email && before.external_id == after.external_id)
-    {
+    if keeps_email && before.external_id == after.external_id {
         return Ok(());
     }
     let attribute = if keeps_email { "external ID" } else { "email address" };
     let message = format!(
-        "a directory cannot change the {attribute} of an admin or owner: an owner must unlink \
-         `user:{}`, and link them again with the new value",
+        "a directory cannot change the {attribute} of a user with administrative rights: an owner \
+         must unlink `user:{}`, and link them again with the new value",
         user.id
     );
     Err(Rejection::new(NewerCode::DirectoryProtected, message))

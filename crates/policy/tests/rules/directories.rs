@@ -4,7 +4,7 @@ use bailiwick_policy::authority::rights::AdminModule;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::*;
 use bailiwick_policy::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
-use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::*;
 use bailiwick_policy::place::Bounds;
@@ -326,6 +326,36 @@ fn a_directory_cannot_take_over_an_admin_or_lock_the_owners_out() {
     for command in [deactivate, provision(Provision::RemoveUser { id: id("ann") })] {
         assert_eq!(code(&mut world, "okta", command), "last_owner");
     }
+}
+
+#[test]
+fn a_directory_cannot_take_over_a_standard_user_who_can_administer() {
+    let readdress = |world: &World| {
+        edit(world, "joe", |it| (it.email, it.active) = (Some("thief@acme.example".into()), true))
+    };
+    let desk = crate::group_sets::at("Desk", &["zone:North"]);
+    let later = Bounds { not_before: Some(Tick(world().now + 3_600_000)), not_after: None };
+    let direct = |sets| {
+        let (org, user, permissions) = (id("acme"), id("joe"), Vec::new());
+        Command::AssignSets { org, user, verb: Verb::Add, sets, permissions }
+    };
+    for commands in [
+        vec![direct(vec![desk.clone()])],
+        vec![direct(vec![Assign { bounds: later, ..desk }])],
+        vec![crate::group_sets::carry("Desk", "zone:North"), crate::group_sets::enter("joe")],
+    ] {
+        let mut world = world();
+        commands.into_iter().for_each(|command| _ = world.ok(command));
+        for active in [true, false] {
+            set_active(&mut world, "joe", active);
+            let command = readdress(&world);
+            assert_eq!(code(&mut world, "okta", command), "directory_protected");
+        }
+    }
+    let mut world = world();
+    world.ok(give("joe", "Care", "zone:North"));
+    let command = readdress(&world);
+    assert!(world.ok_as(by("okta"), command).changed);
 }
 
 #[test]
