@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::requirements::{Requirement, Requirements, of_changes, requirements};
+use super::requirements::{Requirement, Requirements, of_any_outcome, of_changes, requirements};
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::authority::visibility::{Viewer, sees};
 use crate::model::command::{Actor, Command, UserRow};
@@ -112,7 +112,7 @@ fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) ->
 pub(crate) fn may(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
     let (state, name) = (rights.state, mutation.operation().name);
     match (mutation, requirements(rights.org, mutation)) {
-        (Mutation::Schedule { scheduled, .. }, _) => may(rights, &scheduled.mutation),
+        (Mutation::Schedule { scheduled, .. }, _) => may_later(rights, &scheduled.mutation),
         (Mutation::Compound { parts, edits, .. }, _) => {
             let mut targets = edits.iter().map(|edit| edit.target());
             parts.iter().all(|part| may(rights, part))
@@ -125,6 +125,13 @@ pub(crate) fn may(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
                 && Authorizer { state, rights: *rights, name }.judge(&needs).is_ok()
         }
     }
+}
+
+/// Like `may`, for a mutation that runs later, even if it would change nothing now.
+pub(crate) fn may_later(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
+    let (state, name) = (rights.state, mutation.operation().name);
+    let authorizer = Authorizer { state, rights: *rights, name };
+    may(rights, mutation) && authorizer.judge(&of_any_outcome(rights.org, mutation)).is_ok()
 }
 
 /// Like `may`, for any zone, concept, store or user in place of those that the command names.

@@ -115,6 +115,32 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
     }
 }
 
+/// Returns what a scheduled mutation needs beyond the table. Planning judges these by their changes,
+/// but the policy at the due time is unknown, so the most that they could change counts.
+pub(crate) fn of_any_outcome<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Requirements<'a> {
+    match mutation {
+        Mutation::Compound { parts, .. } => {
+            Requirements::All(parts.iter().map(|part| of_any_outcome(org, part)).collect())
+        }
+        Mutation::AssignGroupSets { request, .. } => {
+            let is_everywhere =
+                request.verb == Verb::Set || request.sets.iter().any(|set| set.places.is_empty());
+            Requirements::All(vec![
+                Requirements::AdminAt(if is_everywhere { vec![Place::Org] } else { Vec::new() }),
+                Requirements::Manages(members(org, &request.group.0).collect(), None),
+            ])
+        }
+        Mutation::Basic(Command::AssignControls { verb, controls, .. }) => {
+            if *verb != Verb::Add || controls.iter().any(|control| control.places.is_empty()) {
+                return of_org(AdminModule::UserGroups, Action::Edit);
+            }
+            let places = controls.iter().flat_map(|control| control.places.iter().cloned());
+            each(places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)))
+        }
+        _other => Requirements::Holds(Vec::new()),
+    }
+}
+
 fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
     use Action::{Create, Delete, Edit};
     match command {
@@ -332,17 +358,22 @@ fn assigns_members<'a>(
 ) -> Requirements<'a> {
     let mut all: BTreeSet<&UserId> = users.iter().collect();
     if verb == Verb::Set {
-        let id = org
-            .user_groups
-            .contains_key(group)
-            .then_some(group)
-            .or_else(|| org.named(crate::model::state::USER_GROUP, group).map(|id| &**id));
-        all.extend(id.and_then(|id| org.group_users.get(id)).into_iter().flatten());
+        all.extend(members(org, group));
     }
     if all.is_empty() {
         return of_org(AdminModule::UserGroups, Action::Edit);
     }
     Requirements::Manages(all.into_iter().collect(), Some(AdminModule::UserGroups))
+}
+
+/// The members of the user group with this ID or name.
+fn members<'a>(org: &'a OrgState, group: &str) -> impl Iterator<Item = &'a UserId> + use<'a> {
+    let id = org
+        .user_groups
+        .contains_key(group)
+        .then_some(group)
+        .or_else(|| org.named(crate::model::state::USER_GROUP, group).map(|id| &**id));
+    id.and_then(|id| org.group_users.get(id)).into_iter().flatten()
 }
 
 fn makes_credential<'a>(kind: &CredentialKind) -> Requirements<'a> {

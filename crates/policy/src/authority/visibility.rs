@@ -339,10 +339,13 @@ fn sees_record(rights: &AdminRights<'_>, id: &RecordId) -> bool {
     match id {
         RecordId::Review(id) => sees_review(rights, id),
         RecordId::ReviewedUser(id, user) => sees_review(rights, id) && sees_items(rights, user),
-        // A schedule is visible to the same users as a proposal.
+        // A schedule is visible to its author, and to those who could make its change.
         RecordId::Schedule(id) => rights.org.records.schedule(*id).is_some_and(|(_, schedule)| {
             schedule.user.as_ref() == Some(&rights.user.id)
-                || crate::authority::authorize::may(rights, &Mutation::from(&*schedule.command))
+                || crate::authority::authorize::may_later(
+                    rights,
+                    &Mutation::from(&*schedule.command),
+                )
         }),
     }
 }

@@ -255,6 +255,34 @@ fn only_those_who_could_make_a_change_see_and_cancel_it() {
 }
 
 #[test]
+fn a_change_without_effect_today_needs_the_rights_for_any_outcome() {
+    use crate::group_sets::{self, group_sets};
+    let mut world = world();
+    world.ok(create_set("Groups", &[("Administration/User groups", "VE")]));
+    world.ok(give("nor", "Groups", "zone:North"));
+    let remove = |at: &[&str]| group_sets("nobody", Verb::Remove, vec![group_sets::at("Care", at)]);
+    let is_cancelled = |world: &mut World, command: Command| {
+        let schedule = schedule(world, "acme-ann", command);
+        let object = RecordId::Schedule(schedule).object_id(&id("acme"));
+        let is_seen = visible(&world.viewer("acme-nor"), &world.state, &object);
+        let is_cancelled = world.try_as(by("acme-nor"), cancel(schedule)).row.is_some();
+        assert_eq!(is_seen, is_cancelled);
+        is_cancelled
+    };
+    for command in [
+        remove(&[]),
+        group_sets("nobody", Verb::Set, Vec::new()),
+        crate::ac::controls("nobody", Verb::Set, Vec::new()),
+        compound(vec![remove(&["zone:North"]), remove(&[])], Vec::new()),
+    ] {
+        assert!(!is_cancelled(&mut world, command.clone()), "{command:?}");
+    }
+    assert!(is_cancelled(&mut world, remove(&["zone:North"])));
+    world.ok(group_sets::enter("sid"));
+    assert!(!is_cancelled(&mut world, remove(&["zone:North"])));
+}
+
+#[test]
 fn scheduling_does_not_bypass_approval() {
     let mut world = world();
     world.ok(close("north-1"));
