@@ -2,7 +2,7 @@
 
 use clap::error::ErrorKind;
 
-use super::args::{Cli, Common, Schedule, ScheduleTarget, Subcommand, Verb};
+use super::args::{Cli, Common, Schedule, ScheduleTarget, ScheduleVerb, Subcommand, Verb};
 use super::escape::safe;
 use super::exit::CliError;
 
@@ -79,6 +79,14 @@ impl Invocation {
             Err(error) => return Err(CliError::from(&error)),
         };
         let verb = match cli.verb {
+            Some(Verb::Schedule(Schedule {
+                target: ScheduleTarget::Manage(ScheduleVerb::Cancel { propose: true, .. }),
+                ..
+            })) => {
+                return Err(CliError::Usage(
+                    "omit --propose: the console proposes a change that needs approval".to_owned(),
+                ));
+            }
             Some(Verb::Schedule(Schedule {
                 when: None,
                 target: ScheduleTarget::Manage(verb),

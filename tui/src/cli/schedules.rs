@@ -28,7 +28,7 @@ pub(crate) fn action<'a, A: Api>(
     match verb {
         ScheduleVerb::List { status } => Action::query(list(context, *status)),
         ScheduleVerb::Show { id } => Action::query(show(context, *id)),
-        ScheduleVerb::Cancel { id } => Action::command(cancel(context, *id)),
+        ScheduleVerb::Cancel { id, .. } => Action::command(cancel(context, *id)),
     }
 }
 

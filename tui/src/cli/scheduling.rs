@@ -6,7 +6,7 @@ use bailiwick_admin::schedule::{Due, DueError};
 use bailiwick_policy::command::Command;
 
 use super::action::{Action, Change};
-use super::args::{Common, Import, Schedule, ScheduleTarget, Subcommand};
+use super::args::{Common, Import, Schedule, ScheduleTarget, ScheduleVerb, Subcommand};
 use super::context::{Context, Proposing};
 use super::exit::{CliError, Exit};
 use super::out::Out;
@@ -29,7 +29,14 @@ pub(crate) async fn run<A: Api>(
         ),
         (ScheduleTarget::Manage(verb), None) => {
             let subcommand = Subcommand::Schedules(verb.clone());
-            Box::pin(run::subcommand(context, &subcommand, out)).await
+            let proposes = matches!(verb, ScheduleVerb::Cancel { propose: true, .. });
+            let context = Context {
+                org: context.org.clone(),
+                jobs: context.jobs.clone(),
+                proposing: proposes.then_some(Proposing { lasts_ms: None }),
+                ..*context
+            };
+            Box::pin(run::subcommand(&context, &subcommand, out)).await
         }
         (ScheduleTarget::Manage(_), Some(_)) => {
             usage("--when cannot be used with `schedule list`, `show` or `cancel`: omit it")

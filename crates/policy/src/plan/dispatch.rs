@@ -43,7 +43,9 @@ pub(super) fn plan(
         Mutation::Schedule { org, scheduled, due, time_zone } => {
             schedules::create(draft, submission, origin, org, scheduled, *due, time_zone.as_ref())
         }
-        Mutation::CancelSchedule { org, id } => schedules::cancel(draft, submission, org, *id),
+        Mutation::CancelSchedule { org, id } => {
+            schedules::cancel(draft, submission, origin, org, *id)
+        }
         Mutation::RunSchedule { org, id } => schedules::run(draft, submission, org, *id),
         Mutation::FailSchedule { org, id, failure } => schedules::fail(draft, org, *id, failure),
         Mutation::Review { org, request } => reviews::plan(draft, submission, origin, org, request),

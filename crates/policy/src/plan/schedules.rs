@@ -101,10 +101,12 @@ pub(super) fn create(
     Ok(())
 }
 
-/// The author and owners can cancel a schedule, and so can whoever could make the change.
+/// The author and owners can cancel a schedule, and so can whoever could make the change. Reversing
+/// an approved decision needs approval too.
 pub(super) fn cancel(
     draft: &mut Draft<'_>,
     submission: Submission<'_>,
+    origin: Origin<'_>,
     code: &OrgCode,
     id: ScheduleId,
 ) -> Result<(), Rejection> {
@@ -127,6 +129,17 @@ pub(super) fn cancel(
     }
     if schedule.status == ScheduleStatus::Done {
         return Err(finished(org, schedule));
+    }
+    if schedule.approved
+        && schedule.status == ScheduleStatus::Pending
+        && org.approval_required()
+        && matches!(origin, Origin::Direct)
+    {
+        let message = format!(
+            "schedule {id} was approved, so cancelling it requires approval too: submit the \
+             cancellation as a proposal"
+        );
+        return Err(Rejection::new(RejectionCode::ApprovalRequired, message));
     }
     put(draft, org, Schedule { status: ScheduleStatus::Cancelled, ..schedule.clone() });
     Ok(())

@@ -306,6 +306,28 @@ fn scheduling_does_not_bypass_approval() {
 }
 
 #[test]
+fn cancelling_an_approved_schedule_needs_approval() {
+    let mut world = world();
+    world.ok(approval(true));
+    let [pending, failed] = [(); 2].map(|()| {
+        let proposal = world.proposed("acme-ann", at(world.now + HOUR, close("north-1")));
+        ScheduleId(world.ok_as(by("acme-bob"), approve(proposal)).revision.0)
+    });
+    for actor in [by("acme-ann"), by("acme-bob"), by("acme-sam"), operator()] {
+        let rejection = world.rejection_as(actor, cancel(pending));
+        assert_eq!(rejection.code, RejectionCode::ApprovalRequired);
+    }
+    let proposal = world.proposed("acme-bob", cancel(pending));
+    assert_eq!(stored(&world, pending).status, ScheduleStatus::Pending);
+    world.ok_as(by("acme-ann"), approve(proposal));
+    assert_eq!(stored(&world, pending).status, ScheduleStatus::Cancelled);
+
+    let failure = Failure { code: "forbidden".into(), message: "no".into() };
+    world.ok_as(Actor::System, step(ScheduleCommand::Fail { id: failed, failure }));
+    assert!(world.ok_as(by("acme-bob"), cancel(failed)).changed);
+}
+
+#[test]
 fn a_preview_shows_the_scheduled_change() {
     let mut world = world();
     let later = at(world.now + HOUR, close("north-1"));

@@ -57,5 +57,8 @@ pub enum ScheduleVerb {
     Cancel {
         /// Schedule ID
         id: ScheduleId,
+        /// Propose the cancellation, which an approved schedule requires
+        #[arg(long)]
+        propose: bool,
     },
 }

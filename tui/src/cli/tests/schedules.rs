@@ -86,6 +86,15 @@ fn a_proposal_wraps_the_schedule() {
 }
 
 #[test]
+fn a_cancellation_can_be_proposed() {
+    let fake = acme();
+    let id = done(&fake, "--json schedule --when 2d suspend store north-7").field("revision");
+    done(&fake, &format!("schedule cancel {id} --propose"));
+    assert_eq!(listed(&fake)[0]["status"], "pending");
+    assert!(done(&fake, "proposals").stdout.contains("schedule cancel"));
+}
+
+#[test]
 fn an_import_is_validated_and_scheduled() {
     let fake = acme();
     let file = fake.jobs.path().join("stores.csv");

@@ -59,8 +59,8 @@ fn remedy(code: &str) -> Option<&'static str> {
         }
         "request_expired" => Some("run the command without --request-id"),
         "approval_required" => Some(
-            "put `propose` before the command, as in `bailiwick propose default set POS`, then \
-             ask another user to run `bailiwick approve`",
+            "put `propose` before the command, as in `bailiwick propose default set POS`, or \
+             add --propose to a `schedule` command; then ask another user to run `bailiwick approve`",
         ),
         "proposal_unknown" => Some("run `bailiwick proposals` to list pending proposals"),
         "self_approval" => Some("to cancel your own proposal, run `bailiwick withdraw`"),

@@ -138,6 +138,10 @@ fn equivalent_command(model: &Model) -> Option<Vec<String>> {
         None => of_org(staged.command.org(), &[verb]),
     };
     words.extend(staged.words()?);
+    if staged.propose && matches!(Mutation::from(&staged.command), Mutation::CancelSchedule { .. })
+    {
+        words.push("--propose".to_owned());
+    }
     Some(words)
 }
 
