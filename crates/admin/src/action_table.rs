@@ -52,7 +52,23 @@ fn parse_condition(text: &str) -> Result<Condition, RowSyntaxError> {
         Some(("action", property)) => (PropertySource::Action, property),
         _ => return Err(error("must start with `resource.` or `action.`")),
     };
-    Ok(Condition { of, property: property.into(), equals: parse_scalar(value.trim()) })
+    let value = value.trim();
+    if is_expression(value) {
+        return Err(error(
+            "can test only one property for equality; put the value in double quotes to match it",
+        ));
+    }
+    Ok(Condition { of, property: property.trim().into(), equals: parse_scalar(value) })
+}
+
+/// Whether an unquoted value looks like a comparison, a range or a second condition.
+fn is_expression(value: &str) -> bool {
+    let is_bound = |text: &str| text.is_empty() || text.trim().parse::<f64>().is_ok();
+    let is_property = |word: &str| word.starts_with("resource.") || word.starts_with("action.");
+    !value.starts_with('"')
+        && (value.starts_with(['<', '>', '=', '!'])
+            || value.split_once("..").is_some_and(|(low, high)| is_bound(low) && is_bound(high))
+            || value.split([' ', ',', '&', '|', '[']).skip(1).any(is_property))
 }
 
 /// Reads a JSON boolean, integer or string. Anything else is text as it stands.
@@ -78,7 +94,11 @@ pub fn format_condition(when: &Condition) -> String {
     let value = match &when.equals {
         Scalar::Bool(value) => value.to_string(),
         Scalar::Integer(value) => value.to_string(),
-        Scalar::Text(text) if !text.is_empty() && parse_scalar(text.trim()) == when.equals => {
+        Scalar::Text(text)
+            if !text.is_empty()
+                && !is_expression(text)
+                && parse_scalar(text.trim()) == when.equals =>
+        {
             text.to_string()
         }
         Scalar::Text(text) => Value::from(&**text).to_string(),
@@ -100,6 +120,7 @@ mod tests {
             ("delete[action.soft=true]=a.manage", Some(Scalar::Bool(true))),
             ("delete[action.soft=\"true\"]=a.manage", text("true")),
             ("read[resource.level=-3]=a.read", Some(Scalar::Integer(-3))),
+            ("read[resource.level=\"1..5\"]=a.read", text("1..5")),
             ("read[resource.level=007]=a.read", text("007")),
             ("read[resource.level=\" \"]=a.read", text(" ")),
         ] {
@@ -117,6 +138,11 @@ mod tests {
             ("read=", "must not be empty"),
             ("read[resource.status=a=a.read", "not followed by `]=`"),
             ("read[status=a]=a.read", "must start with `resource.`"),
+            ("read[resource.level==5]=a.read", "only one property for equality"),
+            ("read[resource.level=>5]=a.read", "only one property for equality"),
+            ("read[resource.level=..5]=a.read", "only one property for equality"),
+            ("read[resource.a=1 && action.b=2]=a.read", "only one property for equality"),
+            ("read[resource.a=1][resource.b=2]=a.read", "only one property for equality"),
             ("read[resource.status]=a.read", "has no `=`"),
         ] {
             let error = parse_row(line).unwrap_err().to_string();

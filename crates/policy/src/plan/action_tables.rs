@@ -41,15 +41,21 @@ pub(super) fn validate(
     if let Some(property) = &table.creator_property {
         check_name("the creator property", property).map_err(invalid)?;
     }
-    // A scope that the platform has dropped may stay.
+    // A scope that the platform has dropped may stay, and so may a condition.
     let old = org.old.attachments.get(entity, AttachmentKind::ActionTable);
-    let present: Vec<ScopeId> = match old.map(|old| &old.value) {
-        Some(AttachmentValue::ActionTable(old)) => old.scopes().cloned().collect(),
-        _none => Vec::new(),
+    let old_rows = match old.map(|old| &old.value) {
+        Some(AttachmentValue::ActionTable(old)) => &old.rows[..],
+        _none => &[],
     };
+    let present: Vec<ScopeId> = old_rows.iter().flat_map(|row| row.scopes.clone()).collect();
     for (index, row) in table.rows.iter().enumerate() {
         let at = |fault: &str| format!("row {}: {fault}", index + 1);
         check_row(row, table.rows.iter().take(index)).map_err(|fault| invalid(at(&fault)))?;
+        if let Some(condition) = &row.when
+            && old_rows.iter().all(|old| old.when != row.when)
+        {
+            check_no_operator(&condition.property).map_err(|fault| invalid(at(&fault)))?;
+        }
         scopes::known(org.after, org.new, &row.scopes, &present).map_err(|unknown| Rejection {
             message: invalid(at(&unknown.message)).message,
             ..unknown
@@ -73,6 +79,18 @@ pub(super) fn check_unused(
                    of these entities first";
     Rejection::new(RejectionCode::ScopeInUse, message)
         .if_any(entities.map(|attachment| &attachment.target))
+}
+
+/// `amount>=500` would otherwise be stored as a test whether the property `amount>` is 500.
+fn check_no_operator(property: &str) -> Result<(), String> {
+    if !property.contains(['<', '>', '!', '=']) && !property.ends_with(['~', '^', '*']) {
+        return Ok(());
+    }
+    Err(format!(
+        "invalid property `{}`: a condition can test only for equality, so have the application \
+         send the result of a comparison as a property",
+        abbreviate(property)
+    ))
 }
 
 fn check_row<'a>(

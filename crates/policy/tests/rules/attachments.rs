@@ -183,6 +183,24 @@ fn um_4_an_external_id_needs_all_access_of_its_application() {
 }
 
 #[test]
+fn a_comparison_is_not_stored_as_an_equality_but_a_stored_one_may_stay() {
+    let mut world = world();
+    let comparing = |property: &str| {
+        let (of, equals) = (PropertySource::Resource, Scalar::Integer(500));
+        let when = Some(Condition { of, property: property.into(), equals });
+        ActionRow { when, ..row("issue", None, &["acme.stock"]) }
+    };
+    for property in ["amount>", "amount <", "amount!", "amount~"] {
+        let rejection = world.rejection(set(wish(), table(vec![comparing(property)])));
+        assert!(rejection.message.contains("row 1: invalid property"), "{rejection}");
+    }
+    let (target, value) = (wish(), table(vec![comparing("amount>")]));
+    world.state.put(&Attachment { org: id("acme"), target, value, meta: Meta::default() }.into());
+    let rows = vec![comparing("amount>"), row("count", None, &["acme.stock"])];
+    assert!(world.ok(set(wish(), table(rows))).changed);
+}
+
+#[test]
 fn an_attachment_is_as_visible_as_its_target() {
     let mut world = world();
     for (user, is_seen) in [("sam", true), ("sid", false)] {
