@@ -29,6 +29,7 @@ mod names;
 mod objects;
 mod orgs;
 mod patch;
+mod periods;
 mod places;
 mod platform;
 mod policy_files;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::invariants::Transition;
-use super::org as org_of;
+use super::{org as org_of, periods};
 use crate::limits::HELD_MAX;
 use crate::model::command::{Assign, Reference, Verb};
 use crate::model::ids::*;
@@ -75,7 +75,7 @@ pub(super) fn held_or_found(
 /// Returns the roles after an assignment. If any role is unknown, the assignment fails as a whole
 /// (APP-16).
 pub(super) fn assigned(
-    draft: &Draft<'_>,
+    draft: &mut Draft<'_>,
     org: &OrgState,
     held: &[RoleGrant],
     verb: Verb,
@@ -105,6 +105,9 @@ pub(super) fn assigned(
             Verb::Remove => held_or_found(platform, org, held, &assign.bundle)?,
             Verb::Set | Verb::Add => find(platform, org, &assign.bundle)?.id().clone(),
         };
+        if let Some(old) = held.iter().find(|old| verb == Verb::Add && old.role == role) {
+            periods::warn_of_replaced(draft, &format!("role `{role}`"), old.bounds, assign.bounds);
+        }
         grants.retain(|grant| grant.role != role);
         match verb {
             Verb::Remove => super::user_groups::reject_bounds_on_removal("roles", assign.bounds)?,

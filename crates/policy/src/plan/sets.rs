@@ -1,13 +1,13 @@
 //! Permission sets: made, edited, and assigned to users at places (UM-7 to UM-14, UM-17, UM-22).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
 use super::objects::list_names;
-use super::{group_sets, org as org_of, user_groups, users};
+use super::{group_sets, org as org_of, periods, user_groups, users};
 use crate::authority::rights;
 use crate::limits::ALLOCATE_STORES_MAX;
 use crate::model::bundles::grants_of_set;
@@ -23,6 +23,7 @@ use crate::model::place_set::PlaceSet;
 use crate::model::state::{OrgState, SET, State};
 use crate::model::stored::Stored;
 use crate::model::temporary_places::lasts_for;
+use crate::model::version::ClusterVersion;
 
 /// The set that a reference means: the org's own or a standard one.
 pub(super) fn find(
@@ -274,8 +275,7 @@ pub(super) fn add_within_reach(
 }
 
 /// Returns the sets of a user or a user group after an assignment. Each place belongs to only one
-/// assignment of a set, so assigning the set there again replaces the time limits. Removing a set
-/// at a place also removes it at the places below.
+/// assignment of a set. Removing a set at a place also removes it at the places below.
 pub(super) fn reassigned(
     draft: &mut Draft<'_>,
     state: &OrgState,
@@ -316,9 +316,13 @@ pub(super) fn reassigned(
         };
         users::places_known(state, &assign.places)?;
         let named = PlaceSet::new(state, &assign.places);
+        let kept = match verb {
+            Verb::Add => kept_places(draft, current, &id, assign),
+            Verb::Set | Verb::Remove => BTreeSet::new(),
+        };
         let goes = |place: &Place| match verb {
             Verb::Remove => assign.places.is_empty() || named.covers(place),
-            Verb::Set | Verb::Add => assign.places.contains(place),
+            Verb::Set | Verb::Add => assign.places.contains(place) && !kept.contains(place),
         };
         for ((_, _), places) in all.iter_mut().filter(|((set, _), _)| *set == id) {
             places.retain(|place| !goes(place));
@@ -333,7 +337,8 @@ pub(super) fn reassigned(
                 if assign.places.is_empty() {
                     return Err(place_required(&id));
                 }
-                all.entry((id, assign.bounds)).or_default().extend(assign.places.iter().cloned());
+                let added = assign.places.iter().filter(|place| !kept.contains(place));
+                all.entry((id, assign.bounds)).or_default().extend(added.cloned());
             }
         }
     }
@@ -355,6 +360,33 @@ pub(super) fn reassigned(
         .collect();
     result.sort();
     Ok(result)
+}
+
+/// Returns the places whose period an `add` leaves as it is: if it names a further place, those at
+/// which the set is already assigned. Otherwise it replaces their period. Warns of both.
+fn kept_places<'a>(
+    draft: &mut Draft<'_>,
+    current: &'a [SetGrant],
+    id: &SetId,
+    assign: &Assign,
+) -> BTreeSet<&'a Place> {
+    let named: BTreeSet<&Place> = assign.places.iter().collect();
+    let mut held: BTreeMap<Bounds, Vec<&Place>> = BTreeMap::new();
+    for grant in current.iter().filter(|it| it.set == *id && periods::is_current(draft, it.bounds))
+    {
+        for place in grant.places.iter().filter(|place| named.contains(place)) {
+            held.entry(grant.bounds).or_default().push(place);
+        }
+    }
+    let all: BTreeSet<&Place> = held.values().flatten().copied().collect();
+    let keeps = all.len() < named.len() && draft.state.cluster_version >= ClusterVersion::V2;
+    let warn = if keeps { periods::warn_of_kept } else { periods::warn_of_replaced };
+    for (period, places) in held {
+        let names: Vec<String> = places.iter().map(ToString::to_string).collect();
+        let names = list_names(&names.iter().map(String::as_str).collect::<Vec<_>>());
+        warn(draft, &format!("permission set `{id}` at {names}"), period, assign.bounds);
+    }
+    if keeps { all } else { BTreeSet::new() }
 }
 
 /// Warns that the holder keeps a removed set at a place that may include where it was removed.

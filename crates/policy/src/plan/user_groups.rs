@@ -7,9 +7,9 @@ use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
 use super::objects::list_names;
-use super::{controls, org as org_of, users};
+use super::{controls, org as org_of, periods, users};
 use crate::limits::{
-    ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
+    ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, EXAMPLES_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
     MEMBER_SCOPES_MAX, MEMBERS_MAX,
 };
 use crate::model::command::{Assign, Reference, Verb};
@@ -22,6 +22,7 @@ use crate::model::place::{Bounds, Place};
 use crate::model::scopes::tighter;
 use crate::model::state::{OrgState, State, USER_GROUP};
 use crate::model::stored::Stored;
+use crate::model::version::ClusterVersion;
 
 pub(super) fn known<'a>(
     org: &'a OrgState,
@@ -128,7 +129,7 @@ pub(super) fn assign_controls(
         Verb::Add => {
             for (control, grant) in given {
                 let grant = match all.get(&control) {
-                    Some(had) => added_to(state, had, grant, draft.later(0))?,
+                    Some(had) => added_to(draft, state, had, grant)?,
                     None => grant,
                 };
                 all.insert(control, grant);
@@ -146,18 +147,25 @@ pub(super) fn assign_controls(
 /// Returns a control with the places that it holds at already, and others. A group has a control
 /// once, so all have one time limit, which a new one at the same places replaces.
 fn added_to(
+    draft: &mut Draft<'_>,
     org: &OrgState,
     had: &ControlGrant,
     grant: ControlGrant,
-    now: Tick,
 ) -> Result<ControlGrant, Rejection> {
+    // Further places must not shorten the period at the present ones.
+    let lasts = tighter(had.bounds, grant.bounds) == had.bounds;
+    let may_shorten =
+        had.places == grant.places || draft.state.cluster_version == ClusterVersion::V1;
     let stays = match (had.places.is_empty(), grant.places.is_empty()) {
         (true, is_whole) => is_whole,
-        // With the whole org, the present places would end too, so it must last as long.
-        (false, true) => tighter(had.bounds, grant.bounds) == had.bounds,
-        (false, false) => had.places.iter().all(|place| grant.places.contains(place)),
+        (false, true) => lasts,
+        (false, false) => {
+            had.places.iter().all(|place| grant.places.contains(place)) && (lasts || may_shorten)
+        }
     };
-    if stays || had.bounds.not_after.is_some_and(|until| until <= now) {
+    if stays || !periods::is_current(draft, had.bounds) {
+        let what = format!("access control `{}`", grant.control);
+        periods::warn_of_replaced(draft, &what, had.bounds, grant.bounds);
         return Ok(grant);
     }
     if had.bounds != grant.bounds {
@@ -167,10 +175,9 @@ fn added_to(
             had.places.iter().map(Place::to_string).collect()
         };
         let places = list_names(&places.iter().map(String::as_str).collect::<Vec<_>>());
-        let way_out = if grant.places.is_empty() { "" } else { "include these places too, or " };
         let message = format!(
             "the user group already has access control `{}` at {places} with different time \
-             limits, and can have it only once: {way_out}remove it first",
+             limits, and can have it only once: use the same time limits, or remove it first",
             grant.control
         );
         return Err(Rejection::new(RejectionCode::KeyRepeated, message));
@@ -336,6 +343,7 @@ pub(super) fn assign_members(
         Verb::Set | Verb::Add => {
             check_future_bounds(draft, bounds)?;
             draft.read(ObjectId::UserGroup(org.clone(), group.id.clone()));
+            warn_of_memberships(draft, state, &group.id, &named, bounds);
             named
                 .iter()
                 .filter_map(|id| state.users.get(*id))
@@ -348,6 +356,28 @@ pub(super) fn assign_members(
         .filter_map(|id| state.users.get(id))
         .for_each(|user| remove_member(draft, user, &group.id));
     Ok(())
+}
+
+/// Warns of the members whose period is replaced, once for each of their present periods.
+fn warn_of_memberships(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    group: &UserGroupId,
+    users: &BTreeSet<&UserId>,
+    new: Bounds,
+) {
+    let mut by_period: BTreeMap<Bounds, Vec<&str>> = BTreeMap::new();
+    for user in users.iter().filter_map(|id| org.users.get(*id)) {
+        let old = user.more().groups.iter().find(|membership| membership.group == *group);
+        if let Some(old) = old.filter(|old| old.bounds != new) {
+            by_period.entry(old.bounds).or_default().push(user.id.as_str());
+        }
+    }
+    by_period.retain(|old, _| periods::is_current(draft, *old));
+    for (old, members) in by_period.into_iter().take(EXAMPLES_MAX) {
+        let what = format!("the membership of {} in `{group}`", list_names(&members));
+        periods::warn_of_replaced(draft, &what, old, new);
+    }
 }
 
 pub(super) fn join(draft: &mut Draft<'_>, user: &User, group: &UserGroupId, bounds: Bounds) {

@@ -48,6 +48,7 @@ mod maker;
 mod million;
 mod names;
 mod patches;
+mod periods;
 mod places;
 mod platform;
 mod previews;

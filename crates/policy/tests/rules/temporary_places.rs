@@ -195,7 +195,7 @@ fn um_30_reassigning_shortens_a_place_but_only_widening_extends_it() {
         Vec::from_iter(all.into_iter().map(|it| it.what).filter(|what| what.contains("north-1")))
     };
     world.ok(promotion(hours(0, 3)));
-    assert_eq!(world.ok(plain(hours(0, 2))).warnings, []);
+    assert_warns(world.ok(plain(hours(0, 2))), "this replaces the period");
     assert_eq!(period(&world), hours(0, 2));
     assert_eq!(expiring(&world), ["Care at north-1"]);
     assert_warns(world.ok(plain(hours(0, 5))), "for part of its period");
