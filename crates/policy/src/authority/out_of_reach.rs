@@ -1,5 +1,5 @@
-//! Finds access controls without effect, because their places lie outside those where their user
-//! may act (UM-2).
+//! Finds assignments without effect, because their places lie outside those where their user may
+//! act (UM-2).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,8 +8,9 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::command::Actor;
 use crate::model::ids::{ControlId, ObjectId};
-use crate::model::object::{ControlGrant, User};
-use crate::model::place::Place;
+use crate::model::object::{ControlGrant, User, UserType};
+use crate::model::place::{Bounds, Place};
+use crate::model::place_set::PlaceSet;
 use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
@@ -17,8 +18,8 @@ use crate::model::stored::{Delta, Stored};
 /// Maximum number of users and user groups that are looked at. The warnings of a larger change are
 /// examples anyway.
 const CHANGES_MAX: usize = 100;
-/// Maximum number of places that a warning names.
-const PLACES_NAMED: usize = 3;
+/// Maximum number of places or rights that a warning names.
+const ITEMS_NAMED: usize = 3;
 
 /// Returns warnings about controls without effect that the changes assign. If there are many, only
 /// the first ones. They name no user whom the actor doesn't see.
@@ -40,11 +41,7 @@ pub(crate) fn warnings(state: &State, changes: &[Delta], actor: &Actor) -> Vec<A
             let is_vain =
                 |user: &&&User| !Reach::of_grant(places).may_meet(org, &Reach::of_user(user));
             let text = |user: &&User| {
-                let all = Reach::of_grant(places).places(org);
-                let named: Vec<String> =
-                    all.iter().take(PLACES_NAMED).map(ToString::to_string).collect();
-                let more = if all.len() > named.len() { " and more" } else { "" };
-                let at = named.join(", ") + more;
+                let at = first_few(Reach::of_grant(places).places(org));
                 format!(
                     "access control `{control}` at {at} has no effect for `user:{}`, because \
                      that is outside their own places",
@@ -66,6 +63,56 @@ pub(crate) fn warnings(state: &State, changes: &[Delta], actor: &Actor) -> Vec<A
         }
     }
     all
+}
+
+/// Warns of the assignments that stop applying where users no longer act. Names no user whom the
+/// actor doesn't see. `state` is the state before the changes.
+pub(crate) fn warn_of_lost_places(
+    state: &State,
+    changes: &[Delta],
+    actor: &Actor,
+) -> Vec<Arc<str>> {
+    let viewer = Viewer::of_actor(state, actor);
+    let warning = |change: &Delta| {
+        let (Some(Stored::User(old)), Some(Stored::User(new))) = (&change.before, &change.after)
+        else {
+            return None;
+        };
+        if old.more().places == new.more().places || new.user_type == UserType::Owner {
+            return None;
+        }
+        let id =
+            change.id().filter(|id| viewer.as_ref().is_some_and(|it| visible(it, state, id)))?;
+        let org = state.orgs.get(&new.org)?;
+        let kept = PlaceSet::new(org, &new.more().places);
+        let lost: Vec<&Place> = old.more().places.iter().filter(|it| !kept.covers(it)).collect();
+        let lost_set = PlaceSet::new(org, lost.iter().copied());
+        let stops = |places: &[Place], bounds: Bounds| {
+            bounds.not_after.is_none_or(|end| state.clock < end)
+                && places.iter().any(|place| lost_set.may_meet(place) && !kept.covers(place))
+        };
+        let sets = org.sets_of(new).filter(|set| stops(&set.grant.places, set.bounds));
+        let groups = new.more().groups.iter().filter_map(|it| org.user_groups.get(&it.group));
+        let controls = groups.flat_map(|group| group.controls.iter()).filter(|grant| {
+            stops(if grant.places.is_empty() { &[Place::Org] } else { &grant.places }, grant.bounds)
+        });
+        let rights: BTreeSet<String> = sets
+            .map(|set| format!("permission set `{}`", set.grant.set))
+            .chain(controls.map(|grant| format!("access control `{}`", grant.control)))
+            .collect();
+        (!rights.is_empty()).then(|| {
+            let (lost, rights) = (first_few(lost), first_few(rights));
+            format!("`{id}` no longer acts at {lost}, so these stop applying there: {rights}")
+                .into()
+        })
+    };
+    changes.iter().filter_map(warning).take(EXAMPLES_MAX).collect()
+}
+
+fn first_few(all: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut all = all.into_iter();
+    let named: Vec<String> = all.by_ref().take(ITEMS_NAMED).map(|it| it.to_string()).collect();
+    named.join(", ") + if all.next().is_some() { " and more" } else { "" }
 }
 
 /// Returns the controls of a user or a user group with their places, and the users who have them.

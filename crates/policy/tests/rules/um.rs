@@ -1103,3 +1103,17 @@ fn the_lint_names_sets_that_lie_or_that_nobody_has() {
         ]
     );
 }
+
+#[test]
+fn um_2_changing_a_users_places_warns_of_the_rights_that_stop_applying() {
+    let warnings = |user: &str, at: &[&str]| {
+        let edit = put_users(PutMode::Edit, vec![user_row(user, at)]);
+        people().ok(edit).warnings.iter().map(ToString::to_string).collect::<Vec<_>>()
+    };
+    let both = "`user:nor` no longer acts at zone:North, so these stop applying there: access \
+                control `orders`, permission set `care`";
+    assert_eq!(warnings("nor", &["zone:South"]), [both]);
+    assert_eq!(warnings("nor", &["store:north-1"]), [both]);
+    assert_eq!(warnings("nor", &["org"]), [""; 0]);
+    assert_eq!(warnings("sid", &["zone:North"]), [""; 0]);
+}
