@@ -114,6 +114,16 @@ fn a_linked_user_shows_who_manages_and_who_blocked_them() {
 }
 
 #[test]
+fn an_import_suspends_a_user_whom_the_directory_has_deactivated() {
+    let fake = acme();
+    done(&fake, "directory link okta --user bob");
+    deactivate(&fake, "bob");
+    let users = file(&fake, "users.csv", "id,email,active\nbob,bob@acme.example,false\n");
+    done(&fake, &format!("import users {users}"));
+    assert_eq!(done(&fake, "--json user show bob").json()["link"]["suspended"], true);
+}
+
+#[test]
 fn thousands_of_users_are_linked_and_unlinked_in_batches() {
     let fake = acme();
     let rows = (0..1_100).map(|n| format!("u{n},u{n}@acme.example,User {n},zone:north\n"));

@@ -96,7 +96,12 @@ pub fn parse(text: &str, header: Option<&str>, syntax: OptionSyntax) -> Result<S
 /// Decides whether a row changes its user's status.
 pub(super) fn compare(row: &mut UserImport, existing: &Existing, findings: &mut Findings<'_>) {
     let is_active = existing.users.get(&row.row.id).map(|user| user.active);
+    // Without a local suspension, the directory could reactivate the user.
+    let is_only_deactivated = existing.links.get(&row.row.id).is_some_and(|link| !link.suspended);
     let (note, active) = match (row.status, is_active) {
+        (Some(Status::Suspended), Some(false)) if is_only_deactivated => {
+            (UserNote::Suspended, false)
+        }
         (Some(Status::Suspended), Some(true)) => (UserNote::Suspended, false),
         (Some(Status::Suspended | Status::Staged), None) => (UserNote::CreatedSuspended, false),
         (Some(Status::Active), Some(false)) if findings.layout.users.reactivate => {
