@@ -80,6 +80,26 @@ fn terms_and_alternatives_select_what_they_say() {
 }
 
 #[test]
+fn a_range_refuses_a_value_that_it_could_misread() {
+    let select_with = |credential: &str, area: &str, selector: &str| {
+        let mut world = world();
+        world.ok(labelled("north-1", &["area=400"]));
+        world.ok(labelled("south-1", &[&format!("area={area}")]));
+        select(&world, credential, selector)
+    };
+    for area in ["1,250", "12,5", "1 250", "1'250", "1.250.000", "2K"] {
+        for selector in ["area:..500", "!area:500.."] {
+            let error = select_with("acme-ann", area, selector);
+            assert!(error.contains(&format!("`{area}` of store `south-1` is an ambig")), "{error}");
+        }
+        assert_eq!(select_with("acme-nor", area, "area:..500"), "north-1");
+    }
+    for area in ["12.5", "250 m2", "250-1234"] {
+        assert_eq!(select_with("acme-ann", area, "area:..500"), "north-1 south-1");
+    }
+}
+
+#[test]
 fn a_mistake_is_an_error_with_its_remedy() {
     let world = world();
     for (selector, expected) in [
@@ -100,6 +120,9 @@ fn a_mistake_is_an_error_with_its_remedy() {
         ("zip:7*,owner=ace", "separate terms with spaces"),
         ("zip:9..1", "lower bound first"),
         ("zip:1...9", "two dots"),
+        ("zip:1,250..", "ambiguous range `1,250..`"),
+        ("zip:..1,250", "ambiguous range"),
+        ("zip:500..2,000", "ambiguous range"),
         ("zip:7*1", "can only end a prefix"),
         ("owner:\"Ace", "unclosed quote"),
         ("! zip:1", "a term is empty"),

@@ -145,6 +145,7 @@ impl<'a> Matcher<'a> {
             Condition::Field(field, patterns) => {
                 if let Field::Label(key) = field {
                     self.check_key(key)?;
+                    self.check_numbers(key, patterns)?;
                 }
                 Test::Field(field, patterns)
             }
@@ -181,6 +182,25 @@ impl<'a> Matcher<'a> {
             }
         };
         Err(format!("unknown key `{key}`: {remedy}"))
+    }
+
+    /// A range would otherwise read `1,250` as 1.
+    fn check_numbers(&self, key: &LabelKey, patterns: &[Pattern]) -> Result<(), String> {
+        let Some(range) = patterns.iter().find(|it| matches!(it, Pattern::Numbers(..))) else {
+            return Ok(());
+        };
+        let all = self.org.attachments.all_labels();
+        let unreadable = all
+            .filter_map(|(store, labels)| Some((store, labels.get(key)?.as_str())))
+            .find(|(store, value)| {
+                range.cannot_read(&search_form(value)) && self.sight.sees_store(store)
+            });
+        let Some((store, value)) = unreadable else { return Ok(()) };
+        Err(format!(
+            "cannot compare the label `{key}` with a range, because `{}` of store `{store}` is an \
+             ambiguous number: write the values with digits only, such as `1250` or `12.5`",
+            abbreviate(value)
+        ))
     }
 
     /// Replaces a group's name with its ID.

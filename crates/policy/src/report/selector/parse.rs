@@ -92,6 +92,12 @@ fn condition(key: &str, values: &str) -> Result<Condition, String> {
             abbreviate(value)
         ));
     }
+    if let Some((first, second)) = values.iter().zip(values.iter().skip(1)).find(is_grouped_bound) {
+        return Err(format!(
+            "ambiguous range `{first},{second}`: write the number without a comma, or, for two \
+             alternatives, swap them"
+        ));
+    }
     let (key, values) = (unquote(key), values.into_iter());
     let field = match fold(&key).as_str() {
         "status" => return values.map(status).collect::<Result<_, _>>().map(Condition::Status),
@@ -114,6 +120,24 @@ fn condition(key: &str, values: &str) -> Result<Condition, String> {
 fn is_term(value: &str) -> bool {
     value.trim_start_matches('!').starts_with(char::is_alphabetic)
         && split(value, |c| matches!(c, ':' | '=')).len() > 1
+}
+
+/// Whether two alternatives are meant as one bound, as in `1,250..`, which would select from 250 on.
+fn is_grouped_bound((first, second): &(&&str, &&str)) -> bool {
+    let is_number = |text: &str, min: usize| {
+        (min..=3).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
+    };
+    match (first.split_once(".."), second.split_once("..")) {
+        (Some((_, high)), None) => {
+            is_number(high, 1)
+                && is_number(second, 3)
+                && (first.starts_with("..") || second.starts_with('0'))
+        }
+        (None, Some((low, high))) => {
+            is_number(first, 1) && is_number(low, 3) && (high.is_empty() || low.starts_with('0'))
+        }
+        _other => false,
+    }
 }
 
 fn pattern(value: &str) -> Result<Pattern, String> {

@@ -66,6 +66,16 @@ impl Pattern {
         }
     }
 
+    /// Whether this is a range of numbers, and the value's number may go on after its first digits,
+    /// as in `1,250`, `1 250` or `2k`.
+    pub fn cannot_read(&self, value: &str) -> bool {
+        let rest = leading_number(value).filter(|_| matches!(self, Self::Numbers(..)));
+        let Some((_, rest)) = rest else { return false };
+        let digits = |text: &str| text.chars().take_while(char::is_ascii_digit).count();
+        let is_grouped = rest.strip_prefix([' ', '.', '\'', '’']).is_some_and(|it| digits(it) == 3);
+        is_grouped || rest.strip_prefix(',').is_some_and(|it| digits(it) > 0) || rest == "k"
+    }
+
     /// Like [`Self::matches`], except that a part of the value is enough for equality.
     pub fn matches_part(&self, value: &str) -> bool {
         match self {
