@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::requirements::{Requirement, Requirements, of_any_outcome, of_changes, requirements};
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::authority::visibility::{Viewer, sees};
-use crate::model::command::{Actor, Command, UserRow};
+use crate::model::command::{Actor, CLUSTER_LABEL, Command, UserRow};
 use crate::model::credential::Principal;
 use crate::model::ids::{CredentialId, OrgCode, StoreCode, UserId};
 use crate::model::mutation::{Mutation, Operation, Sender, Submission};
@@ -75,12 +75,12 @@ fn label_of_cluster(state: &State, mutation: &Mutation) -> Arc<str> {
     {
         return record.meta.created_by.clone();
     }
-    "the cluster".into()
+    CLUSTER_LABEL.into()
 }
 
 /// A sign-in is attributed to its user.
 fn label_of_node(state: &State, mutation: &Mutation) -> Arc<str> {
-    let Mutation::SignIn { request, .. } = mutation else { return "the cluster".into() };
+    let Mutation::SignIn { request, .. } = mutation else { return CLUSTER_LABEL.into() };
     match request {
         SignInCommand::Start { token, .. } | SignInCommand::Refresh { token, .. } => {
             format!("user:{}", token.user).into()

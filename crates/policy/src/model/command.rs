@@ -21,6 +21,9 @@ pub use parts::*;
 
 pub use crate::model::codec::released::{Compound, Extended};
 
+/// The author of the changes that [`Actor::System`] makes.
+pub(crate) const CLUSTER_LABEL: &str = "the cluster";
+
 /// Who sends a command. What the actor may do isn't stored here: `plan` reads it from the state
 /// when the command is applied.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

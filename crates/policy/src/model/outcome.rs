@@ -251,6 +251,7 @@ codes! {
         DirectoryOwned = "directory_owned",
         DirectoryProtected = "directory_protected",
         DirectoryUnknown = "directory_unknown",
+        ErasureAmbiguous = "erasure_ambiguous",
         ExternalIdTaken = "external_id_taken",
         IdTokenUsed = "id_token_used",
         IdempotencyKeyReused = "idempotency_key_reused",

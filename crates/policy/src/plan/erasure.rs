@@ -3,10 +3,13 @@
 
 use super::draft::Draft;
 use super::{Plan, org as org_of, removals};
+use crate::model::command::CLUSTER_LABEL;
 use crate::model::erasure::{Erasure, Redactor};
 use crate::model::ids::{ObjectId, OrgCode, UserId};
+use crate::model::object::CredentialKind;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
+use crate::model::stored::Stored;
 
 pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
@@ -31,6 +34,7 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
         Some(_) => removals::remove(draft, &ObjectId::User(code.clone(), id.clone()), true)?,
         None => {}
     }
+    check_no_other_author(draft.state, code, id)?;
     draft.put(erasure.marker(draft.new_meta()));
     draft.erase(erasure);
     draft.warn(
@@ -38,6 +42,35 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
          the directory",
     );
     Ok(())
+}
+
+/// The redactor takes an author with the name on one of the user's invitations for that user. Every
+/// node runs it, so it cannot change at this cluster version.
+fn check_no_other_author(state: &State, org: &OrgCode, user: &UserId) -> Result<(), Rejection> {
+    let holder = ObjectId::User(org.clone(), user.clone());
+    let invited_as = |label: &&str| {
+        state.credentials_of(holder.clone()).any(|credential| {
+            matches!(credential.kind, CredentialKind::Invitation { .. })
+                && credential.label.as_str() == *label
+        })
+    };
+    let operators = state.credentials_of(CredentialKind::Operator.holder());
+    let others = operators.map(|operator| operator.label.as_str()).chain([CLUSTER_LABEL]);
+    let namesakes: Vec<&str> = others.filter(invited_as).collect();
+    let is_by_namesake = |object: &Stored| {
+        let authors = [&object.meta().created_by, &object.meta().updated_by];
+        // Redeeming the invitation recorded the same name.
+        let is_own = matches!(object, Stored::Credential(it) if it.kind.holder() == holder);
+        object.org() == Some(org)
+            && !is_own
+            && authors.iter().any(|author| namesakes.contains(&&***author))
+    };
+    if namesakes.is_empty() || !state.objects().any(|object| is_by_namesake(&object)) {
+        return Ok(());
+    }
+    let message = "the user was invited under the name of a platform operator, so an erasure would \
+                   also rewrite that operator's changes: remove the user instead";
+    Err(Rejection::new(NewerCode::ErasureAmbiguous, message))
 }
 
 /// Turns the plan of an erasure into what every node will apply: the state is redacted first, and

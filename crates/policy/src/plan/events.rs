@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::model::command::Actor;
+use crate::model::command::{Actor, CLUSTER_LABEL};
 use crate::model::effects::{AuditHeader, Step};
 use crate::model::ids::{RequestId, Revision, Tick};
 use crate::model::outcome::{Outcome, Recorded};
@@ -64,7 +64,7 @@ impl ClusterEvent {
 
 fn label_of(state: &State, actor: &Actor) -> Arc<str> {
     match actor {
-        Actor::System => "the cluster".into(),
+        Actor::System => CLUSTER_LABEL.into(),
         Actor::Credential(id) => match state.credentials.get(id) {
             Some(credential) => credential.label.as_str().into(),
             None => id.as_str().into(),

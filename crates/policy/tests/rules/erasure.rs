@@ -202,3 +202,15 @@ fn cluster_version_1_refuses_an_erasure() {
     let message = world.rejection(erase("jzeb")).message;
     assert!(message.starts_with("erasing a user requires cluster version 2"), "{message}");
 }
+
+#[test]
+fn um_28_an_erasure_that_would_rewrite_an_operators_changes_is_refused() {
+    let mut world = world();
+    let (kind, secret) = (CredentialKind::Operator, secret(95));
+    world.ok(Command::CreateCredential { id: id("jz"), label: id("Jane Zebedee"), kind, secret });
+    world.ok(suspend(user_id("jzeb")));
+    assert!(world.clone().ok(erase("jzeb")).changed);
+
+    world.ok_as(by("jz"), stores(&["operators"]));
+    assert_eq!(world.rejection(erase("jzeb")).code_name(), "erasure_ambiguous");
+}
