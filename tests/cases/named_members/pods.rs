@@ -195,7 +195,7 @@ impl Pods {
             let is_expected = |(node, (name, id)): (&Value, &(&str, u64))| {
                 let is_equal = |hash: &str| node[hash].is_string() && node[hash] == nodes[0][hash];
                 (node["name"] == *name && node["id"] == *id && node["role"] == "voter")
-                    && node["alarms"].as_array().is_some_and(Vec::is_empty)
+                    && node["alarms"].as_array().is_some_and(|all| all.iter().all(is_about_host))
                     && (is_equal("content_hash") && is_equal("history_hash"))
             };
             let is_done =
@@ -216,4 +216,9 @@ impl Drop for Pods {
             }
         }
     }
+}
+
+/// Whether an alarm is about the free space on the machine that runs the tests.
+fn is_about_host(alarm: &Value) -> bool {
+    alarm.as_str().is_some_and(|text| text.starts_with("disk nearly full"))
 }
