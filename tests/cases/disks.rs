@@ -88,6 +88,14 @@ async fn full_disks_end_no_node() {
         })
         .await;
     }
+
+    story.phase("a revocation needs only a quorum with space");
+    (1..=2).for_each(|node| cluster.disk(node).empty());
+    until("only the urgent change is taken", BOUND, async || {
+        let seen = [taken(&small).await?, taken(&urgent).await?];
+        if seen == [false, true] { Ok(()) } else { Err(format!("small, urgent: {seen:?}")) }
+    })
+    .await;
     assert!(cluster.nodes().iter().all(|node| node.process.ended().is_none()));
 
     story.phase("there is room again");

@@ -3,6 +3,7 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::object::{CredentialKind, Secret};
+use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::{ApiError, At, ClusterVersion, UpgradeRequest};
 use bailiwick_rpc::connect::{ConnectError, Connected, connect};
 use bailiwick_rpc::net::Tcp;
@@ -60,12 +61,12 @@ async fn an_upgrade_needs_an_operator_and_every_member() {
     let status = cli.expect(0, &["cluster", "status", "--json"]).json();
     assert_eq!(status["cluster_version"], 1);
     for node in status["nodes"].as_array().expect("nodes") {
-        assert_eq!(node["versions"], json!({"min": 1, "max": 2}));
+        assert_eq!(node["versions"], json!({"min": 1, "max": 3}));
         assert_eq!(node["build"], node["version"]);
     }
     assert!(cli.expect(0, &["cluster", "status"]).stdout.contains("upgrade due"));
     let preview = cli.expect(0, &["cluster", "upgrade", "--dry-run", "--json"]);
-    assert_eq!((preview.field("outcome"), preview.field("to")), (json!("dry_run"), json!(2)));
+    assert_eq!((preview.field("outcome"), preview.field("to")), (json!("dry_run"), json!(3)));
 
     story.phase("an owner may not upgrade");
     let token = Token::generate();
@@ -98,7 +99,7 @@ async fn an_upgrade_needs_an_operator_and_every_member() {
     }
     all_at(&cluster, ClusterVersion::V1).await;
     assert_eq!(cli.expect(0, &UPGRADE).field("outcome"), "done");
-    all_at(&cluster, ClusterVersion::V2).await;
+    all_at(&cluster, VersionRange::SUPPORTED.max).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -128,7 +129,7 @@ async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
     let entry = operator.audit_entry(revision).await.expect("the entry");
     assert_eq!(
         (entry.command.as_str(), entry.reason.as_deref(), entry.changes_total),
-        ("cluster upgrade to version 2", Some("rolled"), 0)
+        ("cluster upgrade to version 3", Some("rolled"), 0)
     );
     let undo = cli.expect(1, &["undo", &revision.to_string()]);
     assert!(undo.stderr.contains("cluster operation"), "{undo}");
@@ -143,7 +144,7 @@ async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
         cluster.start_node(node.id).await;
     }
     cluster.fresh().await;
-    all_at(&cluster, ClusterVersion::V2).await;
+    all_at(&cluster, VersionRange::SUPPORTED.max).await;
     assert_eq!(cli.expect(0, &UPGRADE).field("outcome"), "unchanged");
     assert_eq!(cluster.equal().await, before);
     for at in [base, revision] {
@@ -161,7 +162,7 @@ async fn after_an_upgrade_a_peer_without_a_range_is_refused_and_an_empty_node_jo
     all_at(&cluster, ClusterVersion::V1).await;
     assert_eq!(connect_unversioned(&cluster).await.expect("accepted").hello.rules, 15);
     cluster.cli(ORG).expect(0, &UPGRADE);
-    all_at(&cluster, ClusterVersion::V2).await;
+    all_at(&cluster, VersionRange::SUPPORTED.max).await;
 
     story.phase("repeated refusals raise an alarm, and are logged once");
     for _ in 0..5 {
@@ -181,6 +182,6 @@ async fn after_an_upgrade_a_peer_without_a_range_is_refused_and_an_empty_node_jo
     let Node { peer_addr, client_addr, .. } = cluster.node(fourth);
     let add = ["cluster", "add", "4", "--peer", peer_addr, "--client", client_addr, "--yes"];
     cluster.cli(ORG).expect(0, &add);
-    all_at(&cluster, ClusterVersion::V2).await;
+    all_at(&cluster, VersionRange::SUPPORTED.max).await;
     cluster.equal().await;
 }

@@ -85,6 +85,10 @@ pub const REQUESTS_KEPT_MAX: usize = 1_000_000;
 /// passes in between.
 pub const REQUESTS_OF_ORG_MAX: usize = 50_000;
 
+/// Maximum number of retained outcomes per user, from cluster version 3 on. A user who sends more
+/// changes loses their own oldest outcomes.
+pub const REQUESTS_OF_USER_MAX: usize = REQUESTS_OF_ORG_MAX / 2;
+
 /// Maximum number of retained outcomes of changes made by platform operators and by the cluster
 /// itself.
 pub const REQUESTS_OF_PLATFORM_MAX: usize = REQUESTS_KEPT_MAX / 2;
@@ -222,7 +226,7 @@ pub const PROPOSALS_MAX: usize = 200;
 /// Keeps a pending proposal about as small as the largest command.
 pub const PROPOSAL_PLACES_MAX: usize = 200_000;
 
-/// Maximum number of pending proposals per user. Owners are exempt.
+/// Maximum number of pending proposals per user. An owner can have half of the organisation's.
 pub const PROPOSALS_OF_ONE_MAX: usize = 50;
 
 /// Maximum number of token issuers that one organisation trusts.
@@ -304,10 +308,21 @@ pub const SIGN_IN_MS_MAX: u64 = 60 * 60 * 1_000;
 /// Credentials are never removed, so daily sign-ins would otherwise grow the state for ever.
 pub const SIGN_INS_OF_USER_MAX: usize = 10;
 
+/// Number of revoked provider sessions that are remembered for one user. Older ones are recognised
+/// only by the time of their authentication.
+pub const REVOKED_SESSIONS_MAX: usize = 100;
+
+/// Amount of pending work that one change plans again, to name the proposals and schedules that it
+/// voids. Each counts as 50 objects plus its size. The warning says how many were not checked.
+///
+/// All later changes wait while one is planned.
+pub const REPLANNED_OBJECTS_MAX: usize = 20_000;
+
 /// Maximum number of pending and failed schedules of an organisation.
 pub const SCHEDULES_MAX: usize = 500;
 
-/// Maximum number of pending and failed schedules of one user who is not an owner.
+/// Maximum number of pending and failed schedules per user. An owner can have half of the
+/// organisation's.
 pub const SCHEDULES_OF_ONE_MAX: usize = 100;
 
 /// Finished schedules that an organisation keeps when another change is scheduled.
@@ -352,6 +367,13 @@ pub const SELECTOR_CHARS_MAX: usize = 4_000;
 ///
 /// Every node keeps the report of a closed review in memory until it is deleted.
 pub const REVIEWS_MAX: usize = 200;
+
+/// Maximum number of access reviews that one user has opened, including closed ones. An owner can
+/// have half of the organisation's.
+pub const REVIEWS_OF_ONE_MAX: usize = 50;
+
+/// Maximum number of open access reviews per user. An owner can have half of the organisation's.
+pub const REVIEWS_OPEN_OF_ONE_MAX: usize = 10;
 
 /// Maximum number of open access reviews of an organisation.
 ///

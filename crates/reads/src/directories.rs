@@ -7,6 +7,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::report::directories::directories;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{At, DirectoriesReply, DirectoriesRequest, DirectoryRow};
+use bailiwick_rpc::call::{SkippedReply, SkippedRequest};
 
 use crate::audit::{AuditLog, AuditPage, AuditSubject, Order};
 use crate::{Context, Read, Snapshot};
@@ -21,6 +22,14 @@ impl Read for DirectoriesRequest {
         let public_url = cx.node().public_url;
         reply.scim_url = public_url.map(|url| format!("{}/scim/v2", url.trim_end_matches('/')));
         Ok(reply)
+    }
+}
+
+impl Read for SkippedRequest {
+    async fn serve(self, cx: Context) -> Result<SkippedReply, Error> {
+        let mut all = cx.skipped(cx.caller().resolve_whole_org(self.org)?).await?;
+        all.sort_by_key(|skipped| std::cmp::Reverse(skipped.at));
+        Ok(all)
     }
 }
 

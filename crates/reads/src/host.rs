@@ -13,6 +13,7 @@ use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
 use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
+use bailiwick_rpc::call::Skipped;
 
 use crate::audit::AuditLog;
 use crate::usage::MarksReply;
@@ -85,6 +86,9 @@ pub trait Host: Send + Sync + 'static {
         org: OrgCode,
         rows: &mut [DirectoryRow],
     ) -> Result<Vec<u64>, Error>;
+
+    /// What the nodes have skipped in the recent requests of an organisation's directories.
+    async fn skipped(&self, org: OrgCode) -> Result<Vec<Skipped>, Error>;
 
     /// Makes listed credentials show the expiry of their certificates, as seen by any node.
     async fn add_certificate_expiries(&self, items: &mut [Item]) -> Result<(), Error>;

@@ -13,6 +13,7 @@ pub mod browse;
 mod context;
 mod denials;
 mod directories;
+mod erasure;
 mod history;
 mod holders;
 mod host;

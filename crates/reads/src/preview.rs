@@ -3,6 +3,7 @@
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::{reduced, visible};
 use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::plan;
 use bailiwick_policy::preview::{Preview, effective_command};
 use bailiwick_policy::state::State;
@@ -11,8 +12,9 @@ use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::{FaultsReply, FaultsRequest};
 use sha2::{Digest, Sha256};
 
+use crate::audit::AuditLog;
 use crate::outcome::rejection_body;
-use crate::{Context, Read, Snapshot, redact};
+use crate::{Context, Read, Snapshot, erasure, redact};
 
 /// The changes that a preview lists. Further ones are only counted.
 const CHANGES_LISTED: usize = 200;
@@ -29,7 +31,8 @@ impl Read for PreviewRequest {
                 "too many commands in one preview ({count}, the limit is {PREVIEW_COMMANDS_MAX})"
             )));
         }
-        cx.evaluate(self.at_least.clone().map_or(At::Local, At::AtLeast), self, preview).await
+        let at = self.at_least.clone().map_or(At::Local, At::AtLeast);
+        cx.evaluate_with_audit(at, self, preview).await
     }
 }
 
@@ -67,7 +70,11 @@ pub fn row_faults(state: &State, command: &Command) -> Vec<RowFault> {
     plan::faults(state, command).into_iter().map(to_wire).collect()
 }
 
-fn preview(snapshot: &Snapshot, request: PreviewRequest) -> Result<PreviewReply, Error> {
+fn preview(
+    snapshot: &Snapshot,
+    audit: &dyn AuditLog,
+    request: PreviewRequest,
+) -> Result<PreviewReply, Error> {
     let (state, viewer) = (snapshot.state(), &snapshot.viewer()?);
     let (now, with_impact) = (snapshot.now, !request.without_impact);
     let commands = request
@@ -78,6 +85,13 @@ fn preview(snapshot: &Snapshot, request: PreviewRequest) -> Result<PreviewReply,
     let actor = Actor::Credential(viewer.credential.clone());
     let mut planned =
         bailiwick_policy::preview::preview(state, &actor, &commands, now, with_impact);
+    // Only owners and operators can erase, so only they cause reads of the audit log.
+    if planned.rejected.is_none() && planned.changes.iter().any(Delta::marks_erasure) {
+        let mut mutations = commands.iter().map(Mutation::from);
+        if let Some((org, user)) = mutations.find_map(|it| state.erasure_target(&it)) {
+            planned.warnings.extend(erasure::warnings(state, audit, &org, &user)?);
+        }
+    }
     let digest =
         if with_impact { preview_digest(state, &commands, &planned) } else { String::new() };
     redact::impact(viewer, state, &mut planned.impact);

@@ -53,6 +53,7 @@ macro_rules! with_calls {
                 "revision_at": RevisionAtRequest => RevisionAtReply,
                 "rights": RightsRequest => RightsReply,
                 "schedules": SchedulesRequest => SchedulesReply,
+                "skipped": SkippedRequest => SkippedReply,
                 "suggest": SuggestRequest => SuggestReply,
                 "usage": UsageRequest => UsageReply,
                 "what_can": WhatCanRequest => WhatCanReply,

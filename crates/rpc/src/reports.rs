@@ -170,10 +170,10 @@ impl Proposed {
         Self::settled_by(row, state)
     }
 
-    /// The proposal that an entry settles. The cluster's own entries only expire proposals, and
-    /// have none.
+    /// The proposal that an entry settles. Other entries only expire or void proposals, and have
+    /// none.
     pub fn settled_by(row: &AuditRow, state: &State) -> Option<Self> {
-        if row.actor == Actor::System {
+        if !["approve", "decline", "withdraw"].contains(&&*row.command) {
             return None;
         }
         row.changes.iter().find_map(|change| match (&change.before, &change.after) {

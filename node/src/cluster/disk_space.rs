@@ -1,5 +1,6 @@
 //! Tracks the free space on the voters' disks. Every voter stores every committed change, so the
-//! leader must restrict changes as soon as one disk is nearly full.
+//! leader restricts changes as soon as one disk is nearly full. Urgent changes need only a quorum
+//! with space: a node that runs out stops, which does less harm than access that cannot be revoked.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,8 +27,8 @@ pub type LowSpace = (Room, String);
 pub struct DiskSpaceMonitor {
     consensus: Consensus,
     storage: Arc<Storage>,
-    /// The other voters that were low on space when they were last asked.
-    others: ArcSwap<Vec<(u64, LowSpace)>>,
+    /// The other voters that replied when they were last asked, with their space if it was low.
+    others: ArcSwap<Vec<(u64, Option<LowSpace>)>>,
 }
 
 impl DiskSpaceMonitor {
@@ -41,11 +42,13 @@ impl DiskSpaceMonitor {
         Some((space.room(), space.free()))
     }
 
-    /// The voter with the least space, if that is too low for growth. Only the leader knows about
-    /// other nodes.
-    pub fn fullest_voter(&self) -> Option<(u64, LowSpace)> {
-        let own = self.local().map(|space| (self.consensus.id, space));
-        self.others.load().iter().cloned().chain(own).min_by_key(|(_, (room, _))| *room)
+    /// The voter whose lack of space prevents a change that needs some room. Only the leader knows
+    /// about other nodes.
+    pub fn obstacle(&self, needed: Room) -> Option<(u64, LowSpace)> {
+        let mut known = Vec::clone(&self.others.load());
+        known.push((self.consensus.id, self.local()));
+        let voters = || self.consensus.metrics().membership_config.voter_ids().count();
+        find_obstacle(known, needed, voters)
     }
 
     /// Polls the voters while this node is the leader. Never returns.
@@ -53,15 +56,44 @@ impl DiskSpaceMonitor {
         let mut ticks = ticker(POLL_INTERVAL);
         loop {
             ticks.tick().await;
-            let mut low = Vec::new();
+            let mut others = Vec::new();
             if self.consensus.is_leader() {
                 for (node, reply) in self.consensus.ask_voters(TOPIC, REPLY_WAIT).await {
-                    if let Ok(Some(space)) = wire::decode::<Option<LowSpace>>(&reply) {
-                        low.push((node, space));
-                    }
+                    others.extend(wire::decode(&reply).ok().map(|space| (node, space)));
                 }
             }
-            self.others.store(low.into());
+            self.others.store(others.into());
         }
+    }
+}
+
+fn find_obstacle(
+    known: Vec<(u64, Option<LowSpace>)>,
+    needed: Room,
+    voters: impl FnOnce() -> usize,
+) -> Option<(u64, LowSpace)> {
+    let replies = known.len();
+    let low = known.into_iter().filter_map(|(node, space)| Some((node, space?)));
+    let lacking: Vec<_> = low.filter(|(_, (room, _))| *room < needed).collect();
+    let with_room = replies - lacking.len();
+    let fullest = lacking.into_iter().min_by_key(|(_, (room, _))| *room)?;
+    (needed > Room::Urgent || with_room <= voters() / 2).then_some(fullest)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_urgent_change_needs_a_quorum_with_space_and_any_other_needs_every_voter() {
+        let full = || Some((Room::Nothing, "1 MiB".to_owned()));
+        let obstacle = |spaces: &[Option<LowSpace>], needed| {
+            find_obstacle((1..).zip(spaces.to_vec()).collect(), needed, || 3).map(|(node, _)| node)
+        };
+        assert_eq!(obstacle(&[None, full(), None], Room::Urgent), None);
+        assert_eq!(obstacle(&[None, full(), None], Room::Small), Some(2));
+        assert_eq!(obstacle(&[None, full(), full()], Room::Urgent), Some(2));
+        assert_eq!(obstacle(&[None, full()], Room::Urgent), Some(2), "the third voter is down");
+        assert_eq!(obstacle(&[None], Room::Growth), None);
     }
 }

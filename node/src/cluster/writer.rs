@@ -136,8 +136,16 @@ impl Writer {
             move || decode_command(&bytes).map(|command| (Mutation::from(&command), command));
         let (mutation, command) = self.run_sized(write.size, decode).await??;
         // A retry of an applied change gets the recorded outcome, whatever has happened since.
-        if !self.reader.latest().state.requests.contains_key(request_id) {
-            self.ensure_disk_space(mutation.operation().urgency, write.size)?;
+        let view = self.reader.latest();
+        if !view.state.requests.contains_key(request_id) {
+            // A revocation is urgent even if it needs approval.
+            let is_urgent = |it: &Mutation| it.operation().urgency == Urgency::Urgent;
+            let urgency = if is_urgent(&view.state.effective_mutation(&mutation)) {
+                Urgency::Urgent
+            } else {
+                mutation.operation().urgency
+            };
+            self.ensure_disk_space(urgency, write.size)?;
         }
         let proposed_at = self
             .clock
@@ -196,23 +204,22 @@ impl Writer {
         Ok(self.consensus.plan(request, write.time_left()?, write.permit).await)
     }
 
-    /// As a voter's disk fills up, only small changes are accepted, then only urgent ones, then
-    /// none.
+    /// As a voter's disk fills up, only small changes are accepted, and then only urgent ones.
     fn ensure_disk_space(&self, urgency: Urgency, size: usize) -> Result<(), ApiError> {
         let needed = match urgency {
             Urgency::Urgent => Room::Urgent,
             Urgency::Ordinary if size <= SMALL_COMMAND_BYTES => Room::Small,
             Urgency::Ordinary | Urgency::Growth => Room::Growth,
         };
-        match self.disk_space.fullest_voter() {
-            Some((node, (room, free))) if room < needed => Err(ApiError::new(
+        match self.disk_space.obstacle(needed) {
+            Some((node, (_, free))) => Err(ApiError::new(
                 ApiError::DISK_FULL,
                 format!(
-                    "not enough disk space (only {free} free on node {node}): free some space or \
-                     enlarge the disk"
+                    "not enough disk space (only {free} free on node {node}): free some space, \
+                     enlarge the disk, or stop that node if the others form a quorum"
                 ),
             )),
-            Some(_) | None => Ok(()),
+            None => Ok(()),
         }
     }
 

@@ -1,16 +1,19 @@
-//! Collects from all nodes when an organisation's directories last sent a request.
+//! Collects the activity of an organisation's directories from all nodes.
 
 use std::time::Duration;
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ApplicationId, OrgCode, Tick};
 use bailiwick_rpc::api::DirectoryRow;
+use bailiwick_rpc::call::Skipped;
 
 use super::Inner;
 use super::peer_requests::ask_members;
 
 /// The topic of the request between nodes. A node that does not know it counts as silent.
 pub(super) const TOPIC: &str = "directory-activity";
+/// The topic on which a node reports what it has skipped for an organisation.
+pub(super) const SKIPPED_TOPIC: &str = "directory-skipped";
 
 /// How long the other nodes have to reply.
 const PEER_WAIT: Duration = Duration::from_secs(1);
@@ -38,4 +41,11 @@ pub(super) async fn add_last_requests(
         }
     }
     Ok(silent)
+}
+
+/// What the nodes that reply have skipped in the requests of an organisation's directories.
+pub(super) async fn skipped(service: &Inner, org: OrgCode) -> Result<Vec<Skipped>, Error> {
+    let (mut replies, _silent) = ask_members(service, SKIPPED_TOPIC, &org, PEER_WAIT).await?;
+    replies.push(service.directory_activity.skipped(&org));
+    Ok(replies.concat())
 }

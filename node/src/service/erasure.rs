@@ -13,6 +13,7 @@ pub(super) async fn run(service: &Inner) {
             Ok(redactor) => {
                 let is_theirs = |text: &str| redactor.is_mentioned_in(text);
                 service.pdp.deny_feed().forget(redactor.org().as_str(), is_theirs);
+                service.directory_activity.forget_skipped(redactor.org());
                 service.usage.prune().await;
             }
             Err(RecvError::Lagged(erasures)) => {

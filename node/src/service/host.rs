@@ -16,6 +16,7 @@ use bailiwick_policy::usage::Used;
 use bailiwick_reads::usage::MarksReply;
 use bailiwick_reads::{AuditJob, Host, Job, NodeInfo};
 use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
+use bailiwick_rpc::call::Skipped;
 
 use super::access::Context;
 use super::audit::StoredLog;
@@ -93,6 +94,10 @@ impl Host for NodeHost {
 
     async fn traffic(&self, org: Option<OrgCode>) -> Result<(Traffic, Vec<u64>), Error> {
         traffic::collect(&self.0.service, org).await
+    }
+
+    async fn skipped(&self, org: OrgCode) -> Result<Vec<Skipped>, Error> {
+        directories::skipped(&self.0.service, org).await
     }
 
     async fn add_last_requests(

@@ -63,6 +63,9 @@ impl PeerRequests for Service {
                 directories::TOPIC => {
                     wire::encode(&directories::local_activity(&self.0, &wire::decode(request)?))
                 }
+                directories::SKIPPED_TOPIC => {
+                    wire::encode(&self.0.directory_activity.skipped(&wire::decode(request)?))
+                }
                 traffic::TOPIC => {
                     let org: Option<_> = wire::decode(request)?;
                     wire::encode(&traffic::local(&self.0, org.as_ref()))

@@ -12,6 +12,7 @@ use bailiwick_policy::ids::{CredentialId, OrgCode, RequestId, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::plan::plan;
+use bailiwick_policy::provider_session::ProviderSession;
 use bailiwick_policy::sign_in::{NODE_ACTOR_PREFIX, SignInCommand, VerifiedToken};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::*;
@@ -86,7 +87,8 @@ impl Service {
         let Some(org) = view.state.credential_with(&secret).and_then(|own| own.kind.org()) else {
             return Ok(SignOutReply::default());
         };
-        let warnings = commit(&self.0, org, SignInCommand::End { secret }).await?;
+        let warnings =
+            commit(&self.0, org, SignInCommand::End { secret }, ProviderSession::default()).await?;
         Ok(SignOutReply { warnings })
     }
 
@@ -140,7 +142,9 @@ async fn exchange(
         issued_at,
         expires_at: claims.expires_at,
     };
-    commit(service, &org, command(secret.clone(), verified)).await?;
+    let can_record = view.state.cluster_version >= ClusterVersion::V3;
+    let session = if can_record { claims.session } else { ProviderSession::default() };
+    commit(service, &org, command(secret.clone(), verified), session).await?;
     let view = service.views.policy();
     let credential = view.state.credential_with(&secret).ok_or_else(unconfirmed)?;
     let until = credential.bounds.not_after.ok_or_else(unconfirmed)?;
@@ -153,7 +157,14 @@ async fn commit(
     service: &Inner,
     org: &OrgCode,
     command: SignInCommand,
+    session: ProviderSession,
 ) -> Result<Vec<String>, Error> {
+    let user = match &command {
+        SignInCommand::Start { token, .. } | SignInCommand::Refresh { token, .. } => {
+            Some(token.user.clone())
+        }
+        SignInCommand::End { .. } => None,
+    };
     let now = now(service).await?;
     let request_id = RequestId(rand::random()).remade_at(now);
     // No credential has this ID, which is how the leader knows that the command is a node's.
@@ -165,7 +176,7 @@ async fn commit(
         reads: Vec::new(),
         reason: None,
         job: None,
-        command: Mutation::SignIn { org: org.clone(), request: command }.into_command(),
+        command: Mutation::SignIn { org: org.clone(), request: command, session }.into_command(),
     };
     // Planning here first keeps replayed tokens and other rejected requests out of the log.
     let planned = plan(&service.views.policy().state, &envelope, now)
@@ -174,9 +185,9 @@ async fn commit(
         return Ok(Vec::new());
     }
     let command = encode_command(&envelope.command)?;
-    // All sign-ins of an organisation share the write rate of one credential.
+    // The logouts of an organisation share the write rate of one credential.
     let account = new_id(NODE_ACTOR_PREFIX, 0)?;
-    let tenant = Tenant { org: Some(org), credential: &account };
+    let tenant = Tenant { org: Some(org), credential: &account, user: user.as_ref() };
     service.pdp.admission().pace_write(tenant, command.len()).await?;
     let (reads, expect, reason, job) = (Vec::new(), None, None, None);
     let request = SubmitRequest { request_id, command, reads, expect, reason, job };

@@ -21,7 +21,7 @@ use bailiwick_policy::execute::{execute, is_retry};
 use bailiwick_policy::ids::{CredentialId, RequestId, Revision, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::identity::CallerIdentity;
@@ -159,10 +159,10 @@ impl MemoryStore {
         self.view().state.requests.get(&envelope.request_id).map(|it| it.outcome.clone())
     }
 
-    /// Appends an entry of cluster version 2. The first one raises the version.
+    /// Appends an entry of the newest cluster version. The first one raises the version.
     async fn append_effects(&mut self, steps: Vec<EncodedStep>) {
         let (id, follows) = (EntryId(self.next_index().into()), self.view().state.last_entry);
-        let position = Position { id, follows, version: ClusterVersion::V2 };
+        let position = Position { id, follows, version: VersionRange::SUPPORTED.max };
         self.append(encode_effects(position, steps)).await;
     }
 
@@ -208,7 +208,7 @@ impl MemoryCluster {
         self.loses_reply.store(true, Ordering::Relaxed);
     }
 
-    /// Raises the cluster version from 1 to 2.
+    /// Raises the cluster version from 1 to the newest.
     pub async fn raise_version(&self) {
         self.store.lock().await.append_effects(Vec::new()).await;
     }

@@ -460,7 +460,7 @@ async fn only_a_tenants_own_load_raises_the_quota_alarm() {
 
 #[tokio::test]
 async fn the_request_rate_applies_to_every_operation_except_checks() {
-    let fixture = Fixture::new(Quotas { requests_per_s: 2, ..QUOTAS }).await;
+    let fixture = Fixture::new(Quotas { requests_per_s: 4, ..QUOTAS }).await;
     let (owner, other) = (fixture.owner("ann-1").await, fixture.owner("ann-2").await);
     // The bucket refills with real time, so any one call may find a token.
     let mut never_limited = served(&fixture, &fixture.operator, |_| false).await;

@@ -9,6 +9,7 @@ use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
+use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::RULES;
 use bailiwick_reads::outcome;
@@ -96,14 +97,12 @@ pub(super) async fn replicate(
     let time_left = || deadline.saturating_duration_since(Instant::now());
     let mut is_paced = false;
     loop {
-        let org = service
-            .views
-            .policy()
-            .state
-            .credentials
-            .get(credential)
-            .and_then(|known| known.kind.org().cloned());
-        let tenant = Tenant { org: org.as_ref(), credential };
+        let known = service.views.policy().state.credentials.get(credential).cloned();
+        let kind = known.as_ref().map(|known| &known.kind);
+        let org = kind.and_then(CredentialKind::org);
+        let user =
+            if let Some(CredentialKind::User { user, .. }) = kind { Some(user) } else { None };
+        let tenant = Tenant { org, credential, user };
         let permit = service.pdp.acquire(tenant, Work::Write(size), QUEUE_WAIT_MAX).await?;
         let leader_wait =
             if origin == Origin::Client { time_left().min(LEADER_WAIT) } else { Duration::ZERO };

@@ -1,4 +1,4 @@
-//! Which build each node runs, and the way of a cluster from version 1 to version 2.
+//! Which build each node runs, and the way of a cluster from version 1 to the newest.
 
 use std::path::PathBuf;
 
@@ -15,7 +15,7 @@ pub enum Phase {
     Version1,
     /// All nodes run the new build, and `cluster upgrade` has not succeeded yet.
     Upgrading,
-    /// The cluster is at version 2.
+    /// The cluster is at the newest version.
     Version2,
 }
 

@@ -19,6 +19,7 @@ use bailiwick_reads::audit::MemoryLog;
 use bailiwick_reads::usage::MarksReply;
 use bailiwick_reads::{AuditJob, Context, Host, Job, NodeInfo};
 use bailiwick_rpc::api::*;
+use bailiwick_rpc::call::Skipped;
 
 use super::{CLUSTER, Fake};
 use crate::api::CallError;
@@ -179,6 +180,10 @@ impl Host for FakeHost {
     }
 
     /// No directory sends requests to this cluster.
+    async fn skipped(&self, _: OrgCode) -> Result<Vec<Skipped>, Error> {
+        Ok(Vec::new())
+    }
+
     async fn add_last_requests(
         &self,
         _: OrgCode,

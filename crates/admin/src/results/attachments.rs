@@ -62,7 +62,10 @@ impl AttachedFields {
                 AttachmentKind::ServiceAccount => fields.service_account = Some(false),
                 AttachmentKind::ActionTable => fields.actions = Some(None),
                 AttachmentKind::Labels => fields.labels = Some(Labels::new()),
-                AttachmentKind::SignIn => {}
+                AttachmentKind::SignIn
+                | AttachmentKind::Author
+                | AttachmentKind::Intent
+                | AttachmentKind::ProviderSessions => {}
                 AttachmentKind::SearchRight => fields.allow_search = Some(false),
                 AttachmentKind::Directory => fields.directory = Some(None),
                 AttachmentKind::Link => fields.link = Some(None),
@@ -77,6 +80,9 @@ impl AttachedFields {
                 AttachmentValue::ServiceAccount => fields.service_account = Some(true),
                 AttachmentValue::ActionTable(table) => fields.actions = Some(Some(table.into())),
                 AttachmentValue::SignIn(it) => fields.sign_in_issuer = Some(it.issuer.clone()),
+                AttachmentValue::Author(_)
+                | AttachmentValue::Intent(_)
+                | AttachmentValue::ProviderSessions(_) => {}
                 AttachmentValue::Labels(labels) => fields.labels = Some(labels.clone()),
                 AttachmentValue::SearchRight => fields.allow_search = Some(true),
                 AttachmentValue::Directory(it) => fields.directory = Some(Some(it.into())),

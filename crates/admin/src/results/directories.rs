@@ -7,6 +7,7 @@ use bailiwick_policy::report::directories::{
     MANAGED_GROUP_FIELDS, MANAGED_USER_FIELDS, managed_fields,
 };
 use bailiwick_rpc::api::{DirectoriesReply, DirectoryRow};
+use bailiwick_rpc::call::Skipped;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -73,6 +74,15 @@ pub struct DirectoryStatus {
     pub last_change_revision: Option<u64>,
     /// The time of the latest request that any node has received since it started.
     pub last_request_at: Option<Timestamp>,
+    /// What the nodes skipped in the latest requests since they started, newest first.
+    pub skipped: Vec<SkippedPart>,
+}
+
+/// A part of a directory's request that was skipped, such as an unknown member of a group.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct SkippedPart {
+    pub at: Timestamp,
+    pub message: String,
 }
 
 /// A valid key of a directory.
@@ -104,6 +114,18 @@ impl From<&Link> for DirectoryLink {
             deactivated: link.deactivated,
             suspended: link.suspended,
         }
+    }
+}
+
+impl DirectoryReport {
+    pub fn with_skipped(mut self, all: Vec<Skipped>) -> Self {
+        for Skipped { directory, at, message, .. } in all {
+            if let Some(status) = self.directories.iter_mut().find(|it| it.id == directory.as_str())
+            {
+                status.skipped.push(SkippedPart { at: Timestamp(at), message });
+            }
+        }
+        self
     }
 }
 
@@ -142,6 +164,7 @@ impl From<&DirectoryRow> for DirectoryStatus {
             last_change_at: row.last_change.map(|(_, at)| Timestamp(at)),
             last_change_revision: row.last_change.map(|(revision, _)| revision.0),
             last_request_at: row.last_request.map(Timestamp),
+            skipped: Vec::new(),
         }
     }
 }

@@ -15,10 +15,22 @@ use super::{
     CONNECTIONS_MAX, QUEUE_WAIT_MAX, Quotas, REMOTE_CALLS_MAX, REPORT_INTERVAL, WRITES_MAX, Work,
 };
 
-/// A credential's quota is its organisation's quota divided by this.
-pub(super) const CREDENTIAL_DIVISOR: u32 = 2;
 /// How much unused write rate can be saved up for a burst.
 const WRITE_BURST: Duration = Duration::from_secs(1);
+
+/// A part of an organisation's quota, in quarters.
+#[derive(Clone, Copy)]
+pub(super) enum Part {
+    Credential = 2,
+    User = 3,
+    Org = 4,
+}
+
+impl Part {
+    pub fn of(self, total: u32) -> u32 {
+        (u64::from(total) * self as u64 / Self::Org as u64) as u32
+    }
+}
 
 pub(super) struct Account {
     pub connections: Arc<Semaphore>,
@@ -37,22 +49,21 @@ pub(super) struct Account {
 }
 
 impl Account {
-    /// Creates an account with every quota divided by `divisor`.
-    pub fn new(quotas: &Quotas, divisor: u32) -> Self {
-        let semaphore = |total: usize| Arc::new(Semaphore::new((total / divisor as usize).max(1)));
-        let memory_kib = quotas.memory_mib as usize * 1_024;
+    /// Creates an account with a part of every quota.
+    pub fn new(quotas: &Quotas, part: Part) -> Self {
+        let semaphore = |total: u32| Arc::new(Semaphore::new(part.of(total).max(1) as usize));
+        let memory_kib = quotas.memory_mib.saturating_mul(1_024);
+        let interval = Duration::from_secs(1) * Part::Org as u32 / part as u32;
         Self {
-            connections: semaphore(CONNECTIONS_MAX / 2),
+            connections: semaphore(CONNECTIONS_MAX as u32 / 2),
             memory_kib: semaphore(memory_kib),
             messages_kib: semaphore(memory_kib),
-            requests: Bucket::new(quotas.requests_per_s / divisor),
-            checks: quotas.checks_per_s.map(|rate| Bucket::new(rate / divisor)),
-            write_rate: WriteRate::new(
-                Duration::from_secs(1) * divisor / quotas.writes_per_s.max(1),
-            ),
-            queries: semaphore(quotas.queries as usize),
-            remote_calls: semaphore(REMOTE_CALLS_MAX),
-            writes: semaphore(WRITES_MAX),
+            requests: Bucket::new(part.of(quotas.requests_per_s)),
+            checks: quotas.checks_per_s.map(|rate| Bucket::new(part.of(rate))),
+            write_rate: WriteRate::new(interval / quotas.writes_per_s.max(1)),
+            queries: semaphore(quotas.queries),
+            remote_calls: semaphore(REMOTE_CALLS_MAX as u32),
+            writes: semaphore(WRITES_MAX as u32),
             was_used: AtomicBool::new(true),
             rejection_logged: Mutex::default(),
         }

@@ -8,9 +8,9 @@
 //! | concurrency | queries, requests to other nodes, writes | waits up to a second |
 //! | write rate | writes, on the leader | waits up to a second |
 //!
-//! Each credential has half of its organisation's quota, so it cannot starve the others. Platform
-//! operators have only a connection quota. By default, a check of the latest view touches nothing
-//! in this module.
+//! Each credential has half of its organisation's quota, and each user three quarters, so neither
+//! can starve the others. Platform operators have only a connection quota. By default, a check of
+//! the latest view touches nothing in this module.
 
 mod account;
 mod connection;
@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_policy::authority::visibility::Viewer;
-use bailiwick_policy::ids::{CredentialId, OrgCode};
+use bailiwick_policy::ids::{CredentialId, OrgCode, UserId};
 use bailiwick_rpc::transport::MessageMemory;
 use dashmap::DashMap;
 use parking_lot::Mutex;
@@ -80,12 +80,14 @@ pub struct Tenant<'a> {
     pub org: Option<&'a OrgCode>,
     /// The credential that made the request.
     pub credential: &'a CredentialId,
+    /// Its user, whose credentials also share a quota.
+    pub user: Option<&'a UserId>,
 }
 
 impl<'a> Tenant<'a> {
     /// The tenant of an authenticated caller.
     pub fn from_viewer(viewer: &'a Viewer) -> Self {
-        Self { org: viewer.org(), credential: &viewer.credential }
+        Self { org: viewer.org(), credential: &viewer.credential, user: viewer.user() }
     }
 }
 
@@ -202,8 +204,15 @@ impl Permit {
     }
 }
 
-/// Identifies an account: that of a credential, or without one, that of the organisation.
-type AccountKey = (OrgCode, Option<CredentialId>);
+/// Who has an account within an organisation.
+#[derive(PartialEq, Eq, Hash)]
+enum Holder {
+    Org,
+    User(UserId),
+    Credential(CredentialId),
+}
+
+type AccountKey = (OrgCode, Holder);
 
 /// Tracks the quotas of all organisations and credentials on one node.
 pub struct Admission {
@@ -260,7 +269,7 @@ impl Admission {
         let (Some(org_rate), Some(_)) = (self.quotas.checks_per_s, tenant.org) else {
             return Ok(());
         };
-        let rate = org_rate / account::CREDENTIAL_DIVISOR;
+        let rate = account::Part::Credential.of(org_rate);
         match u32::try_from(count) {
             Ok(count) if count <= rate => {
                 Ok(self.take_tokens(tenant, count, |account| account.checks.as_ref())?)
@@ -341,21 +350,26 @@ impl Admission {
         }
     }
 
-    /// The credential's account, then the organisation's. In this order, a credential that exceeds
-    /// its own quota takes nothing from the other credentials. An operator has no accounts.
+    /// The accounts of the credential, its user and the organisation. In this order, a caller that
+    /// exceeds its own quota takes nothing from the others. An operator has no accounts.
     fn accounts(&self, tenant: Tenant<'_>) -> impl Iterator<Item = Arc<Account>> + use<> {
         let accounts = tenant.org.map(|org| {
-            [Some(tenant.credential.clone()), None]
-                .map(|holder| self.account((org.clone(), holder)))
+            let credential = Holder::Credential(tenant.credential.clone());
+            [Some(credential), tenant.user.cloned().map(Holder::User), Some(Holder::Org)]
+                .map(|holder| Some(self.account((org.clone(), holder?))))
         });
-        accounts.into_iter().flatten()
+        accounts.into_iter().flatten().flatten()
     }
 
     fn account(&self, key: AccountKey) -> Arc<Account> {
         let existing = self.accounts.get(&key).map(|account| account.clone());
         let account = existing.unwrap_or_else(|| {
-            let divisor = if key.1.is_some() { account::CREDENTIAL_DIVISOR } else { 1 };
-            let create = || Arc::new(Account::new(&self.quotas, divisor));
+            let part = match key.1 {
+                Holder::Credential(_) => account::Part::Credential,
+                Holder::User(_) => account::Part::User,
+                Holder::Org => account::Part::Org,
+            };
+            let create = || Arc::new(Account::new(&self.quotas, part));
             self.accounts.entry(key).or_insert_with(create).clone()
         });
         account.mark_used();

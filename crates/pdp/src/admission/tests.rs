@@ -67,6 +67,21 @@ async fn a_credential_leaves_its_org_half_of_the_connections() {
 }
 
 #[tokio::test]
+async fn a_user_with_many_credentials_leaves_connections_to_others() {
+    let admission = admission(QUOTAS);
+    let connect = |user: &str, credential: &str| {
+        let kind =
+            CredentialKind::User { org: "acme".parse().unwrap(), user: user.parse().unwrap() };
+        let viewer = Viewer { principal: (&kind).into(), ..viewer("acme", credential) };
+        admission.acquire_connection(Tenant::from_viewer(&viewer)).ok()
+    };
+    let fill = |credential| Vec::from_iter(std::iter::from_fn(|| connect("sam", credential)));
+    let held = ["first", "second", "third"].map(fill);
+    assert_eq!(held.each_ref().map(Vec::len), [CONNECTIONS_MAX / 4, CONNECTIONS_MAX / 8, 0]);
+    assert!(connect("ann", "owner").is_some());
+}
+
+#[tokio::test]
 async fn a_shared_connection_is_charged_to_the_credential_of_each_request() {
     let admission = admission(QUOTAS);
     let (full, first, second) = (viewer("acme", "full"), viewer("beta", "a"), viewer("gamma", "b"));

@@ -173,15 +173,15 @@ fn credentials<'a>(
     let names = identity.certificate.iter().flat_map(|certificate| &certificate.names);
     let named = names
         .filter_map(|name| state.credential_named(name))
-        .filter(move |named| !registered.is_some_and(|registered| overrides(registered, named)));
+        .filter(move |named| !registered.is_some_and(|it| overrides(state, it, named)));
     by_token.into_iter().chain(named).chain(registered)
 }
 
 /// Whether the registration of a certificate, even a revoked one, excludes a name in it.
 /// Certificates are public, so an owner's registration must not affect a name outside the owner's
 /// organisation.
-fn overrides(registered: &Credential, named: &Credential) -> bool {
-    !registered.meta.created_by.starts_with("user:") || registered.kind.org() == named.kind.org()
+fn overrides(state: &State, registered: &Credential, named: &Credential) -> bool {
+    state.issuing_user(registered).is_none() || registered.kind.org() == named.kind.org()
 }
 
 fn explain_failure(state: &State, identity: &CallerIdentity) -> String {

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use bailiwick_policy::ids::{IssuerId, OrgCode, Tick, UserId};
 use bailiwick_policy::issuer::{Issuer, TokenSubject};
+use bailiwick_policy::provider_session::{ProviderSession, SessionId};
 use bailiwick_policy::state::OrgState;
 use serde_json::Value;
 
@@ -23,6 +24,7 @@ pub struct IdToken {
     /// The token's `iat`.
     pub issued_at: Option<Tick>,
     pub nonce: Option<String>,
+    pub session: ProviderSession,
 }
 
 impl Pdp {
@@ -68,5 +70,9 @@ fn read_id_token(org: &OrgState, issuer: &Issuer, claims: &Claims) -> Result<IdT
         expires_at: time("exp").ok_or("the token's `exp` claim is not a timestamp")?,
         issued_at: time("iat"),
         nonce: claims.get("nonce").and_then(Value::as_str).map(str::to_owned),
+        session: ProviderSession {
+            id: claims.get("sid").and_then(Value::as_str).map(SessionId::new),
+            authenticated_at: time("auth_time"),
+        },
     })
 }

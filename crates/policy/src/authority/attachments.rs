@@ -91,6 +91,8 @@ fn is_delegated(
         AttachmentKind::Labels => may_label(rights, target),
         // `group_sets` has the rules for these.
         AttachmentKind::PermissionSets => true,
+        // These only accompany another change.
+        AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions => true,
         AttachmentKind::TemporaryPlaces => temporary_places::may_change(rights, after, target),
         AttachmentKind::ServiceAccount
         | AttachmentKind::ActionTable

@@ -102,6 +102,10 @@ impl Scope<'_> {
     }
 
     fn allows(&self, change: &Delta) -> bool {
+        // A leaver's pending work fails.
+        if change.is_internal() || change.changes_record() {
+            return true;
+        }
         if let Some((kind, target)) = change.attachment_key() {
             let is_removed = self.after.get(&target).is_none();
             // Temporary places end with the membership that they belong to.
@@ -125,7 +129,7 @@ impl Scope<'_> {
             (None, Some(Stored::UserGroup(group))) => is_owned && group.controls.is_empty(),
             (Some(Stored::User(_) | Stored::UserGroup(_)), None) => is_owned,
             // These accompany a removal or a deactivation, and grant nothing.
-            (None, Some(Stored::Tombstone(_))) => true,
+            (None, Some(Stored::Tombstone(_))) | (Some(Stored::Proposal(_)), None) => true,
             (Some(_), Some(Stored::Credential(credential))) => credential.revoked,
             _other => false,
         }

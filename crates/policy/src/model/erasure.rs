@@ -2,19 +2,22 @@
 //!
 //! The log entry must not hold the user's data, so it cannot carry the changes of objects. It
 //! carries an [`Erasure`] instead, and every node derives the same [`Redactor`] from its state. The
-//! result of redacting is therefore part of cluster version 2, and must never change.
+//! result of redacting can therefore change only with the cluster version.
 
 mod redactor;
 mod terms;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 
-use crate::model::ids::{OrgCode, RequestId, Revision, UserId};
+use crate::model::command::CLUSTER_LABEL;
+use crate::model::ids::{ObjectId, OrgCode, RequestId, Revision, UserId};
 use crate::model::mutation::Mutation;
-use crate::model::object::Meta;
+use crate::model::name::Name;
+use crate::model::object::{CredentialKind, Meta};
 use crate::model::outcome::Recorded;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, ErasureMarker, Stored};
@@ -69,18 +72,7 @@ impl Erasure {
         let Some(user) = self.user(org) else { return };
         let plain = Redactor::new(state, &self.org, &user, self.pseudonym.clone());
         let Some(full) = plain.with_terms_of(informed) else { return };
-        let has_text = |object: &Stored| match object {
-            Stored::Attachment(attachment) => attachment.labels().is_some(),
-            Stored::User(_) | Stored::Tombstone(_) | Stored::Erasure(_) => false,
-            _other => true,
-        };
-        let rewrite = |mut object: Stored| {
-            let mut without = object.clone();
-            plain.object(&mut without);
-            full.object(&mut object);
-            (object != without).then_some(object)
-        };
-        self.rewritten = org.objects().filter(has_text).filter_map(rewrite).collect();
+        self.rewritten = full.blanked_beyond(&plain, org).collect();
     }
 
     pub(crate) fn marker(&self, meta: Meta) -> Stored {
@@ -104,7 +96,43 @@ fn known_users(org: &OrgState) -> impl Iterator<Item = (&str, Revision)> {
     current.chain(removed)
 }
 
+impl OrgState {
+    /// Whether an ID belonged to an object that was removed, or to a user who was erased.
+    pub(crate) fn is_retired(&self, id: &ObjectId) -> bool {
+        let is_erased = |user| self.retired.contains_key(&self.erased_id(user));
+        !self.retired.is_empty()
+            && (self.retired.contains_key(id.to_string().as_str())
+                || matches!(id, ObjectId::User(_, user) if is_erased(user)))
+    }
+
+    /// The text under which an erased user's ID stays retired. It is a salted hash, because the ID
+    /// may name the user. It is stored, so it must never change.
+    pub(crate) fn erased_id(&self, user: &UserId) -> Arc<str> {
+        let hash =
+            Sha256::digest(format!("{} {} {user}", self.org.org, self.org.meta.created_at.0));
+        let number = hash.iter().take(16).fold(0, |all, byte| all << 8 | u128::from(*byte));
+        format!("erased-user:{number:032x}").into()
+    }
+}
+
 impl State {
+    /// The names on a user's invitations that another author has as a label too.
+    pub(crate) fn shared_labels(&self, org: &OrgCode, user: &UserId) -> BTreeSet<Name> {
+        let holder = ObjectId::User(org.clone(), user.clone());
+        let is_shared = |label: &Name| {
+            let mut same = self.credentials.values().filter(|other| other.label == *label);
+            label.as_str() == CLUSTER_LABEL
+                || same.any(|it| {
+                    it.kind.holder() != holder && it.kind.org().is_none_or(|of| of == org)
+                })
+        };
+        let invitations = self.credentials_of(holder.clone());
+        let invitations =
+            invitations.filter(|it| matches!(it.kind, CredentialKind::Invitation { .. }));
+        let labels: BTreeSet<Name> = invitations.map(|it| it.label.clone()).collect();
+        labels.into_iter().filter(is_shared).collect()
+    }
+
     /// The user whose erasure a mutation makes, proposes or approves.
     pub fn erasure_target(&self, mutation: &Mutation) -> Option<(OrgCode, UserId)> {
         match &*self.effective_mutation(mutation) {

@@ -18,6 +18,8 @@ pub mod effects;
 pub mod erasure;
 pub mod group_sets;
 pub mod ids;
+#[doc(hidden)]
+pub mod intent;
 pub mod issuer;
 pub mod labels;
 pub mod moment;
@@ -34,6 +36,8 @@ pub mod place;
 pub(crate) mod place_set;
 pub mod platform;
 pub mod proposal;
+#[doc(hidden)]
+pub mod provider_session;
 pub mod reach;
 
 pub mod review;

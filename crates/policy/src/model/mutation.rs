@@ -14,6 +14,7 @@ use crate::model::directory::Provision;
 use crate::model::group_sets::AssignGroupSets;
 use crate::model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick, UserId};
 use crate::model::object::Proposal;
+use crate::model::provider_session::ProviderSession;
 use crate::model::review::ReviewCommand;
 use crate::model::schedule::{Failure, ScheduleId};
 use crate::model::sign_in::SignInCommand;
@@ -43,7 +44,7 @@ pub enum Mutation {
     /// Suspends or resumes several users.
     SetUsersActive { org: OrgCode, users: Vec<UserId>, active: bool },
     /// Starts, refreshes or ends a sign-in.
-    SignIn { org: OrgCode, request: SignInCommand },
+    SignIn { org: OrgCode, request: SignInCommand, session: ProviderSession },
     /// Erases a suspended or removed user.
     EraseUser { org: OrgCode, id: UserId },
     /// Changes the permission sets of a user group.

@@ -265,6 +265,7 @@ codes! {
         ScheduleUnknown = "schedule_unknown",
         SelfReview = "self_review",
         ServiceAccountForbidden = "service_account_forbidden",
+        SessionRevoked = "session_revoked",
         SignInEnded = "sign_in_ended",
         UserActive = "user_active",
         UserErased = "user_erased",

@@ -119,9 +119,8 @@ impl ScheduleStatus {
 /// The author's credential, if these changes are the run of a schedule. The audit log attributes
 /// the run to it.
 pub(crate) fn author_of_run(changes: &[Delta]) -> Option<CredentialId> {
-    let record = changes.iter().rev().find_map(|it| it.after.as_ref()?.record())?;
-    let schedule = record.as_schedule()?;
-    (schedule.status == ScheduleStatus::Done).then(|| schedule.credential.clone())
+    let mut schedules = changes.iter().filter_map(|it| it.after.as_ref()?.record()?.as_schedule());
+    schedules.find(|it| it.status == ScheduleStatus::Done).map(|it| it.credential.clone())
 }
 
 impl fmt::Display for ScheduleId {

@@ -1,7 +1,6 @@
 //! Single sign-on. A sign-in is a short-lived user credential with a [`SignInRecord`] attachment.
 //! A node that has verified an ID token creates or extends it with a [`SignInCommand`].
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -9,9 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::model::ids::{CredentialId, IssuerId, ObjectId, Revision, Tick, UserId};
 use crate::model::object::{Credential, Secret};
 use crate::model::outcome::AuditRow;
-use crate::model::place::Bounds;
 use crate::model::state::State;
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta};
 
 /// Starts the credential ID under which a node submits a [`SignInCommand`].
 pub const NODE_ACTOR_PREFIX: &str = "sso-node-";
@@ -127,19 +125,5 @@ impl State {
         !credential.revoked
             && self.sign_in_of(credential).is_some()
             && !self.has_lost_issuer(credential)
-    }
-
-    /// The state on which to plan a change that a credential submitted at an earlier revision, such
-    /// as a proposal. A sign-in's expiry is ignored, because it says nothing about trust. A sign-in
-    /// that has ended since then is revoked, even if its ID is in use again.
-    pub fn for_deferred_change(&self, by: &CredentialId, submitted: Revision) -> Cow<'_, Self> {
-        let Some(credential) = self.credentials.get(by) else { return Cow::Borrowed(self) };
-        let Some(record) = self.sign_in_of(credential) else { return Cow::Borrowed(self) };
-        let revoked = !self.is_refreshable(credential) || submitted < record.since;
-        let bounds = Bounds { not_before: None, not_after: Some(Tick(u64::MAX)) };
-        let deferred = Credential { revoked, bounds, ..Credential::clone(credential) };
-        let mut state = self.clone();
-        state.put(&Stored::Credential(Arc::new(deferred)));
-        Cow::Owned(state)
     }
 }

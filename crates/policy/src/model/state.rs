@@ -24,6 +24,7 @@ use crate::model::stored::{ErasureMarker, Stored, Tombstone};
 use crate::model::version::ClusterVersion;
 
 mod attachments;
+mod authors;
 mod credentials;
 mod names;
 mod put;
@@ -62,6 +63,8 @@ pub struct State {
     /// Derived: ids of these requests, by the actor's org. Requests of the platform are under
     /// `None`.
     pub org_requests: OrdMap<Option<OrgCode>, OrdSet<RequestId>>,
+    /// Derived: IDs of these requests, by the actor's user.
+    pub user_requests: OrdMap<ObjectId, OrdSet<RequestId>>,
     /// Derived: IDs of these requests, by credential and hashed idempotency key.
     pub keyed_requests: OrdMap<(CredentialId, u128), RequestId>,
     /// All outcomes up to this id are forgotten. A request with such an id is refused as expired.

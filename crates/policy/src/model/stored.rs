@@ -223,6 +223,11 @@ impl Delta {
         Some((attachment.value.kind(), attachment.target.clone()))
     }
 
+    /// Whether this changes an [internal](AttachmentKind::is_internal) attachment.
+    pub fn is_internal(&self) -> bool {
+        self.object().and_then(Stored::attachment).is_some_and(|it| it.value.kind().is_internal())
+    }
+
     /// Whether either side is a record.
     pub fn changes_record(&self) -> bool {
         self.before.iter().chain(&self.after).any(|object| object.record().is_some())

@@ -14,8 +14,8 @@ use crate::model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, Use
 use crate::model::object::{Meta, User, UserMore};
 use crate::model::place::{Bounds, Place};
 use crate::model::scopes::tighter;
-use crate::model::state::OrgState;
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Grants, Stored};
+use crate::model::state::{OrgState, State};
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 /// Whether a warning says that a permission set lies outside its user's own places, which a
 /// [`Widening`] would remedy. Warnings have no codes.
@@ -183,6 +183,32 @@ pub fn settled(
         permanent(&more.places, temporary).into_iter().chain(in_force).collect();
     more.places = places.into_iter().collect();
     (user.with_more(more), remaining.into_iter().collect())
+}
+
+impl State {
+    /// The state at a later time, if nothing changes until then. Only the users among `subjects`
+    /// have the temporary places of that time.
+    pub(crate) fn projected(
+        &self,
+        clock: Tick,
+        subjects: impl IntoIterator<Item = ObjectId>,
+    ) -> Self {
+        let mut later = Self { clock, ..self.clone() };
+        for subject in subjects {
+            let ObjectId::User(code, id) = subject else { continue };
+            let Some(org) = self.orgs.get(&code) else { continue };
+            let had = org.temporary_places(&id);
+            let Some(user) = org.users.get(&id).filter(|_| !had.is_empty()) else { continue };
+            let (user, temporary) = settled(user, had, clock);
+            let (before, after) = (
+                self.get(&attachment_id(&code, &id)),
+                to_stored(&user, temporary, Meta::default()),
+            );
+            later.apply(&Delta { before, after });
+            later.put(&Stored::User(user.into()));
+        }
+        later
+    }
 }
 
 /// Whether a period includes `clock` or a later moment.

@@ -18,6 +18,9 @@ impl ClusterVersion {
     /// The leader plans, and the Raft log holds the resulting objects. Proposals are stored as
     /// patches, and the audit log records membership changes.
     pub const V2: Self = Self(2);
+    /// The state records the intent of deferred changes, the authors of credentials and reviews,
+    /// revoked provider sessions, and the IDs of erased users.
+    pub const V3: Self = Self(3);
 }
 
 impl Default for ClusterVersion {
@@ -53,6 +56,10 @@ impl Feature {
         Self { version: ClusterVersion::V2, name, alternative }
     }
 
+    pub const fn v3(name: &'static str, alternative: &'static str) -> Self {
+        Self { version: ClusterVersion::V3, name, alternative }
+    }
+
     /// The first of the features that need the highest version.
     pub fn newest(all: impl IntoIterator<Item = Self>) -> Option<Self> {
         all.into_iter().min_by_key(|feature| std::cmp::Reverse(feature.version))
@@ -83,7 +90,7 @@ pub struct VersionRange {
 
 impl VersionRange {
     /// The range of this build.
-    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V2 };
+    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V3 };
     /// The range of a build that does not report one.
     pub const UNVERSIONED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V1 };
 

@@ -34,6 +34,10 @@ pub(super) fn edit(
         let message = format!("`{target}` cannot have this attachment: {kind}");
         return Err(Rejection::new(RejectionCode::WrongKind, message));
     }
+    if kind.is_internal() {
+        let message = format!("the {kind} of `{target}` cannot be edited");
+        return Err(Rejection::new(RejectionCode::Forbidden, message));
+    }
     let is_visible =
         Viewer::of_actor(state, actor).is_some_and(|viewer| visible(&viewer, state, target));
     if !is_visible || !exists_in(state, org, target) {
@@ -70,6 +74,28 @@ pub(super) fn edit(
         }
     }
     Ok(id)
+}
+
+/// Records the actor as the author of the new credentials and reviews that have none yet. An
+/// approved change brings its own.
+pub(super) fn record_authors(draft: &mut Draft<'_>, actor: &Actor) {
+    let Actor::Credential(author) = actor else { return };
+    // A node starts a sign-in under an ID that no credential has.
+    if !draft.state.credentials.contains_key(author) {
+        return;
+    }
+    let kind = AttachmentKind::Author;
+    let created = draft.changes().iter().filter(|change| change.before.is_none());
+    let keys = created.clone().filter_map(Delta::attachment_key);
+    let recorded: Vec<ObjectId> = keys.filter(|key| key.0 == kind).map(|key| key.1).collect();
+    let targets: Vec<(OrgCode, ObjectId)> = created
+        .filter(|it| matches!(it.after, Some(Stored::Credential(_) | Stored::Record(_))))
+        .filter_map(|change| Some((change.org()?.clone(), change.id()?)))
+        .filter(|(_, target)| kind.applies_to(target) && !recorded.contains(target))
+        .collect();
+    for (org, target) in targets {
+        draft.attach(&org, target, AttachmentValue::Author(author.clone()));
+    }
 }
 
 /// Removes the attachments of the objects that the draft removes.
@@ -118,7 +144,10 @@ pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
             | AttachmentKind::Labels
             | AttachmentKind::TemporaryPlaces
             | AttachmentKind::Directory
-            | AttachmentKind::Link,
+            | AttachmentKind::Link
+            | AttachmentKind::Author
+            | AttachmentKind::Intent
+            | AttachmentKind::ProviderSessions,
             _,
         ) => None,
     };
@@ -134,7 +163,11 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
     }
     match &attachment.value {
         AttachmentValue::ExternalId(id) => check_unambiguous(org.new, target, id.as_str()),
-        AttachmentValue::ServiceAccount | AttachmentValue::SignIn(_) => Ok(()),
+        AttachmentValue::ServiceAccount
+        | AttachmentValue::SignIn(_)
+        | AttachmentValue::Author(_)
+        | AttachmentValue::Intent(_)
+        | AttachmentValue::ProviderSessions(_) => Ok(()),
         AttachmentValue::IssuerOptions(all) => issuer_options::validate(org.new, all),
         AttachmentValue::Directory(directory) => directories::validate(org, target, directory),
         AttachmentValue::Link(link) => {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::objects::list_names;
-use super::{credential_terms, org as org_of, schedules};
+use super::{credential_terms, org as org_of, sign_ins};
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::EXAMPLES_MAX;
@@ -131,8 +131,8 @@ pub(super) fn revoke(
              provider: suspend the application to block it"
         ));
     }
-    schedules::warn_of_revocation(draft, credential);
     draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**credential).clone() })));
+    sign_ins::revoke_session(draft, credential);
     Ok(())
 }
 
@@ -183,9 +183,9 @@ pub(super) fn end_invitations(draft: &mut Draft<'_>) {
 /// Revokes the invitations that were made by an admin or an owner who is removed, is suspended,
 /// falls in rank or has a credential revoked, and by an operator's credential that is revoked:
 /// whoever kept a code would be let in as somebody else. A warning names what else they made and
-/// still lets in, such as keys of applications. What operators made, and people before version 15
-/// of the rules, is known only by the label of their credential. So invitations by others with the
-/// same label end too, if the actor sees them.
+/// still lets in, such as keys of applications. A credential from before cluster version 3 has only
+/// a label for its issuer, so invitations by others with the same label end too, if the actor sees
+/// them.
 pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     let state = draft.state;
     let stops = |change: &&Delta| match (&change.before, &change.after) {
@@ -243,6 +243,15 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
     };
     // Whether the maker of a credential may invite; none if it is by somebody else.
     let maker = |one: &Credential| {
+        if let Some(issuer) = state.issuer_of(one) {
+            let has_stopped = match issuer.kind {
+                CredentialKind::Operator => {
+                    stopped.contains(&ObjectId::Credential(issuer.id.clone()))
+                }
+                _ => holders.contains(&issuer.kind.holder()),
+            };
+            return invites(issuer).filter(|_| has_stopped);
+        }
         [one.kind.org(), None]
             .into_iter()
             .filter_map(|org| makers.get(&(org, one.meta.created_by.clone())).copied())
@@ -333,7 +342,7 @@ pub(super) fn warn_of_credentials(draft: &mut Draft<'_>, users: BTreeSet<ObjectI
 
 /// Tells whoever gives a user more that somebody else has invited that user: who has the code gets
 /// it too.
-pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>) {
+pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>, actor: &Actor) {
     let gains = |change: &Delta| match (&change.before, &change.after) {
         (Some(Stored::User(old)), Some(Stored::User(new))) => {
             let (old, new) = (old.more(), new.more());
@@ -359,10 +368,14 @@ pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>) {
         .chain(members)
         .flat_map(|user| state.credentials_of(user))
         .filter(|one| is_open_invitation(one) && one.bounds.hold(state.clock));
-    let users: BTreeSet<String> = open
-        .filter(|one| one.meta.created_by != by)
-        .map(|one| one.kind.holder().to_string())
-        .collect();
+    let viewer = Viewer::of_actor(state, actor);
+    let is_own = |one: &Credential| match state.issuer_of(one).zip(viewer.as_ref()) {
+        Some((issuer, viewer)) if viewer.user().is_none() => issuer.id == viewer.credential,
+        Some((issuer, viewer)) => state.principal(&issuer.kind) == viewer.principal,
+        None => one.meta.created_by == by,
+    };
+    let users: BTreeSet<String> =
+        open.filter(|one| !is_own(one)).map(|one| one.kind.holder().to_string()).collect();
     if !users.is_empty() {
         let names = users
             .iter()

@@ -36,7 +36,7 @@ pub(super) fn plan(
         Mutation::SetUsersActive { org, users, active } => {
             users::set_active(draft, org, users, *active)
         }
-        Mutation::SignIn { org, request } => sign_ins::plan(draft, org, request),
+        Mutation::SignIn { org, request, session } => sign_ins::plan(draft, org, request, *session),
         Mutation::EraseUser { org, id } => erasure::plan(draft, org, id),
         Mutation::AssignGroupSets { org, request } => group_sets::assign(draft, org, request),
         Mutation::Widen { org, request } => widening::plan(draft, org, request),
@@ -46,7 +46,7 @@ pub(super) fn plan(
         Mutation::CancelSchedule { org, id } => {
             schedules::cancel(draft, submission, origin, org, *id)
         }
-        Mutation::RunSchedule { org, id } => schedules::run(draft, submission, org, *id),
+        Mutation::RunSchedule { org, id } => schedules::run(draft, org, *id),
         Mutation::FailSchedule { org, id, failure } => schedules::fail(draft, org, *id, failure),
         Mutation::Review { org, request } => reviews::plan(draft, submission, origin, org, request),
     }

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use super::Plan;
 use crate::limits::REVERT_CHANGES_MAX;
 use crate::model::erasure::Erasure;
-use crate::model::ids::{ObjectId, Revision, Tick};
+use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
 use crate::model::object::Meta;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
-use crate::model::stored::{Delta, Stored};
+use crate::model::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 pub(super) struct Draft<'a> {
     pub(super) state: &'a State,
@@ -88,6 +88,14 @@ impl<'a> Draft<'a> {
             meta.revision = self.revision;
         }
         self.changes.push(Delta { before, after: Some(object) });
+    }
+
+    /// Adds or replaces an attachment. An internal one is left out if the cluster cannot store it.
+    pub(super) fn attach(&mut self, org: &OrgCode, target: ObjectId, value: AttachmentValue) {
+        let kind = value.kind();
+        if !kind.is_internal() || kind.feature().version <= self.state.cluster_version {
+            self.put(Attachment { org: org.clone(), target, value, meta: self.new_meta() }.into());
+        }
     }
 
     /// Removes an object.

@@ -1,15 +1,17 @@
 //! Plans the erasure of a user. The plan itself is an ordinary removal with a marker, so it is
 //! authorized, validated and previewed like any other. Only its execution redacts.
 
+use std::sync::Arc;
+
 use super::draft::Draft;
 use super::{Plan, org as org_of, removals};
-use crate::model::command::CLUSTER_LABEL;
 use crate::model::erasure::{Erasure, Redactor};
 use crate::model::ids::{ObjectId, OrgCode, UserId};
-use crate::model::object::CredentialKind;
+use crate::model::name::Name;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
-use crate::model::stored::Stored;
+use crate::model::stored::{Stored, Tombstone};
+use crate::model::version::ClusterVersion;
 
 pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result<(), Rejection> {
     let org = org_of(draft.state, code)?;
@@ -34,7 +36,13 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
         Some(_) => removals::remove(draft, &ObjectId::User(code.clone(), id.clone()), true)?,
         None => {}
     }
-    check_no_other_author(draft.state, code, id)?;
+    if draft.state.cluster_version < ClusterVersion::V3 {
+        check_no_other_author(draft.state, code, id)?;
+    } else {
+        // Applications still name the user as the owner of their records.
+        let (what, meta) = (org.erased_id(id), draft.new_meta());
+        draft.put(Stored::Tombstone(Arc::new(Tombstone { org: code.clone(), what, meta })));
+    }
     draft.put(erasure.marker(draft.new_meta()));
     draft.erase(erasure);
     draft.warn(
@@ -44,19 +52,12 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
     Ok(())
 }
 
-/// The redactor takes an author with the name on one of the user's invitations for that user. Every
-/// node runs it, so it cannot change at this cluster version.
+/// At cluster version 2, the redactor takes any author with the name on one of the user's
+/// invitations for that user.
 fn check_no_other_author(state: &State, org: &OrgCode, user: &UserId) -> Result<(), Rejection> {
     let holder = ObjectId::User(org.clone(), user.clone());
-    let invited_as = |label: &&str| {
-        state.credentials_of(holder.clone()).any(|credential| {
-            matches!(credential.kind, CredentialKind::Invitation { .. })
-                && credential.label.as_str() == *label
-        })
-    };
-    let operators = state.credentials_of(CredentialKind::Operator.holder());
-    let others = operators.map(|operator| operator.label.as_str()).chain([CLUSTER_LABEL]);
-    let namesakes: Vec<&str> = others.filter(invited_as).collect();
+    let shared = state.shared_labels(org, user);
+    let namesakes: Vec<&str> = shared.iter().map(Name::as_str).collect();
     let is_by_namesake = |object: &Stored| {
         let authors = [&object.meta().created_by, &object.meta().updated_by];
         // Redeeming the invitation recorded the same name.
@@ -68,8 +69,9 @@ fn check_no_other_author(state: &State, org: &OrgCode, user: &UserId) -> Result<
     if namesakes.is_empty() || !state.objects().any(|object| is_by_namesake(&object)) {
         return Ok(());
     }
-    let message = "the user was invited under the name of a platform operator, so an erasure would \
-                   also rewrite that operator's changes: remove the user instead";
+    let message = "the user was invited under the name of an operator or of another user, so an \
+                   erasure would also rewrite their changes: raise the cluster version to 3, or \
+                   remove the user instead";
     Err(Rejection::new(NewerCode::ErasureAmbiguous, message))
 }
 

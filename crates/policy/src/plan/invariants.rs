@@ -102,6 +102,7 @@ impl Transition<'_> {
         };
         let (gone, come) =
             (ids(|change| change.after.is_none()), ids(|change| change.before.is_none()));
+        let erases = retiring.iter().any(Delta::marks_erasure);
         let (mut trees, mut owners, mut members) = (false, false, false);
         for change in changes {
             match (&change.before, &change.after) {
@@ -110,6 +111,8 @@ impl Transition<'_> {
                 (_, Some(Stored::Attachment(attachment))) => {
                     attachments::validate(self, attachment)?
                 }
+                // An erasure retires a hash of the ID.
+                (None, Some(Stored::Tombstone(_))) if erases => {}
                 (_, Some(Stored::Tombstone(retired))) if !gone.contains(&*retired.what) => {
                     return Err(Rejection::new(
                         RejectionCode::NotUndoable,

@@ -13,6 +13,7 @@ mod compound;
 mod controls;
 mod credential_terms;
 mod credentials;
+mod deferred;
 mod directories;
 mod dispatch;
 mod draft;
@@ -35,6 +36,7 @@ mod platform;
 mod policy_files;
 mod proposals;
 mod provision;
+mod quotas;
 mod removals;
 mod reviews;
 mod roles;
@@ -61,7 +63,7 @@ use crate::model::codec;
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::erasure::Erasure;
 use crate::model::ids::{ObjectId, Revision, Tick};
-use crate::model::mutation::{Mutation, Submission};
+use crate::model::mutation::{Mutation, Sender, Submission};
 use crate::model::not_found;
 use crate::model::object::Proposal;
 use crate::model::outcome::{Rejection, RejectionCode};
@@ -111,7 +113,17 @@ pub fn plan_submission(
     submission: Submission<'_>,
     now: Tick,
 ) -> Result<Plan, Rejection> {
-    planned(state, submission, now, Origin::Direct)
+    let mut plan = planned(state, submission, now, Origin::Direct)?;
+    // Nobody reads the warnings of the other senders.
+    if submission.mutation.operation().sender == Sender::Administrator
+        && deferred::may_void(state, submission.mutation)
+    {
+        let later = deferred_outcome(state, submission, &plan, now)?;
+        let (outcome, from) = later.as_ref().map_or((&plan, Tick(0)), |(plan, due)| (plan, *due));
+        let voided = deferred::warn_of_voided(state, submission.actor, outcome, now, from);
+        plan.warnings.extend(voided);
+    }
+    Ok(plan)
 }
 
 /// Like [`plan`], but a proposal or a schedule yields what its change would do to this state. Also
@@ -123,19 +135,36 @@ pub(crate) fn plan_outcome(
 ) -> Result<(Plan, bool), Rejection> {
     with_decoded(state, envelope, |submission| {
         let mut plan = plan_submission(state, submission, now)?;
-        if let Mutation::Propose { org, proposed, .. } = submission.mutation {
-            plan = proposals::outcome(state, submission, org, &proposed.mutation, now)?;
-        }
-        if let Mutation::Schedule { scheduled, due, .. } =
-            &*state.effective_mutation(submission.mutation)
-        {
-            let outcome = schedules::outcome(state, submission, &scheduled.mutation, *due)?;
-            plan = Plan { warnings: plan.warnings, ..outcome };
+        if let Some((outcome, _)) = deferred_outcome(state, submission, &plan, now)? {
+            let warnings = deduplicated([outcome.warnings, plan.warnings].concat());
+            plan = Plan { warnings, ..outcome };
         }
         let is_deferred =
             matches!(submission.mutation, Mutation::Propose { .. } | Mutation::Schedule { .. });
         Ok((plan, is_deferred))
     })
+}
+
+/// If a plan creates a proposal or a schedule, returns what that would do to this state, and from
+/// when on.
+fn deferred_outcome(
+    state: &State,
+    submission: Submission<'_>,
+    plan: &Plan,
+    now: Tick,
+) -> Result<Option<(Plan, Tick)>, Rejection> {
+    match (&*state.effective_mutation(submission.mutation), submission.mutation) {
+        (Mutation::Schedule { scheduled, due, .. }, _) => {
+            let intent = deferred::new_intent(&plan.changes).map(|(_, intent)| intent);
+            let scheduled = submission.nested(&scheduled.mutation);
+            Ok(Some((schedules::outcome(state, scheduled, *due, intent)?, *due)))
+        }
+        (_, Mutation::Propose { org, proposed, .. }) => {
+            let outcome = proposals::outcome(state, submission, org, &proposed.mutation, now)?;
+            Ok(Some((outcome, Tick(0))))
+        }
+        _immediate => Ok(None),
+    }
 }
 
 fn with_decoded<T>(
@@ -158,8 +187,8 @@ enum Origin<'a> {
     NewProposal,
     /// It is the mutation of a pending proposal.
     Pending(&'a Proposal),
-    /// It is the mutation of a schedule, which is approved as a whole.
-    Scheduled,
+    /// It is the mutation of a schedule, which is approved as a whole, with its differences.
+    Scheduled(&'a [Vec<Delta>]),
     /// It is a part of a compound change, which is approved as a whole.
     Part,
 }
@@ -197,15 +226,16 @@ fn planned(
 /// changes of the previous ones.
 fn complete(
     draft: &mut Draft<'_>,
-    Submission { actor, mutation, .. }: Submission<'_>,
+    submission @ Submission { actor, mutation, .. }: Submission<'_>,
     origin: Origin<'_>,
 ) -> Result<(), Rejection> {
     match (origin, mutation) {
         (Origin::Pending(proposal), _) => patch::rebase(draft, proposal, mutation)?,
+        (Origin::Scheduled(differences @ [_, ..]), _) => patch::reduce(draft, differences)?,
         // An owner approves an operator's binding, which was checked when it was proposed.
         (_, Mutation::Basic(Command::Approve { .. })) => {}
         // A compound change is checked as a whole, and a schedule cannot create a credential.
-        (Origin::Part | Origin::Scheduled, _) => {}
+        (Origin::Part | Origin::Scheduled(_), _) => {}
         (Origin::Direct | Origin::NewProposal, _) => {
             credential_terms::check_bindings(draft, actor)?;
             sign_ins::check_no_own_credential(draft, actor)?;
@@ -220,13 +250,18 @@ fn complete(
     if !matches!(mutation, Mutation::Basic(Command::Tick { .. })) {
         temporary_places::follow(draft)?;
     }
+    // The outermost plan has the changes of all nested ones.
+    if matches!(origin, Origin::Direct) {
+        deferred::fail_distrusted(draft, submission);
+    }
+    attachments::record_authors(draft, actor);
     attachments::remove_with_targets(draft);
     attachments::warn_of_effects(draft);
     credentials::end_invitations(draft);
     // A directory sees no credentials, but a leaver's invitations must be revoked all the same.
     let is_provision = matches!(mutation, Mutation::Provision { .. });
     credentials::end_invitations_by(draft, if is_provision { &Actor::System } else { actor });
-    credentials::warn_of_open_invitations(draft);
+    credentials::warn_of_open_invitations(draft, actor);
     catalogue::warn_of_cells(draft);
     Ok(())
 }

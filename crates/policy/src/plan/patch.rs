@@ -1,10 +1,11 @@
-//! Applies a proposal as a patch, from cluster version 2 on.
+//! Applies a deferred change as a patch: a proposal from cluster version 2 on, and a schedule from
+//! version 3 on.
 //!
 //! Many commands replace a whole value, such as a cell or a profile, and clients fill in the parts
-//! that they don't mean to change. Replaying such a command at approval would undo whatever changed
-//! since. A proposal therefore stores the changes that its command made when it was proposed. The
-//! approval plans the command again, and reduces each resulting change to that stored difference
-//! before the plan is authorized and validated.
+//! that they don't mean to change. Replaying such a command later would undo whatever changed
+//! since. The changes that the command made when it was submitted are therefore stored. It is
+//! planned again, and each resulting change is reduced to that stored difference before the plan is
+//! authorized and validated.
 
 mod merge;
 
@@ -36,22 +37,28 @@ pub(super) fn attach(
     state: &State,
     proposal: Proposal,
     mutation: &Mutation,
-    mut changes: Vec<Delta>,
+    changes: Vec<Delta>,
 ) -> Result<Proposal, Rejection> {
     if state.cluster_version < ClusterVersion::V2 || mutation.operation().edit == Edit::Exact {
         return Ok(proposal);
     }
+    Ok(proposal.with_patch(storable(changes)?))
+}
+
+/// The part of some planned changes that is stored as their difference.
+pub(super) fn storable(mut changes: Vec<Delta>) -> Result<Vec<Delta>, Rejection> {
     let places = places_rewritten(&changes);
     if places > PROPOSAL_PLACES_MAX {
         let message = format!(
             "the affected users and user groups refer to {places} places and user groups in \
-             total, but the maximum for a proposal is {PROPOSAL_PLACES_MAX}: propose fewer at once"
+             total, but the maximum for a proposal or a schedule is {PROPOSAL_PLACES_MAX}: \
+             change fewer at once"
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    // The approval derives revoked invitations again, from the merged result.
+    // The later plan derives revoked invitations again, from the merged result.
     changes.retain(|change| !matches!(change.id(), Some(ObjectId::Credential(_))));
-    Ok(proposal.with_patch(changes))
+    Ok(changes)
 }
 
 /// Reduces the draft of a proposal's command to what the proposal was meant to change.
@@ -63,12 +70,21 @@ pub(super) fn rebase(
     if draft.state.cluster_version < ClusterVersion::V2 {
         return Ok(());
     }
-    let Some(patch) = proposal.patch() else { return check_unchanged(draft, proposal, mutation) };
-    let patch: Patch<'_> = patch.iter().filter_map(|change| Some((change.id()?, change))).collect();
+    match proposal.patch() {
+        Some(patch) => reduce(draft, &[patch]),
+        None => check_unchanged(draft, proposal, mutation),
+    }
+}
+
+/// Reduces the draft of a deferred command to its stored differences.
+pub(super) fn reduce(draft: &mut Draft<'_>, patches: &[Vec<Delta>]) -> Result<(), Rejection> {
+    let patches: Vec<Patch<'_>> = (patches.iter())
+        .map(|patch| patch.iter().filter_map(|change| Some((change.id()?, change))).collect())
+        .collect();
     let (mut conflicts, mut is_merged) = (Vec::new(), false);
     for replanned in draft.take_changes() {
         let Some(id) = replanned.id() else { continue };
-        let Ok(result) = merged(draft, &patch, &id, &replanned) else {
+        let Ok(result) = merged_in_turn(draft, &patches, &id, &replanned) else {
             conflicts.push(id);
             continue;
         };
@@ -78,15 +94,15 @@ pub(super) fn rebase(
             None => draft.remove(&id),
         }
     }
-    let message = "the proposal conflicts with a later change to the same setting: decline or \
-                   withdraw it, and propose the change again";
+    let message = "the change conflicts with a later change to the same setting: withdraw or \
+                   cancel it, and submit it again";
     Rejection::new(RejectionCode::Conflict, message).if_any(conflicts)?;
     if is_merged {
         // The command's own warnings describe a result that is not applied.
         draft.clear_warnings();
         draft.warn(
-            "the policy has changed since the proposal was made: the approval applies only the \
-             proposed difference and keeps the later changes",
+            "the policy has changed since the change was submitted: only the proposed difference \
+             is applied, and the later changes are kept",
         );
     }
     Ok(())
@@ -107,6 +123,27 @@ fn check_unchanged(
     let message = "the proposal predates the cluster upgrade and could overwrite a later change: \
                    decline or withdraw it, and propose the change again";
     Rejection::new(RejectionCode::Conflict, message).if_any(changed.map(Stored::id))
+}
+
+/// Applies each patch to the result of the previous one. A later patch of the same object resolves a
+/// conflict, because it expects the change that caused it.
+fn merged_in_turn(
+    draft: &Draft<'_>,
+    patches: &[Patch<'_>],
+    id: &ObjectId,
+    replanned: &Delta,
+) -> Result<Option<Stored>, Conflict> {
+    let mut result = Ok(replanned.before.clone());
+    for patch in patches {
+        let before = match &result {
+            Ok(object) if content(object.as_ref()) == content(replanned.after.as_ref()) => break,
+            Ok(object) => object.clone(),
+            Err(Conflict) if patch.contains_key(id) => replanned.before.clone(),
+            Err(Conflict) => continue,
+        };
+        result = merged(draft, patch, id, &Delta { before, after: replanned.after.clone() });
+    }
+    result
 }
 
 /// Returns the object that the approval leaves, or `None` if it leaves none.

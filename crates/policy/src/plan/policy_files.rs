@@ -127,14 +127,15 @@ fn documented(change: &Delta) -> Result<(), Rejection> {
             | Stored::Set(_)
             | Stored::Role(_)
             | Stored::Application(_)
-            | Stored::Settings(_)
-            | Stored::Attachment(_),
+            | Stored::Settings(_),
         ) => Ok(()),
+        Some(Stored::Attachment(_)) if !change.is_internal() => Ok(()),
         Some(
             other @ (Stored::Org(_)
             | Stored::Cluster(_)
             | Stored::Credential(_)
             | Stored::Tombstone(_)
+            | Stored::Attachment(_)
             | Stored::Record(_)
             | Stored::Erasure(_)
             | Stored::Override(_)

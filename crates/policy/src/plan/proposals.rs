@@ -2,25 +2,25 @@
 //! it.
 //!
 //! A command is planned when it is proposed, so that its proposer learns at once if it would be
-//! refused. It is planned again when it is approved, on the state at that moment, with both the
-//! proposer's and the approver's rights (see `patch`).
+//! refused. `deferred` plans it again when it is approved.
 
 use std::sync::Arc;
 
+use super::deferred::{self, Pending};
 use super::draft::Draft;
-use super::{Origin, Plan, org as org_of, patch, planned};
+use super::{Origin, Plan, org as org_of, patch, planned, quotas};
 use crate::authority::authorize;
 use crate::authority::visibility::{Viewer, visible};
-use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX, PROPOSALS_MAX, PROPOSALS_OF_ONE_MAX};
+use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX};
 use crate::model::command::{Actor, Command};
 use crate::model::credential::Principal;
 use crate::model::ids::*;
 use crate::model::mutation::{Approval, Deferred, Mutation, Nesting, Operation, Submission};
+use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
-use crate::model::stored::Stored;
-use crate::model::{codec, not_found};
+use crate::model::stored::{AttachmentValue, Stored};
 
 /// How to recover if no owner of an organisation can use their credentials.
 const LOST_CREDENTIALS_HINT: &str = "if the organisation's owners have lost their credentials, revoke those \
@@ -135,30 +135,19 @@ pub(super) fn propose(
         ));
     }
     let plan = outcome(draft.state, submission, org, &proposed.mutation, draft.now())?;
-    if state.proposals.len() >= PROPOSALS_MAX {
-        let message = format!(
-            "organisation `{org}` already has {PROPOSALS_MAX} pending proposals: approve, \
-             decline or withdraw some first"
-        );
-        return Err(Rejection::new(RejectionCode::TooMany, message));
-    }
     let maker = Viewer::of_actor(draft.state, submission.actor)
         .ok_or_else(|| not_found::proposal(submission.request_id))?;
-    // Somebody with few rights must not keep all others from proposing.
-    if !maker.sees_all(draft.state, org.as_str())
-        && state.proposals.values().filter(|one| one.is_made_by(&maker.principal)).count()
-            >= PROPOSALS_OF_ONE_MAX
-    {
-        let message = format!(
-            "you already have {PROPOSALS_OF_ONE_MAX} pending proposals: withdraw some, or have \
-             them approved"
-        );
-        return Err(Rejection::new(RejectionCode::TooMany, message));
-    }
+    let are_own = state.proposals.values().map(|it| it.is_made_by(&maker.principal));
+    quotas::PROPOSALS.check(draft.state, state, &maker, are_own)?;
     if plan.changes.is_empty() {
         draft.warn("the change would have no effect, so no proposal was created");
         return Ok(());
     }
+    // A proposed schedule has an intent already, which its approval passes on.
+    let intent = match deferred::new_intent(&plan.changes) {
+        Some((_, intent)) => intent.clone(),
+        None => deferred::intent(draft.state, &proposed.mutation, &plan),
+    };
     draft.depend_on(plan.reads, plan.warnings);
     let proposal = Proposal {
         org: org.clone(),
@@ -172,7 +161,9 @@ pub(super) fn propose(
         meta: draft.new_meta(),
     };
     let proposal = patch::attach(draft.state, proposal, &proposed.mutation, plan.changes)?;
+    let id = Pending::Proposal(&proposal).id();
     draft.put(Stored::Proposal(Arc::new(proposal)));
+    draft.attach(org, id, AttachmentValue::Intent(intent));
     Ok(())
 }
 
@@ -208,20 +199,14 @@ pub(super) fn approve(
         return Err(self_approval(&proposal, "ask someone else to approve it, or withdraw it"));
     }
     check_is_person(draft.state, &reviewer)?;
-    let mutation = codec::decode(proposal.requested(), draft.state.cluster_version)?.mutation;
-    let plan_as = |state: &State, actor: &Actor| {
-        plan_pending(state, &proposal, &mutation, actor, draft.now())
-    };
+    let (state, work) = (draft.state, Pending::Proposal(&proposal));
     // The approver must be allowed to run the command too, and sees no more in its warnings than
     // they may.
-    let Plan { warnings, .. } = plan_as(draft.state, submission.actor)?;
-    let for_proposer = draft.state.for_deferred_change(&proposal.maker, proposal.planned_at);
-    let proposer = Actor::Credential(proposal.maker.clone());
-    let plan = plan_as(&for_proposer, &proposer).map_err(|rejection| {
+    let Plan { warnings, .. } = work.plan_as(state, submission.actor, draft.now())?;
+    let plan = work.plan(state, draft.now()).map_err(|rejection| {
         let by = &proposal.meta.created_by;
-        // A revoked credential may have been stolen, so its proposals are not trusted.
-        let is_revoked =
-            for_proposer.credentials.get(&proposal.maker).is_some_and(|maker| maker.revoked);
+        let is_revoked = rejection.code == RejectionCode::CredentialRefused
+            && state.credentials.get(&proposal.maker).is_some_and(|maker| maker.revoked);
         let message = if is_revoked {
             format!(
                 "`{by}` proposed this change with credential `{}`, which has since been revoked: \
@@ -237,6 +222,7 @@ pub(super) fn approve(
         draft.warn("the proposed change has no effect on the current policy");
     }
     draft.take(Plan { warnings, ..plan });
+    deferred::record_approver(draft, org, &reviewer.credential);
     draft.remove(&ObjectId::Proposal(org.clone(), id));
     Ok(())
 }
@@ -256,15 +242,12 @@ pub(super) fn decline(
     // A proposal that this build cannot decode can still be declined.
     let mutation = Mutation::from(&*proposal);
     authorize::authorize(draft.state, submission.nested(&mutation))?;
-    let plan_as = |state: &State, actor: &Actor| {
-        plan_pending(state, &proposal, &mutation, actor, draft.now())
-    };
     // Declining requires the right to make the change, unless the proposer has lost it too.
-    if let Err(no) = plan_as(draft.state, submission.actor) {
-        let for_proposer = draft.state.for_deferred_change(&proposal.maker, proposal.planned_at);
-        if plan_as(&for_proposer, &Actor::Credential(proposal.maker.clone())).is_ok() {
-            return Err(no);
-        }
+    let work = Pending::Proposal(&proposal);
+    if let Err(no) = work.plan_as(draft.state, submission.actor, draft.now())
+        && work.plan(draft.state, draft.now()).is_ok()
+    {
+        return Err(no);
     }
     if submission.reason.is_none_or(|reason| reason.trim().is_empty()) {
         return Err(Rejection::new(
@@ -294,19 +277,6 @@ pub(super) fn withdraw(
     }
     draft.remove(&ObjectId::Proposal(org.clone(), id));
     Ok(())
-}
-
-/// Plans the mutation of a pending proposal with an actor's rights.
-fn plan_pending(
-    state: &State,
-    proposal: &Proposal,
-    mutation: &Mutation,
-    actor: &Actor,
-    now: Tick,
-) -> Result<Plan, Rejection> {
-    let (request_id, reason) = (proposal.id, proposal.reason.as_ref());
-    let submission = Submission { request_id, actor, reads: &[], reason, mutation };
-    planned(state, submission, now, Origin::Pending(proposal))
 }
 
 /// Returns a proposal, if it exists and the actor sees it.

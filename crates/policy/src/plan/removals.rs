@@ -289,10 +289,10 @@ pub(super) fn retire(draft: &mut Draft<'_>, id: &ObjectId) {
 
 /// Refuses an id that is retired in its org.
 pub(super) fn not_retired(org: &OrgState, id: &ObjectId) -> Result<(), Rejection> {
-    match org.retired.get(id.to_string().as_str()) {
-        None => Ok(()),
-        Some(_) => Err(Rejection::new(RejectionCode::IdRetired, retired_text(id))),
+    if org.is_retired(id) {
+        return Err(Rejection::new(RejectionCode::IdRetired, retired_text(id)));
     }
+    Ok(())
 }
 
 pub(super) fn retired_text(id: &ObjectId) -> String {

@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::draft::Draft;
+use super::quotas;
 use super::{Origin, compound, org as org_of};
 use crate::authority::visibility::{Viewer, visible};
-use crate::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX, REVIEWS_MAX, REVIEWS_OPEN_MAX};
+use crate::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX};
 use crate::model::command::{Assign, Command, PutMode, UserRow, Verb};
 use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
 use crate::model::moment::moment;
@@ -83,17 +84,10 @@ impl<'a> Request<'a> {
             return Err(Rejection::new(RejectionCode::BoundsInvalid, message));
         }
         let all = || self.org.records.reviews();
-        if all().filter(|(_, it)| it.status == ReviewStatus::Open).count() >= REVIEWS_OPEN_MAX {
-            let message = format!("{REVIEWS_OPEN_MAX} reviews are already open: close one first");
-            return Err(Rejection::new(RejectionCode::TooMany, message));
-        }
-        if all().count() >= REVIEWS_MAX {
-            let message = format!(
-                "the organisation already has {REVIEWS_MAX} reviews: have an owner export and \
-                 delete an old one first"
-            );
-            return Err(Rejection::new(RejectionCode::TooMany, message));
-        }
+        let open = all().filter(|(_, review)| review.status == ReviewStatus::Open);
+        let is_own = |(record, _): (&Record, &Review)| self.has_opened(record);
+        quotas::OPEN_REVIEWS.check(self.state, self.org, &self.viewer, open.map(is_own))?;
+        quotas::REVIEWS.check(self.state, self.org, &self.viewer, all().map(is_own))?;
         let name = name.map_or(id.as_str(), Name::as_str).into();
         let (id, place, status) = (id.clone(), place.clone(), ReviewStatus::Open);
         self.put(draft, RecordValue::Review(Review { id, name, place, due, status }));
@@ -180,8 +174,7 @@ impl<'a> Request<'a> {
         let seen = by_user_id(undecided)?;
         let (stored_review, review) = self.open(id)?;
         if let Some(rights) = self.viewer.admin_rights(self.state).filter(|it| !it.is_owner())
-            && !(stored_review.meta.created_by == draft.new_meta().updated_by
-                && rights.reaches(&review.place))
+            && !(self.has_opened(stored_review) && rights.reaches(&review.place))
         {
             let message = format!(
                 "only an owner, or the admin who opened it, can close review `{id}`: ask an owner"
@@ -260,6 +253,12 @@ impl<'a> Request<'a> {
             all.push((&**self.org.users.get(id).ok_or_else(|| not_found::user(id))?, seen));
         }
         Ok(all)
+    }
+
+    fn has_opened(&self, review: &Record) -> bool {
+        let id = review.value.id().object_id(&review.org);
+        self.state.creating_user(self.org, &id, &review.meta)
+            == self.viewer.user().map(UserId::as_str)
     }
 
     fn find(&self, id: &ReviewId) -> Result<(&'a Record, &'a Review), Rejection> {

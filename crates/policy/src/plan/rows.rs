@@ -130,7 +130,7 @@ impl Faults {
         exists: bool,
         id: &ObjectId,
     ) {
-        if !exists && !org.retired.is_empty() && org.retired.contains_key(id.to_string().as_str()) {
+        if !exists && org.is_retired(id) {
             self.add(row, column, RejectionCode::IdRetired, super::removals::retired_text(id));
         }
     }

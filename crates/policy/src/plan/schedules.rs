@@ -1,59 +1,54 @@
 //! The rules for scheduled changes.
 //!
 //! A command is planned when it is scheduled, so that its author learns at once if it is invalid.
-//! It is planned again at its due time, with the rights that the author has then. Its changes and
-//! the schedule's new status are one log entry, so it runs exactly once.
+//! `deferred` plans it again at its due time. Its changes and the schedule's new status are one log
+//! entry, so it runs exactly once.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::deferred::{self, Pending};
 use super::draft::Draft;
 use super::objects::list_names;
-use super::{Origin, Plan, org as org_of, planned};
+use super::{Origin, Plan, org as org_of, patch, planned, quotas};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{
-    SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, SCHEDULES_MAX,
-    SCHEDULES_OF_ONE_MAX, TEXT_CHARS_MAX,
+    SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, TEXT_CHARS_MAX,
 };
-use crate::model::command::Actor;
-use crate::model::ids::{CredentialId, OrgCode, Tick};
+use crate::model::ids::{ObjectId, OrgCode, Tick};
+use crate::model::intent::Intent;
 use crate::model::moment::moment;
-use crate::model::mutation::{Deferred, Mutation, Nesting, Operation, Submission};
+use crate::model::mutation::{Deferred, Edit, Mutation, Nesting, Operation, Submission, Urgency};
 use crate::model::name::{Name, abbreviate};
-use crate::model::object::Credential;
+use crate::model::not_found;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
-use crate::model::place::Bounds;
 use crate::model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Record, RecordId, RecordValue, Stored};
-use crate::model::{codec, not_found};
+use crate::model::stored::{
+    AttachmentKind, AttachmentValue, Delta, Record, RecordId, RecordValue, Stored,
+};
+use crate::model::version::ClusterVersion;
 
-/// What a mutation would do at its due time if the policy stayed as it is.
+/// What a scheduled mutation would do at its due time if the policy stayed as it is. Refuses
+/// results that cannot wait.
 pub(super) fn outcome(
     state: &State,
-    submission: Submission<'_>,
-    scheduled: &Mutation,
+    scheduled: Submission<'_>,
     due: Tick,
+    intent: Option<&Intent>,
 ) -> Result<Plan, Rejection> {
-    plan_scheduled(state, submission.nested(scheduled), due, Origin::Scheduled)
-}
-
-/// Names the pending schedules of a credential that is being revoked.
-pub(super) fn warn_of_revocation(draft: &mut Draft<'_>, credential: &Credential) {
-    let state = draft.state;
-    let all = state.pending_schedules.iter();
-    let all = all.filter_map(|(_, id, org)| Some(state.orgs.get(org)?.records.schedule(*id)?.1));
-    let ids: Vec<String> =
-        all.filter(|it| it.credential == credential.id).map(|it| it.id.to_string()).collect();
-    if ids.is_empty() {
-        return;
-    }
-    let effect = match state.sign_in_of(credential) {
-        Some(_) => "the schedules of this sign-in still run; if it was stolen, cancel them",
-        None => "the schedules of this credential will fail; cancel them, and schedule them again",
+    let differences = intent.map_or(&[][..], |intent| &intent.differences);
+    let plan = planned(state, scheduled, due, Origin::Scheduled(differences))?;
+    let obstacle = |change: &Delta| match (&change.before, &change.after) {
+        (None, Some(Stored::Credential(_))) => Some("it creates a secret"),
+        (_, Some(Stored::Override(_))) => Some("break-glass access is for emergencies"),
+        _ => change.changes_record().then_some("it is not a change of the policy"),
     };
-    let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
-    draft.warn(format!("{effect}: {}", list_names(&ids)));
+    match plan.changes.iter().find_map(obstacle) {
+        Some(why) => Err(not_schedulable(scheduled.mutation.operation().name, why)),
+        None => Ok(plan),
+    }
 }
 
 pub(super) fn create(
@@ -70,13 +65,32 @@ pub(super) fn create(
     let author = Viewer::of_actor(state, submission.actor).ok_or_else(|| not_found::org(code))?;
     check_schedulable(code, scheduled)?;
     check_time(due, time_zone, draft.now())?;
-    // An approval is also planned as the approver, whose credential is not needed later.
-    if !approved {
-        check_credential_lasts(state, &author.credential, due)?;
-    }
-    let plan = outcome(state, submission, &scheduled.mutation, due)?;
-    check_count(state, org, &author)?;
-    if plan.changes.is_empty() {
+    let nested = submission.nested(&scheduled.mutation);
+    let proposed = match origin {
+        Origin::Pending(proposal) => Pending::Proposal(proposal).intent(state),
+        Origin::Direct | Origin::NewProposal | Origin::Scheduled(_) | Origin::Part => None,
+    };
+    let plan = outcome(state, nested, due, proposed)?;
+    let open = schedules(org).filter(|schedule| schedule.status.is_open());
+    quotas::SCHEDULES.check(
+        state,
+        org,
+        &author,
+        open.map(|it| it.is_made_by(&author.principal)),
+    )?;
+    let intent = match proposed {
+        Some(intent) => intent.clone(),
+        None => Intent {
+            differences: intended_differences(draft, org, nested, due, &plan)?,
+            ..deferred::intent(state, &scheduled.mutation, &plan)
+        },
+    };
+    if !intent.differences.is_empty() && intent.differences.iter().all(Vec::is_empty) {
+        draft.warn(
+            "the change would have no effect on the current policy, so its run will change nothing: \
+             to reverse another change, make or schedule that one first",
+        );
+    } else if plan.changes.is_empty() && intent.differences.is_empty() {
         draft.warn("the change would have no effect on the current policy");
     }
     draft.depend_on(plan.reads, plan.warnings);
@@ -97,8 +111,72 @@ pub(super) fn create(
         status: ScheduleStatus::Pending,
         failure: None,
     };
-    put(draft, org, schedule);
+    let id = Pending::Schedule(code, &schedule).id();
+    put(draft, code, schedule);
+    draft.attach(code, id, AttachmentValue::Intent(intent));
     Ok(())
+}
+
+/// The changes that the run of a new schedule is limited to. `plan` is its current outcome.
+///
+/// A schedule often reverses an earlier one, such as an allocation for the holidays, so it also
+/// covers what it would change after the earlier schedules. A revocation is not limited: it removes
+/// what it names, even if that is granted in the meantime.
+fn intended_differences(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    scheduled: Submission<'_>,
+    due: Tick,
+    plan: &Plan,
+) -> Result<Vec<Vec<Delta>>, Rejection> {
+    let Operation { edit, urgency, .. } = scheduled.mutation.operation();
+    let state = draft.state;
+    if state.cluster_version < ClusterVersion::V3
+        || edit == Edit::Exact
+        || urgency == Urgency::Urgent
+    {
+        return Ok(Vec::new());
+    }
+    let mut differences = vec![patch::storable(plan.changes.clone())?];
+    if let Cow::Owned(later) = after_earlier_schedules(draft, org, due)
+        && let Ok(Plan { mut changes, .. }) = outcome(&later, scheduled, due, None)
+    {
+        changes.retain(|change| change.id().is_some_and(|id| state.get(&id) != change.before));
+        warn_of_reversal(draft, scheduled, &changes);
+        differences.push(patch::storable(changes)?);
+    }
+    Ok(differences)
+}
+
+/// The state after the pending schedules that are due by a time.
+fn after_earlier_schedules<'a>(draft: &mut Draft<'a>, org: &OrgState, by: Tick) -> Cow<'a, State> {
+    let due = |work: &Pending<'_>| match work {
+        Pending::Schedule(_, schedule) => Some(schedule.due),
+        Pending::Proposal(_) => None,
+    };
+    let mut earlier: Vec<_> =
+        Pending::all(org).filter(|work| due(work).is_some_and(|due| due <= by)).collect();
+    earlier.sort_by_key(due);
+    if deferred::limit_replanning(draft.state, &mut earlier) > 0 {
+        draft.warn(
+            "too many earlier schedules to take all into account: the run may leave an object \
+             unchanged if it has the scheduled value now",
+        );
+    }
+    earlier.into_iter().fold(Cow::Borrowed(draft.state), |state, work| {
+        work.plan(&state, draft.now()).ok().and_then(|plan| plan.after).map_or(state, Cow::Owned)
+    })
+}
+
+fn warn_of_reversal(draft: &mut Draft<'_>, scheduled: Submission<'_>, changes: &[Delta]) {
+    let (state, viewer) = (draft.state, Viewer::of_actor(draft.state, scheduled.actor));
+    let ids = changes.iter().filter_map(Delta::id).map(ObjectId::subject);
+    let seen = ids.filter(|id| viewer.as_ref().is_some_and(|viewer| visible(viewer, state, id)));
+    let names: BTreeSet<String> = seen.map(|id| id.to_string()).collect();
+    if !names.is_empty() {
+        let names = list_names(&Vec::from_iter(names.iter().map(String::as_str)));
+        draft.warn(format!("the change can also reverse what earlier schedules do to {names}"));
+    }
 }
 
 /// The author and owners can cancel a schedule, and so can whoever could make the change. Reversing
@@ -116,16 +194,15 @@ pub(super) fn cancel(
     let ((_, schedule), viewer) =
         org.records.schedule(id).zip(viewer).ok_or_else(|| unknown(id))?;
     if !schedule.is_made_by(&viewer.principal) && !viewer.sees_all(state, code.as_str()) {
-        outcome(state, submission, &Mutation::from(&*schedule.command), draft.now()).map_err(
-            |why| {
-                let message = format!(
-                    "only the author, an owner, or someone who can make the change can cancel \
+        let scheduled = Mutation::from(&*schedule.command);
+        outcome(state, submission.nested(&scheduled), draft.now(), None).map_err(|why| {
+            let message = format!(
+                "only the author, an owner, or someone who can make the change can cancel \
                  schedule {id}: {}",
-                    why.message
-                );
-                Rejection::new(RejectionCode::Forbidden, message)
-            },
-        )?;
+                why.message
+            );
+            Rejection::new(RejectionCode::Forbidden, message)
+        })?;
     }
     if schedule.status == ScheduleStatus::Done {
         return Err(finished(org, schedule));
@@ -141,18 +218,12 @@ pub(super) fn cancel(
         );
         return Err(Rejection::new(RejectionCode::ApprovalRequired, message));
     }
-    put(draft, org, Schedule { status: ScheduleStatus::Cancelled, ..schedule.clone() });
+    put(draft, code, Schedule { status: ScheduleStatus::Cancelled, ..schedule.clone() });
     Ok(())
 }
 
-pub(super) fn run(
-    draft: &mut Draft<'_>,
-    submission: Submission<'_>,
-    code: &OrgCode,
-    id: ScheduleId,
-) -> Result<(), Rejection> {
-    let org = org_of(draft.state, code)?;
-    let schedule = pending(org, id)?;
+pub(super) fn run(draft: &mut Draft<'_>, code: &OrgCode, id: ScheduleId) -> Result<(), Rejection> {
+    let schedule = pending(org_of(draft.state, code)?, id)?;
     // Time limits take effect first, because one of them may end the author's rights.
     if draft.now() < schedule.due || draft.state.flipping(draft.now()).next().is_some() {
         return Err(Rejection::new(
@@ -160,15 +231,8 @@ pub(super) fn run(
             format!("schedule {id} is not due yet"),
         ));
     }
-    let mutation = codec::decode(&schedule.command, draft.state.cluster_version)?.mutation;
-    let (actor, reason) =
-        (&Actor::Credential(schedule.credential.clone()), schedule.reason.as_ref());
-    let as_author = Submission { actor, reason, ..submission.nested(&mutation) };
-    // The organisation may have begun to require approval since the change was scheduled.
-    let origin = if schedule.approved { Origin::Scheduled } else { Origin::Direct };
-    let state = with_current_sign_in(draft.state, &schedule.credential);
-    draft.take(plan_scheduled(&state, as_author, draft.now(), origin)?);
-    put(draft, org, Schedule { status: ScheduleStatus::Done, ..schedule.clone() });
+    draft.take(Pending::Schedule(code, schedule).plan(draft.state, draft.now())?);
+    put(draft, code, Schedule { status: ScheduleStatus::Done, ..schedule.clone() });
     Ok(())
 }
 
@@ -178,45 +242,15 @@ pub(super) fn fail(
     id: ScheduleId,
     failure: &Failure,
 ) -> Result<(), Rejection> {
-    let org = org_of(draft.state, code)?;
+    let schedule = pending(org_of(draft.state, code)?, id)?;
     let message = failure.message.chars().take(TEXT_CHARS_MAX).collect::<String>().into();
-    let failure = Some(Failure { code: failure.code.clone(), message });
-    let schedule = pending(org, id)?.clone();
-    put(draft, org, Schedule { status: ScheduleStatus::Failed, failure, ..schedule });
+    put_failed(draft, code, schedule, Failure { code: failure.code.clone(), message });
     Ok(())
 }
 
-/// Plans a scheduled mutation, and refuses results that cannot wait.
-fn plan_scheduled(
-    state: &State,
-    submission: Submission<'_>,
-    now: Tick,
-    origin: Origin<'_>,
-) -> Result<Plan, Rejection> {
-    let plan = planned(state, submission, now, origin)?;
-    let obstacle = |change: &Delta| match (&change.before, &change.after) {
-        (None, Some(Stored::Credential(_))) => Some("it creates a secret"),
-        (_, Some(Stored::Override(_))) => Some("break-glass access is for emergencies"),
-        _ => change.changes_record().then_some("it is not a change of the policy"),
-    };
-    match plan.changes.iter().find_map(obstacle) {
-        Some(why) => Err(not_schedulable(submission.mutation.operation().name, why)),
-        None => Ok(plan),
-    }
-}
-
-/// A sign-in lasts an hour and ends with each logout, so only its user's status and rights count.
-/// Any other credential must still be valid.
-fn with_current_sign_in<'a>(state: &'a State, id: &CredentialId) -> Cow<'a, State> {
-    let Some(sign_in) = state.credentials.get(id).filter(|it| state.sign_in_of(it).is_some())
-    else {
-        return Cow::Borrowed(state);
-    };
-    let bounds = Bounds { not_before: None, not_after: Some(Tick(u64::MAX)) };
-    let current = Credential { revoked: false, bounds, ..Credential::clone(sign_in) };
-    let mut state = state.clone();
-    state.put(&Stored::Credential(Arc::new(current)));
-    Cow::Owned(state)
+pub(super) fn put_failed(draft: &mut Draft<'_>, org: &OrgCode, it: &Schedule, failure: Failure) {
+    let failed = Schedule { status: ScheduleStatus::Failed, failure: Some(failure), ..it.clone() };
+    put(draft, org, failed);
 }
 
 fn check_schedulable(own: &OrgCode, scheduled: &Deferred) -> Result<(), Rejection> {
@@ -261,36 +295,6 @@ fn check_time(due: Tick, time_zone: Option<&Arc<str>>, now: Tick) -> Result<(), 
     Err(Rejection::new(RejectionCode::LifetimeInvalid, message))
 }
 
-fn check_credential_lasts(state: &State, id: &CredentialId, due: Tick) -> Result<(), Rejection> {
-    let credential = state.credentials.get(id).filter(|it| state.sign_in_of(it).is_none());
-    let Some(expiry) = credential.and_then(|it| it.bounds.not_after).filter(|at| *at <= due) else {
-        return Ok(());
-    };
-    let message = format!(
-        "your credential `{id}` expires at {}, before the change is due: schedule it with a \
-         credential that lasts longer",
-        moment(expiry)
-    );
-    Err(Rejection::new(RejectionCode::LifetimeInvalid, message))
-}
-
-fn check_count(state: &State, org: &OrgState, author: &Viewer) -> Result<(), Rejection> {
-    let open = || schedules(org).filter(|schedule| schedule.status.is_open());
-    // Somebody with few rights must not keep all others from scheduling.
-    let is_limited = !author.sees_all(state, org.org.org.as_str());
-    let (who, max) = if open().count() >= SCHEDULES_MAX {
-        ("the organisation already has", SCHEDULES_MAX)
-    } else if is_limited
-        && open().filter(|it| it.is_made_by(&author.principal)).count() >= SCHEDULES_OF_ONE_MAX
-    {
-        ("you already have", SCHEDULES_OF_ONE_MAX)
-    } else {
-        return Ok(());
-    };
-    let message = format!("{who} {max} pending or failed schedules: cancel some first");
-    Err(Rejection::new(RejectionCode::TooMany, message))
-}
-
 fn schedules(org: &OrgState) -> impl Iterator<Item = &Schedule> {
     org.records.schedules().map(|(_, schedule)| schedule)
 }
@@ -304,10 +308,12 @@ fn pending(org: &OrgState, id: ScheduleId) -> Result<&Schedule, Rejection> {
     }
 }
 
-fn put(draft: &mut Draft<'_>, org: &OrgState, schedule: Schedule) {
-    let (org, value, meta) =
-        (org.org.org.clone(), RecordValue::Schedule(schedule), draft.new_meta());
+/// Stores a schedule. Its intent is needed only while it is pending.
+fn put(draft: &mut Draft<'_>, org: &OrgCode, schedule: Schedule) {
+    let intent = AttachmentKind::Intent.id(org, &RecordId::Schedule(schedule.id).object_id(org));
+    let (org, value, meta) = (org.clone(), RecordValue::Schedule(schedule), draft.new_meta());
     draft.put(Record { org, value, meta }.into());
+    draft.remove(&intent);
 }
 
 fn unknown(id: ScheduleId) -> Rejection {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::deferred::Pending;
 use super::draft::Draft;
 use super::{credentials, org as org_of, users};
 use crate::limits::{LEEWAY_S_MAX, SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
@@ -12,18 +13,20 @@ use crate::model::not_found;
 use crate::model::object::{Credential, CredentialKind, Secret};
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
+use crate::model::provider_session::{ProviderSession, ProviderSessions, SessionId};
 use crate::model::sign_in::*;
 use crate::model::state::State;
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,
     org: &OrgCode,
     command: &SignInCommand,
+    session: ProviderSession,
 ) -> Result<(), Rejection> {
     match command {
-        SignInCommand::Start { id, secret, token } => start(draft, org, id, secret, token),
-        SignInCommand::Refresh { secret, token } => refresh(draft, org, secret, token),
+        SignInCommand::Start { id, secret, token } => start(draft, org, id, secret, token, session),
+        SignInCommand::Refresh { secret, token } => refresh(draft, org, secret, token, session),
         SignInCommand::End { secret } => {
             let state = draft.state;
             if let Some(own) = state.credential_with(secret)
@@ -42,6 +45,7 @@ fn start(
     id: &CredentialId,
     secret: &Secret,
     token: &VerifiedToken,
+    session: ProviderSession,
 ) -> Result<(), Rejection> {
     let state = draft.state;
     let (mut record, bounds) = accept(draft, org, token)?;
@@ -60,6 +64,12 @@ fn start(
                        sign in again";
         return Err(Rejection::new(NewerCode::IdTokenUsed, message));
     }
+    let sessions = sessions_of(state, &kind);
+    if sessions.is_revoked(session) || sessions.predates_revocation(session, token.issued_at) {
+        let message = "a sign-in of this user was revoked after the session at the identity \
+                       provider began: sign out there, and sign in again";
+        return Err(Rejection::new(NewerCode::SessionRevoked, message));
+    }
     credentials::check_new(state, id, secret)?;
     // Credentials are never removed, because the audit log refers to them. One is reused instead.
     let reused = existing
@@ -75,6 +85,7 @@ fn start(
     let label = format!("Single sign-on: {}", token.issuer).parse::<Name>().map_err(|error| {
         Rejection::new(RejectionCode::IssuerInvalid, format!("issuer `{}`: {error}", token.issuer))
     })?;
+    put_session(draft, org, &kind, &id, session.id);
     let (secret, meta) = (secret.clone(), draft.new_meta());
     let credential =
         Credential { id: id.clone(), label, kind, secret, revoked: false, meta, bounds };
@@ -88,6 +99,7 @@ fn refresh(
     org: &OrgCode,
     secret: &Secret,
     token: &VerifiedToken,
+    session: ProviderSession,
 ) -> Result<(), Rejection> {
     let state = draft.state;
     let (latest, mut bounds) = accept(draft, org, token)?;
@@ -97,6 +109,7 @@ fn refresh(
         .filter(|own| own.kind == kind && state.is_refreshable(own))
         .and_then(|own| Some((own, state.sign_in_of(own)?)))
         .filter(|(_, record)| record.issuer == token.issuer)
+        .filter(|_| !sessions_of(state, &kind).is_revoked(session))
         .ok_or_else(|| {
             Rejection::new(NewerCode::SignInEnded, "the sign-in was revoked or replaced")
         })?;
@@ -108,6 +121,10 @@ fn refresh(
     put_credential(draft, Credential { bounds, ..Credential::clone(credential) });
     let record = SignInRecord { issued_at: latest.issued_at, ..record.clone() };
     put_record(draft, org, credential.id.clone(), record);
+    // The sign-in may have started before cluster version 3.
+    if session.id.is_some() {
+        put_session(draft, org, &kind, &credential.id, session.id);
+    }
     Ok(())
 }
 
@@ -151,9 +168,45 @@ fn put_credential(draft: &mut Draft<'_>, credential: Credential) {
 }
 
 fn put_record(draft: &mut Draft<'_>, org: &OrgCode, id: CredentialId, record: SignInRecord) {
-    let (target, value) = (ObjectId::Credential(id), AttachmentValue::SignIn(record));
-    let attachment = Attachment { org: org.clone(), target, value, meta: draft.new_meta() };
-    draft.put(attachment.into());
+    draft.attach(org, ObjectId::Credential(id), AttachmentValue::SignIn(record));
+}
+
+fn put_session(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    user: &CredentialKind,
+    credential: &CredentialId,
+    session: Option<SessionId>,
+) {
+    let mut sessions = sessions_of(draft.state, user);
+    let previous = match session {
+        Some(session) => sessions.by_credential.insert(credential.clone(), session),
+        None => sessions.by_credential.remove(credential),
+    };
+    if previous != session {
+        draft.attach(org, user.holder(), AttachmentValue::ProviderSessions(sessions));
+    }
+}
+
+fn sessions_of(state: &State, user: &CredentialKind) -> ProviderSessions {
+    let org = user.org().and_then(|org| state.orgs.get(org));
+    org.and_then(|org| org.attachments.provider_sessions(&user.holder()))
+        .cloned()
+        .unwrap_or_default()
+}
+
+/// Locks out the provider session of a sign-in that is being revoked, even after a logout.
+pub(super) fn revoke_session(draft: &mut Draft<'_>, credential: &Credential) {
+    let (state, user) = (draft.state, credential.kind.holder());
+    let is_sign_in = state.sign_in_of(credential).is_some() && state.get(&user).is_some();
+    let Some(org) = credential.kind.org().filter(|_| is_sign_in) else { return };
+    let mut sessions = sessions_of(state, &credential.kind);
+    sessions.revoke(&credential.id, draft.now());
+    draft.attach(org, user, AttachmentValue::ProviderSessions(sessions));
+    draft.warn(
+        "the session at the identity provider continues: if the sign-in was stolen, end that \
+         session too, and suspend the user until then",
+    );
 }
 
 /// Keeps other commands from forging or removing the record of a sign-in.
@@ -195,9 +248,13 @@ pub(super) fn warnings(state: &State, command: &SignInCommand, changes: &[Delta]
         return Vec::new();
     };
     let Some(own) = state.credential_with(secret) else { return Vec::new() };
-    let org = own.kind.org().and_then(|org| state.orgs.get(org));
-    let proposals = org.into_iter().flat_map(|org| org.proposals.values());
-    let pending = proposals.filter(|proposal| proposal.maker == own.id).count();
+    let work = own
+        .kind
+        .org()
+        .and_then(|org| state.orgs.get(org))
+        .into_iter()
+        .flat_map(|org| Pending::all(org));
+    let pending = work.filter(|it| *it.author() == own.id && it.ends_with_logout(state)).count();
     let effects = [
         (pending, "proposals from this sign-in can no longer be approved", "propose them again"),
         (others.len(), "unused invitations that you made are revoked", "invite the users again"),

@@ -91,13 +91,12 @@ pub fn undoes(row: &AuditRow) -> Option<Revision> {
 
 /// Returns the entry that is undone if these changes come from the approval of a proposed undo.
 fn approved_undo(changes: &[Delta]) -> Option<Revision> {
-    changes.iter().find_map(|change| match (&change.before, &change.after) {
-        (Some(Stored::Proposal(settled)), None) => match &**settled.requested() {
-            Command::Revert { of, .. } => Some(*of),
-            _other => None,
-        },
+    // Later proposals in the same entry were voided, not approved.
+    let approved = changes.iter().find_map(|change| match (&change.before, &change.after) {
+        (Some(Stored::Proposal(settled)), None) => Some(settled),
         _unsettled => None,
-    })
+    })?;
+    if let Command::Revert { of, .. } = **approved.requested() { Some(of) } else { None }
 }
 
 /// Returns the ids of those who don't come back when an entry is undone: removed users, and removed
@@ -118,7 +117,7 @@ fn lost(changes: &[Delta]) -> BTreeSet<String> {
 /// Whether a change stays when its entry is undone: a proposal is settled, a record has advanced,
 /// an invitation has ended, or somebody is lost.
 fn is_settled(change: &Delta, lost: &BTreeSet<String>) -> bool {
-    if change.changes_record() {
+    if change.changes_record() || change.is_internal() {
         return true;
     }
     if let Some((_, target)) = change.attachment_key() {
@@ -209,6 +208,9 @@ fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
         Some(Stored::Erasure(_)) => no("an erasure is permanent"),
         Some(Stored::Record(_)) => {
             no("it changes only a schedule or a review; use their own commands")
+        }
+        Some(Stored::Attachment(_)) if change.is_internal() => {
+            no("it changes only records that the cluster keeps for itself")
         }
         Some(Stored::Clock(_)) => no("it advances the cluster's clock"),
         Some(Stored::Proposal(_)) => {

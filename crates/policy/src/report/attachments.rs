@@ -16,8 +16,11 @@ pub fn kinds_of(object: &Stored) -> Vec<AttachmentKind> {
     {
         return Vec::new();
     }
-    let id = object.id();
-    AttachmentKind::ALL.iter().copied().filter(|kind| kind.applies_to(&id)).collect()
+    readable_kinds(&object.id()).collect()
+}
+
+fn readable_kinds(target: &ObjectId) -> impl Iterator<Item = AttachmentKind> {
+    AttachmentKind::ALL.iter().copied().filter(|it| it.applies_to(target) && !it.is_internal())
 }
 
 /// The IDs under which the attachments of an object are stored, whether or not it has any.
@@ -27,8 +30,7 @@ pub fn attachment_ids(state: &State, target: &ObjectId) -> Vec<ObjectId> {
         other => other.org(),
     };
     let Some(org) = org else { return Vec::new() };
-    let kinds = AttachmentKind::ALL.iter().copied().filter(|kind| kind.applies_to(target));
-    kinds.map(|kind| kind.id(org, target)).collect()
+    readable_kinds(target).map(|kind| kind.id(org, target)).collect()
 }
 
 /// The attachments of the targets that a viewer sees, in an order that depends only on the state
@@ -51,6 +53,7 @@ pub fn visible_attachments(
             Box::new(targets.flat_map(|target| org.attachments.by_target(target)))
         }
     };
+    let all = all.filter(|attachment| !attachment.value.kind().is_internal());
     let all = all.filter(|attachment| kind.is_none_or(|kind| kind == attachment.value.kind()));
     let seen = all.filter(|attachment| sees_all || visible(viewer, state, &attachment.target));
     seen.skip(skip).take(max).cloned().collect()
@@ -92,5 +95,8 @@ pub(super) fn describe_change(change: &Delta) -> Option<(&'static str, &'static 
         (AttachmentKind::Link, true) => ("linked", " to a directory"),
         (AttachmentKind::Link, false) => ("unlinked", " from its directory"),
         (AttachmentKind::IssuerOptions, _) => ("changed the issuer options in", ""),
+        (AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions, _) => {
+            return None;
+        }
     })
 }

@@ -111,7 +111,8 @@ pub fn sees_denial(
 
 /// The part of an audit log entry that a viewer sees: what [`visible_part`] returns, and for an
 /// admin also the changes to their own users and stores. `None` if that is nothing.
-pub fn audit_part(viewer: &Viewer, state: &State, row: AuditRow) -> Option<AuditRow> {
+pub fn audit_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option<AuditRow> {
+    row.changes.retain(|change| !change.is_internal());
     let Some(rights) = viewer.admin_rights(state).filter(AdminRights::is_admin) else {
         return visible_part(viewer, state, row);
     };

@@ -231,6 +231,13 @@ struct Side<'a> {
     code: Option<&'a OrgCode>,
 }
 
+impl<'a> Side<'a> {
+    /// The same org in another state.
+    fn within(self, state: &'a State) -> Self {
+        Self { state, org: state.orgs.get(&self.org.org.org).map_or(self.org, |org| org), ..self }
+    }
+}
+
 /// Returns the impact of changes that lead from one state to another, on all orgs that they affect.
 pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
     // The platform's catalogue and the clock are about every org.

@@ -99,9 +99,12 @@ pub fn preview(
     result.reads.dedup();
     // An admin who closes a review also stores the items of users whom they do not see.
     let viewer = Viewer::of_actor(state, actor);
-    let is_hidden = |id: &ObjectId| {
-        matches!(id.classify(), IdKind::Record(RecordId::ReviewedUser(..)))
-            && viewer.as_ref().is_some_and(|viewer| !visible(viewer, state, id))
+    let is_hidden = |id: &ObjectId| match id.classify() {
+        IdKind::Record(RecordId::ReviewedUser(..)) => {
+            viewer.as_ref().is_some_and(|viewer| !visible(viewer, state, id))
+        }
+        IdKind::Attachment(kind, _) => kind.is_internal(),
+        IdKind::Object | IdKind::Record(_) | IdKind::Tombstone(_) | IdKind::Erasure(_) => false,
     };
     result.changes.retain(|change| !change.id().is_some_and(|id| is_hidden(&id)));
     result.reads.retain(|(id, _)| !is_hidden(id));

@@ -16,7 +16,6 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored, Tombstone,
 };
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::maker::{approval, approve, decline, two_owners};
 use crate::people::*;
@@ -24,7 +23,7 @@ use crate::world::*;
 
 pub fn world() -> World {
     let mut world = two_owners();
-    world.state.cluster_version = ClusterVersion::V2;
+    world.state.cluster_version = NEWEST;
     world
 }
 

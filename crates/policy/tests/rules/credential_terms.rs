@@ -7,15 +7,14 @@ use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::maker::{approve, two_owners};
 use crate::world::*;
 
 const HOUR: u64 = 3_600_000;
 
-fn at_version_2(mut world: World) -> World {
-    world.state.cluster_version = ClusterVersion::V2;
+fn at_newest(mut world: World) -> World {
+    world.state.cluster_version = NEWEST;
     world
 }
 
@@ -23,11 +22,11 @@ fn gateway() -> CredentialKind {
     CredentialKind::EnforcementPoint { org: id("acme") }
 }
 
-fn name() -> CertificateName {
+pub fn name() -> CertificateName {
     id("DNS:gateway.example")
 }
 
-fn bind(credential: &str) -> Command {
+pub fn bind(credential: &str) -> Command {
     let (label, secret) = (name().label().clone(), name().secret());
     Command::CreateCredential { id: id(credential), label, kind: gateway(), secret }
 }
@@ -49,7 +48,7 @@ fn is_valid(world: &World, credential: &str) -> bool {
 fn every_kind_of_credential_can_expire() {
     let user = CredentialKind::User { org: id("acme"), user: id("ann") };
     for kind in [CredentialKind::Operator, gateway(), user, PlatformRole::Backup.kind()] {
-        let mut world = at_version_2(World::orgs());
+        let mut world = at_newest(World::orgs());
         let command = credential("brief", kind.clone(), 99);
         for invalid in [Tick(world.now), Tick(u64::MAX)] {
             assert_eq!(
@@ -67,7 +66,7 @@ fn every_kind_of_credential_can_expire() {
 
 #[test]
 fn a_sign_in_can_expire() {
-    let mut world = at_version_2(World::orgs());
+    let mut world = at_newest(World::orgs());
     let (org, user, lasts_ms) = (id("acme"), id("ann"), HOUR);
     world.ok(Command::Invite { org, user, id: id("code"), secret: secret(98), lasts_ms });
     let redeem = Command::RedeemInvitation { id: id("laptop"), label: id("A"), secret: secret(99) };
@@ -81,7 +80,7 @@ fn a_sign_in_can_expire() {
 
 #[test]
 fn an_owner_cannot_create_platform_credentials_with_or_without_an_expiry() {
-    let mut world = at_version_2(World::orgs());
+    let mut world = at_newest(World::orgs());
     for kind in
         PlatformRole::ALL.map(PlatformRole::kind).into_iter().chain([CredentialKind::Operator])
     {
@@ -94,7 +93,7 @@ fn an_owner_cannot_create_platform_credentials_with_or_without_an_expiry() {
 
 #[test]
 fn a_platform_role_sees_and_changes_nothing() {
-    let mut world = at_version_2(World::orgs());
+    let mut world = at_newest(World::orgs());
     world.ok(credential("siem", PlatformRole::Audit.kind(), 99));
     let (viewer, owner) = (world.viewer("siem"), world.viewer("acme-ann"));
     assert!(!visible(&viewer, &world.state, &acme()) && !viewer.sees_cluster());
@@ -113,12 +112,12 @@ fn version_1_stores_no_lifetime_or_role_and_ignores_names() {
     }
     world.ok_as(by("acme-ann"), bind("planted"));
     assert_eq!(world.state.credential_named(&name()), None);
-    assert_eq!(at_version_2(world).state.credential_named(&name()), None);
+    assert_eq!(at_newest(world).state.credential_named(&name()), None);
 }
 
 #[test]
 fn only_an_operator_binds_a_name_and_a_revoked_name_can_be_bound_again() {
-    let mut world = at_version_2(World::orgs());
+    let mut world = at_newest(World::orgs());
     assert_eq!(world.rejection_as(by("acme-ann"), bind("gw")).code, RejectionCode::Forbidden);
     world.ok(bind("gw"));
     assert_eq!(world.no(bind("gw-2")), RejectionCode::CredentialExists);
@@ -130,7 +129,7 @@ fn only_an_operator_binds_a_name_and_a_revoked_name_can_be_bound_again() {
 
 #[test]
 fn an_owner_can_approve_an_operators_binding_and_its_expiry() {
-    let mut world = at_version_2(two_owners());
+    let mut world = at_newest(two_owners());
     let until = in_an_hour(&world);
     let proposal = world.proposed("operator-1", bind("gw").with_expiry(until));
     let shown = world.acme_state().proposals.get(&proposal).unwrap().shown();
@@ -143,7 +142,7 @@ fn an_owner_can_approve_an_operators_binding_and_its_expiry() {
 
 #[test]
 fn expired_operators_neither_prevent_recovery_nor_count_as_a_spare() {
-    let mut world = at_version_2(World::orgs());
+    let mut world = at_newest(World::orgs());
     world.ok(credential("brief", CredentialKind::Operator, 98).with_expiry(in_an_hour(&world)));
     let mut kept = world.clone();
     pass_two_hours(&mut kept);
@@ -157,4 +156,18 @@ fn expired_operators_neither_prevent_recovery_nor_count_as_a_spare() {
     assert_eq!(world.no(rescue.clone()), RejectionCode::CredentialRefused);
     world.ok_as(by("brief"), rescue);
     assert!(is_valid(&world, "rescue"));
+}
+
+#[test]
+fn the_issuer_of_a_credential_does_not_depend_on_display_text() {
+    let mut world = at_newest(two_owners());
+    world.ok(bind("bound"));
+    world.ok_as(by("acme-ann"), credential("issued", gateway(), 98));
+    for (credential, author) in [("bound", "user:ann"), ("issued", "an operator")] {
+        let mut stored = world.state.get(&ObjectId::Credential(id(credential))).expect("stored");
+        stored.meta_mut().created_by = author.into();
+        world.state.put(&stored);
+    }
+    assert!(world.state.credential_named(&name()).is_some());
+    assert_eq!(world.state.issuing_user(&world.state.credentials["issued"]), Some("ann"));
 }

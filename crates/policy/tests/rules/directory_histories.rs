@@ -12,7 +12,6 @@ use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::dice::Dice;
 use crate::directories::*;
@@ -32,7 +31,7 @@ fn user(dice: &mut Dice) -> &'static str {
 }
 
 /// Draws a request of a directory, about any user or group.
-fn request(dice: &mut Dice, world: &World, step: usize) -> Command {
+pub fn request(dice: &mut Dice, world: &World, step: usize) -> Command {
     let (name, group) = (user(dice), some(dice, &GROUPS));
     match dice.below(40) {
         0..=5 => hire(name, attributes(name)),
@@ -52,7 +51,7 @@ fn request(dice: &mut Dice, world: &World, step: usize) -> Command {
 }
 
 /// Draws a local change of links, suspensions, or the permission sets of a group.
-fn administration(dice: &mut Dice) -> Command {
+pub fn administration(dice: &mut Dice) -> Command {
     let directory = DIRECTORIES[usize::from(dice.one_in(4))].0;
     let (user, group) = (user_id(user(dice)), group_id(some(dice, &GROUPS)));
     match dice.below(16) {
@@ -182,7 +181,7 @@ fn note_suspensions(suspended: &mut BTreeSet<ObjectId>, command: &Command, state
 /// Plays a history. Returns the accepted changes of directories, and how many of them gave access.
 fn play(seed: u64, steps: usize) -> (usize, usize) {
     let (mut dice, mut world) = (Dice::new(seed), histories::acme());
-    world.state.cluster_version = ClusterVersion::V2;
+    world.state.cluster_version = NEWEST;
     for (byte, (name, place)) in (70..).zip(DIRECTORIES) {
         world.ok(create_directory(name, place, byte));
     }
@@ -224,12 +223,8 @@ fn play(seed: u64, steps: usize) -> (usize, usize) {
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "the caller chooses the length of a run")]
 fn um_4_no_directory_gives_more_than_its_links() {
-    let number = |name: &str, default: u64| {
-        std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
-    };
-    let (wanted, first) = (number("CHANGES", 60) as usize, number("SEED", 1));
+    let (wanted, first) = histories::run_length(60);
     let (mut judged, mut gains) = (0, 0);
     for seed in first.. {
         let played = play(seed, 300);

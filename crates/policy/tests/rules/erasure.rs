@@ -4,7 +4,7 @@ use bailiwick_policy::codec;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::execute::execute_with;
-use bailiwick_policy::ids::Revision;
+use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, Profile, UserType};
 use bailiwick_policy::outcome::RejectionCode;
@@ -15,6 +15,7 @@ use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, external};
+use crate::credential_terms::{bind, name};
 use crate::directories::{attributes, create_directory, edit, hire};
 use crate::maker::{approval, approve};
 use crate::people::*;
@@ -22,13 +23,18 @@ use crate::world::*;
 
 const PERSONAL: [&str; 5] = ["jzeb", "Zebedee", "jane@acme.example", "+441915550123", "00u7jz"];
 
-fn erase(user: &str) -> Command {
+pub fn erase(user: &str) -> Command {
     Mutation::EraseUser { org: id("acme"), id: id(user) }.into_command()
 }
 
-/// The owner `jzeb` has signed in, created a store, and is the organisation's contact.
 fn world() -> World {
+    world_at(NEWEST)
+}
+
+/// The owner `jzeb` has signed in, created a store, and is the organisation's contact.
+fn world_at(version: ClusterVersion) -> World {
     let mut world = crate::attachments::world();
+    world.state.cluster_version = version;
     let row = UserRow {
         name: Some(id("Jane Zebedee")),
         email: Field::To("jane@acme.example".into()),
@@ -133,7 +139,36 @@ fn um_28_only_owners_and_operators_erase_and_never_an_active_user() {
     assert_eq!(world.no(erase("jzeb")), RejectionCode::UserUnknown);
     assert!(!found(&world.state).contains(&"jzeb"));
     assert_eq!(world.rejection(erase(&format!("erased-{revision}"))).code_name(), "user_erased");
-    world.ok(put_users(PutMode::Create, vec![user_row("jzeb", &["org"])]));
+}
+
+#[test]
+fn um_28_an_erased_id_passes_to_nobody() {
+    for first in [suspend(user_id("jzeb")), remove(user_id("jzeb"))] {
+        let mut world = world();
+        world.ok_as(by("acme-ann"), create_directory("okta", "zone:North", 70));
+        world.ok(first);
+        world.ok(erase("jzeb"));
+        for (actor, command) in [
+            ("acme-nor", put_users(PutMode::Create, vec![user_row("jzeb", &["zone:North"])])),
+            ("acme-ann", put_users(PutMode::Import, vec![user_row("jzeb", &["org"])])),
+            ("okta", hire("jzeb", attributes("jzeb"))),
+        ] {
+            assert_eq!(world.rejection_as(by(actor), command).code, RejectionCode::IdRetired);
+        }
+    }
+}
+
+#[test]
+fn um_28_the_objects_and_entries_that_an_erasure_would_blank_are_known_beforehand() {
+    let mut world = world();
+    let (unrelated, mention) = (world.ok_row(stores(&["plain"])), "ask Jane Zebedee");
+    let description = Some(mention.into());
+    let (org, set, grants) = (id("acme"), "Care".into(), Vec::new());
+    let row = world.ok_row(Command::EditSet { org, set, name: None, description, grants });
+    let redactor = Redactor::new(&world.state, &id("acme"), &id("jzeb"), id("erased-1"));
+    let blanked = redactor.blanked_objects(world.acme_state());
+    assert_eq!(blanked, [set_id("care"), ObjectId::Settings(id("acme"))].into());
+    assert_eq!([&row, &unrelated].map(redactor.blanked_entries()), [true, false]);
 }
 
 #[test]
@@ -156,7 +191,7 @@ fn um_28_an_erasure_can_be_neither_undone_nor_forged() {
     world.ok(remove(user_id("jzeb")));
     let row = world.ok_row(erase("jzeb"));
     assert_eq!(world.no(undo(&row)), RejectionCode::NotUndoable);
-    let Some(Stored::Erasure(marker)) = &row.changes[0].after else { panic!("{row:?}") };
+    let Some(Stored::Erasure(marker)) = &row.changes[1].after else { panic!("{row:?}") };
     let mut forged = (**marker).clone();
     forged.pseudonym = id("ann");
     let changes = vec![Delta { before: None, after: Some(Stored::Erasure(forged.into())) }];
@@ -203,14 +238,30 @@ fn cluster_version_1_refuses_an_erasure() {
     assert!(message.starts_with("erasing a user requires cluster version 2"), "{message}");
 }
 
-#[test]
-fn um_28_an_erasure_that_would_rewrite_an_operators_changes_is_refused() {
-    let mut world = world();
+/// An operator has the name under which `jzeb` was invited.
+fn with_namesake(version: ClusterVersion) -> World {
+    let mut world = world_at(version);
     let (kind, secret) = (CredentialKind::Operator, secret(95));
     world.ok(Command::CreateCredential { id: id("jz"), label: id("Jane Zebedee"), kind, secret });
     world.ok(suspend(user_id("jzeb")));
+    world
+}
+
+#[test]
+fn um_28_version_2_refuses_an_erasure_that_would_rewrite_an_operators_changes() {
+    let mut world = with_namesake(ClusterVersion::V2);
     assert!(world.clone().ok(erase("jzeb")).changed);
 
     world.ok_as(by("jz"), stores(&["operators"]));
     assert_eq!(world.rejection(erase("jzeb")).code_name(), "erasure_ambiguous");
+}
+
+#[test]
+fn um_28_an_erasure_leaves_the_changes_and_gateways_of_a_namesake_alone() {
+    let mut world = with_namesake(NEWEST);
+    world.ok_as(by("jz"), stores(&["operators"]));
+    world.ok_as(by("jz"), bind("gateway"));
+    world.ok(erase("jzeb"));
+    assert_eq!(&*world.store("operators").meta.created_by, "Jane Zebedee");
+    assert!(world.state.credential_named(&name()).is_some());
 }

@@ -33,7 +33,7 @@ use crate::people::*;
 use crate::world::*;
 
 pub const USERS: [&str; 8] = ["ann", "adm", "nor", "sam", "sid", "kim", "lee", "max"];
-const STORES: [&str; 4] = ["north-1", "north-2", "south-1", "south-2"];
+pub const STORES: [&str; 4] = ["north-1", "north-2", "south-1", "south-2"];
 pub const PLACES: [&str; 8] = [
     "org",
     "zone:North",
@@ -44,7 +44,7 @@ pub const PLACES: [&str; 8] = [
     "store:south-1",
     "store:south-2",
 ];
-const SCOPES: [&str; 5] = [
+pub const SCOPES: [&str; 5] = [
     "acme.stock",
     "order.order_read",
     "order.order_manage",
@@ -221,12 +221,12 @@ const CALLS: [(&str, &str); 5] = [
     ("POST", "/v2/points"),
     ("PUT", "/v2/stores/config"),
 ];
-const STORE_PLACES: [&str; 4] =
+pub const STORE_PLACES: [&str; 4] =
     ["store:north-1", "store:north-2", "store:south-1", "store:south-2"];
-const QUESTIONS: usize = SCOPES.len() + PERMISSIONS.len() + CALLS.len();
+pub const QUESTIONS: usize = SCOPES.len() + PERMISSIONS.len() + CALLS.len();
 
 /// Whether somebody administers anything at a store.
-fn administers(rights: &AdminRights<'_>, place: &Place) -> bool {
+pub fn administers(rights: &AdminRights<'_>, place: &Place) -> bool {
     rights.is_admin() && rights.reaches(place)
         || AdminModule::ALL
             .iter()
@@ -256,7 +256,7 @@ fn entered(changes: &[Delta]) -> Vec<Place> {
 
 /// The same state with every store open. A suspended one is closed to everybody, whatever they hold
 /// there.
-fn with_stores_open(state: &State) -> State {
+pub fn with_stores_open(state: &State) -> State {
     let mut open = state.clone();
     for store in state.orgs["acme"].stores.values().filter(|store| !store.active) {
         open.put(&Stored::Store(Store { active: true, ..(**store).clone() }.into()));
@@ -316,7 +316,7 @@ pub fn some<'a>(dice: &mut Dice, all: &[&'a str]) -> &'a str {
     dice.choose(all).copied().unwrap_or_default()
 }
 
-fn bounds(dice: &mut Dice, now: u64) -> Bounds {
+pub fn bounds(dice: &mut Dice, now: u64) -> Bounds {
     let moment = |dice: &mut Dice| {
         dice.one_in(3).then(|| Tick(now + 3_600_000 * (1 + dice.below(4) as u64)))
     };
@@ -328,7 +328,7 @@ fn bounds(dice: &mut Dice, now: u64) -> Bounds {
     }
 }
 
-fn at(dice: &mut Dice) -> Vec<Place> {
+pub fn at(dice: &mut Dice) -> Vec<Place> {
     let count = dice.below(3);
     (0..count).map(|_| some(dice, &PLACES).parse().expect("a place")).collect()
 }
@@ -577,7 +577,7 @@ fn um_4_delayed_approvals_change_only_what_was_proposed() {
     let (mut approved, mut merged) = (0, 0);
     for seed in 1..=3 {
         let (mut dice, mut world) = (Dice::new(seed), acme());
-        world.state.cluster_version = ClusterVersion::V2;
+        world.state.cluster_version = NEWEST;
         let mut pending = VecDeque::new();
         for step in 0..400 {
             let command = wish(&mut dice, &world, &[], step);
@@ -622,16 +622,21 @@ fn um_4_delayed_approvals_change_only_what_was_proposed() {
     assert!(approved >= 50 && merged >= 3, "{approved} approvals, {merged} of them merged");
 }
 
-#[test]
-#[expect(clippy::disallowed_methods, reason = "how long a run is, is the caller's to say")]
-fn um_4_no_history_gives_or_takes_more_than_its_actor_may() {
-    let number = |name: &str, otherwise: u64| {
-        std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(otherwise)
+/// The number of changes to judge, and the first seed.
+#[expect(clippy::disallowed_methods, reason = "the caller chooses the length of a run")]
+pub fn run_length(changes: u64) -> (usize, u64) {
+    let number = |name: &str, default: u64| {
+        std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
     };
-    let (wanted, first) = (number("CHANGES", 60) as usize, number("SEED", 1));
+    (number("CHANGES", changes) as usize, number("SEED", 1))
+}
+
+#[test]
+fn um_4_no_history_gives_or_takes_more_than_its_actor_may() {
+    let (wanted, first) = run_length(60);
     let mut judged = 0;
     for seed in first.. {
-        let played = [ClusterVersion::V1, ClusterVersion::V2].map(|at| play(seed, 200, at).0);
+        let played = [ClusterVersion::V1, NEWEST].map(|at| play(seed, 200, at).0);
         judged += played.into_iter().min().unwrap_or_default();
         if judged >= wanted {
             break;

@@ -8,7 +8,6 @@ use bailiwick_policy::issuer::*;
 use bailiwick_policy::lint::issuers as lint;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::stored::Delta;
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::{Value, json};
 
 use crate::app::set_platform;
@@ -51,7 +50,7 @@ fn upgraded() -> World {
     let mut world = two_owners();
     world.ok(put(issuer("old")));
     assert!(world.acme_state().attachments.is_empty());
-    world.state.cluster_version = ClusterVersion::V2;
+    world.state.cluster_version = NEWEST;
     world
 }
 
@@ -161,7 +160,7 @@ fn version_1_accepts_neither_options_nor_an_at_sign_in_a_url() {
     for command in commands.clone() {
         assert!(world.rejection(command).message.contains("requires cluster version 2"));
     }
-    world.state.cluster_version = ClusterVersion::V2;
+    world.state.cluster_version = NEWEST;
     for command in commands {
         assert!(world.ok(command).changed);
     }

@@ -9,7 +9,6 @@
 #[path = "../support/answers.rs"]
 mod answers;
 #[path = "../support/year/dice.rs"]
-#[expect(dead_code, reason = "the year uses more of it")]
 mod dice;
 mod past;
 mod people;
@@ -27,6 +26,7 @@ mod authority;
 mod catalogue;
 mod compound;
 mod credential_terms;
+mod deferred;
 mod directories;
 mod directory_histories;
 mod document;
@@ -36,6 +36,7 @@ mod erasure;
 mod group_sets;
 mod group_sets_delegation;
 mod groups;
+mod guards;
 mod histories;
 mod impact;
 mod invariants;

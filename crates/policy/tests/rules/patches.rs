@@ -33,7 +33,7 @@ fn world_at(version: ClusterVersion) -> World {
 /// Runs `setup`, proposes a command, and runs `later`. Returns the proposal's ID too.
 #[track_caller]
 fn pending(setup: &[Command], proposed: Command, later: Command) -> (World, RequestId) {
-    let mut world = world_at(ClusterVersion::V2);
+    let mut world = world_at(NEWEST);
     for command in setup {
         world.ok(command.clone());
     }
@@ -53,7 +53,7 @@ fn assert_merges(setup: &[Command], proposed: Command, later: Command, expected:
     let previewed = preview(&world.state, &by("acme-bob"), &[approve(proposal)], now, false);
     let executed = world.try_as(by("acme-bob"), approve(proposal));
     assert!(executed.row.is_some(), "{:?}", executed.outcome);
-    assert_eq!(previewed.changes, executed.changes);
+    assert!(previewed.changes.iter().eq(executed.changes.iter().filter(|it| !it.is_internal())));
     let (actual, expected) = (content(&world.state), content(&direct.state));
     assert_eq!(actual.len(), expected.len());
     actual.iter().zip(&expected).for_each(|(actual, expected)| assert_eq!(actual, expected));

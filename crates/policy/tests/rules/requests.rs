@@ -3,7 +3,7 @@
 
 use bailiwick_policy::access::Class;
 use bailiwick_policy::command::Envelope;
-use bailiwick_policy::execute::{Known, outcome_of};
+use bailiwick_policy::execute::{Known, execute, outcome_of};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::{REQUEST_AHEAD_MS, REQUEST_KEPT_MS, REQUESTS_OF_ORG_MAX};
 use bailiwick_policy::outcome::{Code, Outcome, RejectionCode};
@@ -138,6 +138,22 @@ fn nobody_pushes_out_the_outcomes_of_another_org() {
         world.state.org_requests.get(&Some(id("beta"))).map(|own| own.len()),
         Some(REQUESTS_OF_ORG_MAX)
     );
+}
+
+#[test]
+fn a_user_who_floods_loses_only_their_own_outcomes() {
+    let mut world = crate::attachments::world();
+    let now = world.now + 1_000;
+    let send = |user: &str, number: usize| {
+        envelope(request(now, number as u64), by(user), now, create_group("Once", &[]))
+    };
+    let (honest, first) = (send("acme-ann", 1), send("acme-sid", 2));
+    world.execute(&honest);
+    for number in 2..REQUESTS_OF_ORG_MAX + 10 {
+        execute(&mut world.state, &send("acme-sid", number));
+    }
+    assert!(world.execute(&honest).repeated);
+    assert_eq!(code(&world.execute(&first).outcome), Some(RejectionCode::RequestExpired.into()));
 }
 
 /// Data that is derived from outcomes is the same after they were loaded from a disk or a snapshot.

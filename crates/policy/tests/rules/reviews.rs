@@ -2,7 +2,9 @@
 
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX};
+use bailiwick_policy::limits::{
+    REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX, REVIEWS_OPEN_MAX, REVIEWS_OPEN_OF_ONE_MAX,
+};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::outcome::AuditRow;
@@ -152,7 +154,7 @@ fn um_33_an_admin_opens_reviews_of_their_own_places_from_cluster_version_2() {
     assert_eq!(refused(&mut world, "ann", combined), "wrong_kind");
     world.state.cluster_version = ClusterVersion::V1;
     assert!(world.rejection(create("org")).message.contains("requires cluster version 2"));
-    world.state.cluster_version = ClusterVersion::V2;
+    world.state.cluster_version = NEWEST;
     done(&mut world, "nor", create("zone:North"));
     assert_eq!(refused(&mut world, "ann", create("org")), "review_exists");
 }
@@ -414,4 +416,18 @@ fn um_28_an_erasure_redacts_reviewed_users_reviewers_and_comments() {
     let text = format!("{after:?}");
     assert!(!text.contains("sam") && !text.contains("nor"), "{text}");
     assert!(text.contains("asked [erased]") && after.len() == before, "{text}");
+}
+
+#[test]
+fn nobody_can_open_all_of_an_organisations_reviews() {
+    let mut world = world();
+    for (user, part) in [("nor", REVIEWS_OPEN_OF_ONE_MAX), ("ann", REVIEWS_OPEN_MAX / 2)] {
+        let opens = |number: &usize| {
+            let (review, place) = (id(&format!("{user}-{number}")), id("zone:North"));
+            let create = ReviewCommand::Create { id: review, name: None, place, due: None };
+            world.try_as(by(&format!("acme-{user}")), command(create)).row.is_some()
+        };
+        assert_eq!((0..REVIEWS_OPEN_MAX).take_while(opens).count(), part);
+    }
+    world.ok_as(by("acme-adm"), create("org"));
 }

@@ -25,42 +25,44 @@ use crate::maker::{approval, approve, propose};
 use crate::people::*;
 use crate::world::*;
 
-const HOUR: u64 = 3_600_000;
+pub const HOUR: u64 = 3_600_000;
 
-fn at(due: u64, command: Command) -> Command {
+pub fn at(due: u64, command: Command) -> Command {
     let new = NewSchedule { due: Tick(due), time_zone: None, command: Box::new(command) };
     step(ScheduleCommand::Create(new))
 }
 
-fn step(command: ScheduleCommand) -> Command {
+pub fn step(command: ScheduleCommand) -> Command {
     command.into_command(&id("acme"))
 }
 
-fn cancel(id: ScheduleId) -> Command {
+pub fn cancel(id: ScheduleId) -> Command {
     step(ScheduleCommand::Cancel { id })
 }
 
-fn close(store: &str) -> Command {
+pub fn close(store: &str) -> Command {
     suspend(store_id(store))
 }
 
 /// Schedules a command for an hour from now.
-fn schedule(world: &mut World, author: &str, command: Command) -> ScheduleId {
+pub fn schedule(world: &mut World, author: &str, command: Command) -> ScheduleId {
     ScheduleId(world.ok_as(by(author), at(world.now + HOUR, command)).revision.0)
 }
 
-fn stored(world: &World, id: ScheduleId) -> &Schedule {
+pub fn stored(world: &World, id: ScheduleId) -> &Schedule {
     world.acme_state().records.schedule(id).expect("the schedule exists").1
 }
 
 /// Runs a schedule once it is due, as the leader does.
-fn run(world: &mut World, id: ScheduleId) -> Executed {
+pub fn run(world: &mut World, id: ScheduleId) -> Executed {
     world.now = world.now.max(stored(world, id).due.0);
     world.ok_as(Actor::System, Command::Tick { to: Tick(world.now + 1_000) });
+    // The run has the time of the tick, so that no time limit falls between them.
+    world.now -= 1_000;
     world.try_as(Actor::System, step(ScheduleCommand::Run { id }))
 }
 
-fn rejection_of_run(world: &mut World, id: ScheduleId) -> String {
+pub fn rejection_of_run(world: &mut World, id: ScheduleId) -> String {
     match run(world, id).outcome {
         Outcome::Rejected(rejection) => rejection.code_name().to_owned(),
         committed @ Outcome::Committed { .. } => unreachable!("it ran: {committed:?}"),
@@ -101,18 +103,11 @@ fn the_earliest_change_is_next_also_after_a_restart() {
 
 #[test]
 fn a_change_does_not_run_if_its_author_has_lost_the_right() {
-    for (loss, code) in [
-        (assign("sam", Verb::Set, &[]), "forbidden"),
-        (suspend(user_id("sam")), "credential_refused"),
-        (remove(user_id("sam")), "credential_refused"),
-        (revoke("acme-sam"), "credential_refused"),
-    ] {
-        let mut world = world();
-        let id = schedule(&mut world, "acme-sam", close("north-1"));
-        world.ok(loss);
-        assert_eq!(rejection_of_run(&mut world, id), code);
-        assert!(world.store("north-1").active);
-    }
+    let mut world = world();
+    let id = schedule(&mut world, "acme-sam", close("north-1"));
+    world.ok(assign("sam", Verb::Set, &[]));
+    assert_eq!(rejection_of_run(&mut world, id), "forbidden");
+    assert!(world.store("north-1").active);
 }
 
 #[test]
@@ -127,42 +122,6 @@ fn a_right_that_expires_before_the_due_time_does_not_count() {
     let before_tick = world.rejection_as(Actor::System, step(ScheduleCommand::Run { id }));
     assert_eq!(before_tick.code, NewerCode::ScheduleNotDue);
     assert_eq!(rejection_of_run(&mut world, id), "forbidden");
-}
-
-#[test]
-fn signing_out_does_not_stop_a_change_but_suspension_does() {
-    use crate::sign_ins::{end, node, sign_in, with_issuer};
-    let mut world = with_issuer();
-    sign_in(&mut world, "sam", 90);
-    let [first, second] =
-        ["north-1", "north-2"].map(|it| schedule(&mut world, "sso-90", close(it)));
-    world.ok_as(node(), end(90));
-    assert!(run(&mut world, first).row.is_some());
-    assert!(world.state.credentials["sso-90"].revoked);
-    world.ok(suspend(user_id("sam")));
-    assert_eq!(rejection_of_run(&mut world, second), "credential_refused");
-}
-
-#[test]
-fn revoking_a_credential_names_its_pending_schedules() {
-    let mut world = crate::sign_ins::with_issuer();
-    crate::sign_ins::sign_in(&mut world, "sam", 90);
-    for (credential, effect) in [("sso-90", "still run"), ("acme-sam", "will fail")] {
-        let id = schedule(&mut world, credential, close("north-1"));
-        let warnings = world.ok(revoke(credential)).warnings;
-        let names_it = |it: &str| it.contains(effect) && it.ends_with(&format!(": `{id}`"));
-        assert!(warnings.iter().any(|it| names_it(it)), "{warnings:?}");
-    }
-}
-
-#[test]
-fn a_credential_must_outlast_the_change() {
-    let mut world = world();
-    let kind = CredentialKind::User { org: id("acme"), user: id("bob") };
-    world.ok(credential("short", kind, 91).with_expiry(Tick(world.now + HOUR)));
-    let rejection = world.rejection_as(by("short"), at(world.now + HOUR, close("north-1")));
-    assert_eq!(rejection.code, RejectionCode::LifetimeInvalid);
-    world.ok_as(by("short"), at(world.now + HOUR / 2, close("north-1")));
 }
 
 #[test]

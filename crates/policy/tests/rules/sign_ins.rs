@@ -8,6 +8,7 @@ use bailiwick_policy::limits::{SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::{NewerCode, RejectionCode};
+use bailiwick_policy::provider_session::{ProviderSession, SessionId};
 use bailiwick_policy::sign_in::{SignInCommand, VerifiedToken};
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
@@ -20,19 +21,19 @@ use crate::world::*;
 
 const MINUTE: u64 = 60_000;
 
-fn offer(client: Field<SignIn>) -> Command {
+pub fn offer(client: Field<SignIn>) -> Command {
     let options = IssuerOptionsEdit { sign_in: client, ..Default::default() };
     let target = ObjectId::Settings(id("acme"));
     compound(Vec::new(), vec![AttachmentEdit::Issuer { target, issuer: id("login"), options }])
 }
 
-fn client(name: &str) -> Field<SignIn> {
+pub fn client(name: &str) -> Field<SignIn> {
     Field::To(SignIn { client_id: name.into(), scopes: Vec::new() })
 }
 
 pub fn with_issuer() -> World {
     let mut world = two_owners();
-    world.state.cluster_version = ClusterVersion::V2;
+    world.state.cluster_version = NEWEST;
     world.ok(Command::PutIssuer { org: id("acme"), issuer: issuer("login") });
     world.ok(offer(client("cli")));
     world
@@ -45,11 +46,18 @@ fn token(world: &World, user: &str) -> VerifiedToken {
 }
 
 fn wrap(command: SignInCommand) -> Command {
-    Mutation::SignIn { org: id("acme"), request: command }.into_command()
+    Mutation::SignIn { org: id("acme"), request: command, session: Default::default() }
+        .into_command()
 }
 
 fn start(byte: u8, token: VerifiedToken) -> Command {
     wrap(SignInCommand::Start { id: id(&format!("sso-{byte}")), secret: secret(byte), token })
+}
+
+pub fn start_in(world: &World, user: &str, byte: u8, session: ProviderSession) -> Command {
+    let (credential, token) = (id(&format!("sso-{byte}")), token(world, user));
+    let request = SignInCommand::Start { id: credential, secret: secret(byte), token };
+    Mutation::SignIn { org: id("acme"), request, session }.into_command()
 }
 
 fn refresh(byte: u8, token: VerifiedToken) -> Command {
@@ -72,7 +80,7 @@ fn is_valid(world: &World, byte: u8) -> bool {
     Viewer::of_secret(&world.state, &secret(byte)).is_some()
 }
 
-fn pass(world: &mut World, ms: u64) {
+pub fn pass(world: &mut World, ms: u64) {
     world.now += ms;
     world.ok_as(Actor::System, Command::Tick { to: Tick(world.now) });
 }
@@ -253,30 +261,76 @@ fn a_sign_in_creates_no_other_way_in_for_its_user() {
     world.ok_as(by("sso-200"), approve(by_another));
 }
 
-#[test]
-fn a_proposal_outlasts_the_expiry_of_its_sign_in_but_not_its_end() {
-    let proposed = || {
-        let mut world = with_issuer();
-        world.ok(approval(true));
-        sign_in(&mut world, "bob", 200);
-        let proposal = world.proposed("sso-200", rename("Proposed"));
-        pass(&mut world, 11 * MINUTE);
-        (world, approve(proposal))
-    };
-    let (mut world, approval) = proposed();
-    (201..220).for_each(|byte| sign_in(&mut world, "bob", byte));
+/// A proposal from a sign-in that has expired since, and its approval.
+fn proposed_at(version: ClusterVersion) -> (World, Command) {
+    let mut world = with_issuer();
+    world.state.cluster_version = version;
+    sign_in(&mut world, "bob", 200);
+    let proposal = world.proposed("sso-200", rename("Proposed"));
     pass(&mut world, 11 * MINUTE);
-    assert!(world.ok_as(by("acme-ann"), approval).changed);
+    (world, approve(proposal))
+}
 
-    let (mut world, approval) = proposed();
-    world.ok(suspend(user_id("bob")));
-    world.rejection_as(by("acme-ann"), approval);
+#[test]
+fn a_proposal_outlasts_expiry_and_logout_but_not_revocation() {
+    for (event, survives) in
+        [(end(200), true), (revoke("sso-200"), false), (suspend(user_id("bob")), false)]
+    {
+        let (mut world, approval) = proposed_at(NEWEST);
+        world.ok_as(if survives { node() } else { operator() }, event);
+        world.ok(resume(user_id("bob")));
+        (201..220).for_each(|byte| sign_in(&mut world, "bob", byte));
+        pass(&mut world, 11 * MINUTE);
+        assert_eq!(world.try_as(by("acme-ann"), approval).row.is_some(), survives);
+    }
+}
 
-    let (mut world, approval) = proposed();
+#[test]
+fn a_proposal_from_version_2_outlasts_expiry_but_not_logout() {
+    let (mut world, approval) = proposed_at(ClusterVersion::V2);
+    world.state.cluster_version = NEWEST;
+    assert!(world.clone().ok_as(by("acme-ann"), approval.clone()).changed);
     assert!(world.ok_as(node(), end(200)).warnings[0].contains("can no longer be approved (1)"));
     (201..220).for_each(|byte| sign_in(&mut world, "bob", byte));
     assert!(!world.state.credentials["sso-200"].revoked, "the ID is in use again");
     assert!(world.rejection_as(by("acme-ann"), approval).message.contains("revoked"));
+}
+
+#[test]
+fn the_provider_session_of_a_revoked_sign_in_starts_no_other() {
+    let mut world = with_issuer();
+    let session = |sid: Option<&str>, authenticated_at: Option<u64>| ProviderSession {
+        id: sid.map(SessionId::new),
+        authenticated_at: authenticated_at.map(Tick),
+    };
+    let began = Some(world.now);
+    world.ok_as(node(), start_in(&world, "bob", 200, session(Some("stolen"), began)));
+    let mut logged_out = world.clone();
+    logged_out.ok_as(node(), end(200));
+    logged_out.ok_as(node(), start_in(&logged_out, "bob", 201, session(Some("stolen"), began)));
+
+    world.ok(revoke("sso-200"));
+    pass(&mut world, MINUTE);
+    for (sid, at) in [(Some("stolen"), began), (Some("stolen"), None), (None, began)] {
+        let rejection = world.rejection_as(node(), start_in(&world, "bob", 201, session(sid, at)));
+        assert_eq!(rejection.code, NewerCode::SessionRevoked);
+    }
+    world.ok_as(node(), start_in(&world, "sam", 201, session(Some("other"), began)));
+    // Some providers keep the session's ID when the user authenticates again.
+    world.ok_as(node(), start_in(&world, "bob", 202, session(Some("stolen"), Some(world.now))));
+}
+
+#[test]
+fn a_refresh_records_the_session_of_an_older_sign_in() {
+    let mut world = with_issuer();
+    sign_in(&mut world, "bob", 200);
+    let session = ProviderSession { id: Some(SessionId::new("stolen")), authenticated_at: None };
+    let request = SignInCommand::Refresh { secret: secret(200), token: token(&world, "bob") };
+    world.ok_as(node(), Mutation::SignIn { org: id("acme"), request, session }.into_command());
+    world.ok(revoke("sso-200"));
+    pass(&mut world, MINUTE);
+    let rejection = world.rejection_as(node(), start_in(&world, "bob", 201, session));
+    assert_eq!(rejection.code, NewerCode::SessionRevoked);
 }
 
 #[test]

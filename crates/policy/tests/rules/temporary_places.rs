@@ -7,6 +7,7 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::TICK_EXPIRIES_MAX;
 use bailiwick_policy::outcome::{AuditRow, RejectionCode};
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::overview::overview;
 use bailiwick_policy::schedule::{NewSchedule, ScheduleCommand, ScheduleId};
 use bailiwick_policy::temporary_places::{Widening, suggests_widening};
@@ -355,4 +356,14 @@ fn um_29_a_promotion_can_be_scheduled() {
 fn um_29_widening_an_admin_warns_that_they_administer_the_added_places() {
     let done = world().ok(promote("nor", "Care", &["zone:South"], hours(0, 2)));
     assert_warns(done, "`user-type:admin`");
+}
+
+#[test]
+fn a_preview_shows_what_is_lost_when_a_temporary_place_ends_earlier() {
+    let mut world = world();
+    world.ok(give("sid", "Care", NORTH_1));
+    world.ok(enrol(&["sid"], &[NORTH_1], Bounds::ALWAYS));
+    let shorter = crate::group_sets::members(Verb::Add, "sid", hours(0, 2));
+    let impact = preview(&world.state, &operator(), &[shorter], Tick(world.now), true).impact;
+    assert!(impact.people.iter().any(|row| row.later && row.lost > 0), "{:?}", impact.lines());
 }

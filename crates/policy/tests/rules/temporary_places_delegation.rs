@@ -9,7 +9,6 @@ use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::temporary_places::{attachment_id, settled};
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::compound;
 use crate::dice::Dice;
@@ -113,7 +112,7 @@ fn um_32_no_history_with_temporary_places_gives_more_than_its_actor_may() {
     let (mut widened, mut judged) = (0, 0);
     for seed in 1..=2 {
         let (mut dice, mut world) = (Dice::new(seed), histories::acme());
-        world.state.cluster_version = ClusterVersion::V2;
+        world.state.cluster_version = NEWEST;
         world.ok(give("adm", "Care", "org"));
         let mut rows = Vec::new();
         for step in 0..200 {

@@ -10,7 +10,6 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::app::*;
 use crate::world::*;
@@ -514,7 +513,7 @@ fn a_tick_that_ends_many_allocations_is_split_from_cluster_version_2_on() {
     tick(&mut unsplit, end);
     assert!(unsplit.acme_state().overrides.is_empty());
 
-    world.state.cluster_version = ClusterVersion::V2;
+    world.state.cluster_version = NEWEST;
     tick(&mut world, end);
     assert_eq!((world.acme_state().overrides.len(), world.state.clock), (1, Tick(0)));
     assert!(world.state.next_flip().is_some_and(|due| due.0 <= end), "another tick is due");

@@ -13,7 +13,10 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Code, Outcome, Rejection};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::Stored;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_policy::{codec, decide::evaluate};
+
+pub const NEWEST: ClusterVersion = VersionRange::SUPPORTED.max;
 
 /// A moment in 2025, in milliseconds since 1970.
 pub const START: u64 = 1_750_000_000_000;

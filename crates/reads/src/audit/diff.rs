@@ -60,7 +60,7 @@ async fn diff(
         return Ok(DiffReply { from, to, ..DiffReply::default() });
     }
     // The clock matters only through the grants of this organisation that it starts or expires.
-    changes.retain(|change| change.id() != Some(ObjectId::Clock));
+    changes.retain(|change| change.id() != Some(ObjectId::Clock) && !change.is_internal());
     let before = cx.state_at(from).await?;
     let after = cx.state_at(to).await?;
     cx.run_blocking(move || {

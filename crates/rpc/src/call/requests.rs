@@ -1,6 +1,6 @@
 //! Request types for the reads whose methods in the older services take plain arguments.
 
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::ids::{ApplicationId, ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::report::list::ListQuery;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -34,6 +34,10 @@ requests! {
     ExplainRequest { check: CheckRequest }
     /// Finds every invalid row of an encoded command that imports rows.
     FaultsRequest { command: ByteBuf }
+    /// Lists the parts of recent SCIM requests that the nodes skipped.
+    SkippedRequest { org: Option<OrgCode> }
+    /// A part of a directory's request that was skipped, although the request succeeded.
+    Skipped { directory: ApplicationId, at: Tick, message: String }
     /// Reads one object.
     GetRequest { id: ObjectId, at: At }
     /// Reads a page of the audit log, with the entries that changed the relations of its object.
@@ -61,3 +65,6 @@ requests! {
 
 /// The revision at which rows were validated, and the invalid ones.
 pub type FaultsReply = (Revision, Vec<RowFault>);
+
+/// The reply to a [`SkippedRequest`], newest first.
+pub type SkippedReply = Vec<Skipped>;

@@ -14,7 +14,8 @@ use super::respond;
 use crate::service::{ProvisionError, ScimOutcome};
 
 /// Why a request failed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{detail}")]
 pub struct ScimError {
     status: StatusCode,
     scim_type: Option<&'static str>,

@@ -175,6 +175,11 @@ impl<L: Log> Pipeline<L> {
         while !batch.is_full()
             && let Some(pending) = self.waiting.pop_front()
         {
+            // Followers apply a whole entry at its new version, on which an erasure's result depends.
+            if matches!(pending.request, Request::RaiseVersion { .. }) && !batch.is_empty() {
+                self.waiting.push_front(pending);
+                break;
+            }
             if let Request::Command { envelope, expect, .. } = &pending.request
                 && !pending.reply.is_closed()
             {

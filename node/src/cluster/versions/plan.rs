@@ -7,6 +7,12 @@ const FEATURES: &[(ClusterVersion, &str)] = &[
     (ClusterVersion::V2, "later builds can change validation rules in a rolling upgrade"),
     (ClusterVersion::V2, "approving a proposal keeps the changes that were made after it"),
     (ClusterVersion::V2, "the audit log records membership changes"),
+    (
+        ClusterVersion::V3,
+        "a deferred change keeps its meaning, and is authorized for its approver too",
+    ),
+    (ClusterVersion::V3, "the provider session of a revoked sign-in cannot start another one"),
+    (ClusterVersion::V3, "the ID of an erased user cannot be reused"),
 ];
 
 /// Plans an upgrade to the newest version that every member confirms, but not beyond `up_to`.

@@ -1,5 +1,6 @@
 //! Creates, changes and removes a directory's user groups. A difference of more than
-//! [`MEMBERS_MAX`] members takes several changes, with the removals first.
+//! [`MEMBERS_MAX`] members takes several changes, which are validated together before the first is
+//! made. A member who is not one of the directory's users is skipped.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +8,7 @@ use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::QUEUE_WAIT_MAX;
 use bailiwick_policy::directory::{DirectoryGroup, Provision};
 use bailiwick_policy::ids::{ExternalId, UserGroupId, UserId};
-use bailiwick_policy::limits::MEMBERS_MAX;
+use bailiwick_policy::limits::{EXAMPLES_MAX, MEMBERS_MAX};
 use bailiwick_policy::name::{Name, abbreviate};
 use bailiwick_rpc::api::ApiError;
 
@@ -70,25 +71,23 @@ impl GroupEdit {
     }
 
     /// The users to add who are not members yet.
-    fn additions(
-        &self,
-        view: &DirectoryView,
-        group: Option<&UserGroupId>,
-    ) -> Result<Vec<UserId>, ProvisionError> {
-        let mut users = Vec::new();
-        for id in &self.add {
-            let user = view.user_id(id).ok_or_else(|| {
-                ProvisionError::Invalid(format!(
-                    "member `{}` is not a user of this directory: provision the user first; \
-                     groups cannot be members",
-                    abbreviate(id)
-                ))
-            })?;
-            if group.is_none_or(|group| !view.is_member(group, user)) {
-                users.push(user.clone());
-            }
-        }
-        Ok(users)
+    fn additions(&self, view: &DirectoryView, group: Option<&UserGroupId>) -> Vec<UserId> {
+        let known = self.add.iter().filter_map(|id| view.user_id(id));
+        known.filter(|user| group.is_none_or(|it| !view.is_member(it, user))).cloned().collect()
+    }
+
+    /// Describes the members to add who are not users of the directory, if there are any.
+    fn unknown_members(&self, view: &DirectoryView, group: &UserGroupId) -> Option<String> {
+        let unknown: Vec<&String> =
+            self.add.iter().filter(|id| view.user_id(id).is_none()).collect();
+        let shown =
+            unknown.chunks(EXAMPLES_MAX).next()?.iter().map(|id| format!("{:?}", abbreviate(id)));
+        Some(format!(
+            "members of `user-group:{group}` that are not users of this directory ({}): {}; \
+             provision them, and send the group again",
+            unknown.len(),
+            Vec::from_iter(shown).join(", ")
+        ))
     }
 
     /// The current members to remove.
@@ -124,62 +123,38 @@ impl DirectorySession {
         edit: GroupEdit,
     ) -> Result<(UserGroupId, DirectoryView), ProvisionError> {
         let view = self.read().await?;
-        if let Some(LinkedGroup { id, .. }) = edit.partly_created(&view) {
-            let add = edit.additions(&view, Some(&id))?;
-            let view = self.change_in_batches(view, &id, &add, &[]).await?;
-            return Ok((id, view));
-        }
-        let group = edit.attributes(&view, None)?;
-        let name = group.name.clone();
-        let mut members = edit.additions(&view, None)?;
-        let later = members.split_off(members.len().min(MEMBERS_MAX));
-        let view = self.commit(Provision::CreateGroup { group, members }).await?;
-        let created = view.group_named(name.as_str());
-        let id = created.ok_or_else(|| ProvisionError::not_found("group", name.as_str()))?.id;
-        let view = self.change_in_batches(view, &id, &later, &[]).await?;
+        let (id, view) = match edit.partly_created(&view) {
+            Some(group) => (group.id, view),
+            None => {
+                let group = edit.attributes(&view, None)?;
+                let (name, mut members) = (group.name.clone(), edit.additions(&view, None));
+                members.truncate(MEMBERS_MAX);
+                let view = self.commit(Provision::CreateGroup { group, members }).await?;
+                let created = view.group_named(name.as_str());
+                (created.ok_or_else(|| ProvisionError::not_found("group", name.as_str()))?.id, view)
+            }
+        };
+        let later = batches(&id, None, &edit.additions(&view, Some(&id)), &[]);
+        let view = self.commit_all(view, later).await?;
+        edit.unknown_members(&view, &id).into_iter().for_each(|it| self.report_skipped(it));
         Ok((id, view))
     }
 
-    /// Changes a group, and returns a view that includes the change. Removals of members take
-    /// effect even if the rest of the edit is refused.
+    /// Changes a group, and returns a view that includes the change.
     pub async fn edit_group(
         &self,
         id: &str,
         edit: GroupEdit,
     ) -> Result<DirectoryView, ProvisionError> {
-        let mut view = self.read().await?;
+        let view = self.read().await?;
         let current = view.group(id)?;
-        let mut remove = edit.removals(&view, &current.id);
-        let checked = edit.attributes(&view, Some(&current)).and_then(|group| {
-            let group = Some(group).filter(|group| *group != current.attributes);
-            Ok((group, edit.additions(&view, Some(&current.id))?))
-        });
-        let (group, mut add) = match checked {
-            Ok(checked) => checked,
-            Err(refusal) => {
-                self.change_in_batches(view, &current.id, &[], &remove).await?;
-                return Err(refusal);
-            }
-        };
-        if add.len() + remove.len() > MEMBERS_MAX {
-            view = self.change_in_batches(view, &current.id, &[], &remove).await?;
-            remove.clear();
-        }
-        let later = add.split_off(add.len().min(MEMBERS_MAX));
-        if group.is_none() && add.is_empty() && remove.is_empty() {
-            return Ok(view);
-        }
-        let has_more_than_removals = group.is_some() || !add.is_empty();
-        let change =
-            Provision::EditGroup { id: current.id.clone(), group, add, remove: remove.clone() };
-        match self.commit_batch(change).await {
-            Ok(view) => self.change_in_batches(view, &current.id, &later, &[]).await,
-            Err(refusal) if refusal.is_refusal() && has_more_than_removals => {
-                self.change_in_batches(view, &current.id, &[], &remove).await?;
-                Err(refusal)
-            }
-            Err(error) => Err(error),
-        }
+        let (id, group) = (&current.id, edit.attributes(&view, Some(&current))?);
+        let group = Some(group).filter(|group| *group != current.attributes);
+        let changes =
+            batches(id, group, &edit.additions(&view, Some(id)), &edit.removals(&view, id));
+        let view = self.commit_all(view, changes).await?;
+        edit.unknown_members(&view, id).into_iter().for_each(|it| self.report_skipped(it));
+        Ok(view)
     }
 
     /// Removes a group, which ends the memberships of the directory's users.
@@ -187,25 +162,22 @@ impl DirectorySession {
         let view = self.read().await?;
         let id = view.group(id)?.id;
         let excess: Vec<UserId> = view.members(&id).skip(MEMBERS_MAX).cloned().collect();
-        self.change_in_batches(view, &id, &[], &excess).await?;
-        self.commit_batch(Provision::RemoveGroup { id }).await.map(drop)
+        let mut changes = batches(&id, None, &[], &excess);
+        changes.push(Provision::RemoveGroup { id });
+        self.commit_all(view, changes).await.map(drop)
     }
 
-    /// Removes and then adds members. Returns `view` if there are none.
-    async fn change_in_batches(
+    /// Commits some changes in order. Returns `view` if there are none.
+    async fn commit_all(
         &self,
         mut view: DirectoryView,
-        id: &UserGroupId,
-        add: &[UserId],
-        remove: &[UserId],
+        changes: Vec<Provision>,
     ) -> Result<DirectoryView, ProvisionError> {
-        let change =
-            |add, remove| Provision::EditGroup { id: id.clone(), group: None, add, remove };
-        for batch in remove.chunks(MEMBERS_MAX) {
-            view = self.commit_batch(change(Vec::new(), batch.to_vec())).await?;
+        if changes.len() > 1 {
+            self.ensure_valid(&changes).await?;
         }
-        for batch in add.chunks(MEMBERS_MAX) {
-            view = self.commit_batch(change(batch.to_vec(), Vec::new())).await?;
+        for change in changes {
+            view = self.commit_batch(change).await?;
         }
         Ok(view)
     }
@@ -221,4 +193,27 @@ impl DirectorySession {
         }
         self.commit(change).await
     }
+}
+
+/// Splits an edit into changes that are small enough, with the removals first.
+fn batches(
+    id: &UserGroupId,
+    mut group: Option<DirectoryGroup>,
+    mut add: &[UserId],
+    mut remove: &[UserId],
+) -> Vec<Provision> {
+    let mut changes = Vec::new();
+    while group.is_some() || !add.is_empty() || !remove.is_empty() {
+        let (removed, added);
+        (removed, remove) = remove.split_at(remove.len().min(MEMBERS_MAX));
+        (added, add) = add.split_at(add.len().min(MEMBERS_MAX - removed.len()));
+        let (id, group) = (id.clone(), group.take());
+        changes.push(Provision::EditGroup {
+            id,
+            group,
+            add: added.to_vec(),
+            remove: removed.to_vec(),
+        });
+    }
+    changes
 }

@@ -11,13 +11,17 @@ use std::time::{Duration, Instant};
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
+use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::ids::{ApplicationId, CredentialId, OrgCode, RequestId};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::plan::RULES;
+use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
+use bailiwick_reads::outcome::rejection_body;
 use bailiwick_rpc::api::{At, SubmitReply, SubmitRequest, encode_command};
+use bailiwick_rpc::call::Skipped;
 use bailiwick_rpc::identity::CallerIdentity;
 
 pub use error::ProvisionError;
@@ -100,9 +104,29 @@ impl DirectorySession {
         Ok(DirectoryView::new(org.clone(), self.directory.clone()))
     }
 
+    /// Reports a skipped part of a request in the directory's status.
+    fn report_skipped(&self, message: String) {
+        let service = &self.cx.service;
+        let skipped = Skipped::new(self.directory.clone(), service.pdp.reader().now(), message);
+        service.directory_activity.record_skipped(&self.org, skipped);
+    }
+
+    /// Fails if the policy would reject any of a sequence of changes.
+    async fn ensure_valid(&self, changes: &[Provision]) -> Result<(), ProvisionError> {
+        let commands: Vec<Command> = changes.iter().cloned().map(|it| self.command(it)).collect();
+        let (view, now) = (self.cx.latest(), self.cx.service.pdp.reader().now());
+        let actor = Actor::Credential(self.cx.viewer().credential.clone());
+        let plan = move || preview(&view.state, &actor, &commands, now, false).rejected;
+        self.run_query(plan).await?.map_or(Ok(()), |(_, why)| Err(rejection_body(&why).into()))
+    }
+
+    fn command(&self, change: Provision) -> Command {
+        Mutation::Provision { org: self.org.clone(), request: change }.into_command()
+    }
+
     /// Commits a change, and returns a view that includes it.
     async fn commit(&self, change: Provision) -> Result<DirectoryView, ProvisionError> {
-        let command = Mutation::Provision { org: self.org.clone(), request: change }.into_command();
+        let command = self.command(change);
         let request = SubmitRequest {
             request_id: RequestId(rand::random()).remade_at(self.cx.service.pdp.reader().now()),
             command: encode_command(&command).map_err(Error::from)?,

@@ -1,5 +1,7 @@
 //! Creates, changes and removes a directory's users.
 
+use std::fmt::Display;
+
 use bailiwick_policy::directory::{DirectoryUser, Provision};
 use bailiwick_policy::ids::{BadId, UserId};
 
@@ -21,9 +23,9 @@ impl DirectorySession {
 
     /// Changes a user, and returns a view that includes the change.
     ///
-    /// `edit` must make every valid change even if it returns an error. If it deactivates the user,
-    /// that takes effect although the request as a whole fails.
-    pub async fn edit_user<E: From<ProvisionError>>(
+    /// `edit` must make every valid change even if it returns an error. A leaver must not keep
+    /// access because of another attribute, so a deactivation succeeds and skips the rest.
+    pub async fn edit_user<E: From<ProvisionError> + Display>(
         &self,
         id: &str,
         edit: impl Fn(&mut DirectoryUser) -> Result<(), E>,
@@ -44,16 +46,20 @@ impl DirectorySession {
                     result => return result.map_err(E::from),
                 },
             };
-            if deactivates {
-                let inactive =
-                    DirectoryUser { active: false, active_unassigned: false, ..before.clone() };
-                match self.replace(&user.id, before, inactive).await {
-                    Ok(_) => {}
-                    Err(ProvisionError::Conflict) => continue,
-                    Err(error) => return Err(error.into()),
-                }
+            if !deactivates {
+                return Err(refusal);
             }
-            return Err(refusal);
+            let message = format!(
+                "`user:{}` was deactivated, but the other changes in that request were not made: \
+                 {refusal}",
+                user.id
+            );
+            let inactive =
+                DirectoryUser { active: false, active_unassigned: false, ..before.clone() };
+            match self.replace(&user.id, before, inactive).await {
+                Err(ProvisionError::Conflict) => {}
+                result => return Ok(result.inspect(|_| self.report_skipped(message))?),
+            }
         }
         Err(ProvisionError::Conflict.into())
     }

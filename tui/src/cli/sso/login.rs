@@ -71,9 +71,23 @@ pub(crate) async fn login(
     };
     let provider = Provider::discover(&issuer, issuer_ca.as_deref()).await?;
     let limit = args.options.timeout.unwrap_or(DEFAULT_TIMEOUT);
-    let tokens = timeout(limit, authenticate(&provider, &args.options, lookup, out)).await;
-    let (reply, active) =
-        exchange(&cluster, &provider, &org, tokens.map_err(|_| timed_out())??).await?;
+    let mut is_forced = false;
+    let (reply, active) = loop {
+        let tokens = timeout(limit, authenticate(&provider, &args.options, is_forced, lookup, out));
+        let tokens = tokens.await.map_err(|_| timed_out())??;
+        match exchange(&cluster, &provider, &org, tokens).await {
+            // The device flow has no standard way to force an authentication.
+            Err(CliError::Call(error))
+                if error.code() == NewerCode::SessionRevoked.as_str()
+                    && !is_forced
+                    && !uses_device_code(&provider, &args.options, lookup) =>
+            {
+                out.note("one of your sign-ins was revoked, so you must authenticate again")?;
+                is_forced = true;
+            }
+            result => break result?,
+        }
+    };
 
     let result = SignedIn {
         credential: reply.credential,
@@ -92,7 +106,7 @@ pub(crate) async fn login(
     if is_new {
         login::add(&place)?;
     }
-    // The replaced credential is left to expire: revoking it would void its pending proposals.
+    // The replaced credential is left to expire: revoking it would void its pending work.
     let profile = place.profile;
     store.write_with_token(&Session { profile, org, issuer, issuer_ca, active: Some(active) })?;
     Ok(result)
@@ -174,16 +188,21 @@ fn choose_issuer(
     })
 }
 
+fn uses_device_code(provider: &Provider, options: &Sso, lookup: Lookup<'_>) -> bool {
+    let wants_browser =
+        options.browser || options.redirect_port.is_some() || browser::command(lookup).is_some();
+    options.device_code || (!wants_browser && provider.offers_device_code())
+}
+
 /// Has the user sign in at the provider.
 async fn authenticate(
     provider: &Provider,
     options: &Sso,
+    is_forced: bool,
     lookup: Lookup<'_>,
     out: &mut Out<'_>,
 ) -> Result<Tokens, CliError> {
-    let command = browser::command(lookup);
-    let wants_browser = options.browser || options.redirect_port.is_some() || command.is_some();
-    if options.device_code || (!wants_browser && provider.offers_device_code()) {
+    if uses_device_code(provider, options, lookup) {
         let show = |url: &str, code: &str| {
             out.note(&format!("to sign in, open {url} on any device and enter the code {code}"))
         };
@@ -191,7 +210,8 @@ async fn authenticate(
     }
     let redirect = Redirect::listen(options.redirect_port).await?;
     let visit = |url: &str| {
-        let is_opened = command.is_some_and(|command| browser::open(&command, url).is_ok());
+        let is_opened =
+            browser::command(lookup).is_some_and(|command| browser::open(&command, url).is_ok());
         out.note(if is_opened {
             "continue in your browser; if it does not open, use --device-code or visit this URL:"
         } else {
@@ -199,7 +219,7 @@ async fn authenticate(
         })?;
         out.note(url)
     };
-    provider.sign_in_by_browser(redirect, visit).await
+    provider.sign_in_by_browser(redirect, is_forced, visit).await
 }
 
 /// Exchanges the ID token for a credential with a new secret.

@@ -1,13 +1,15 @@
 //! The OpenID Connect flows of a public client: browser, device code, refresh and revocation.
 
 use std::path::Path;
+use std::time::Duration;
 
 use bailiwick_rpc::api::{IdToken, SignInIssuer};
 use openidconnect::core::{
-    CoreAuthDisplay, CoreAuthenticationFlow, CoreClaimName, CoreClaimType, CoreClient,
-    CoreClientAuthMethod, CoreDeviceAuthorizationResponse, CoreGrantType, CoreJsonWebKey,
-    CoreJweContentEncryptionAlgorithm, CoreJweKeyManagementAlgorithm, CoreResponseMode,
-    CoreResponseType, CoreRevocableToken, CoreSubjectIdentifierType, CoreTokenResponse,
+    CoreAuthDisplay, CoreAuthPrompt, CoreAuthenticationFlow, CoreClaimName, CoreClaimType,
+    CoreClient, CoreClientAuthMethod, CoreDeviceAuthorizationResponse, CoreGrantType,
+    CoreJsonWebKey, CoreJweContentEncryptionAlgorithm, CoreJweKeyManagementAlgorithm,
+    CoreResponseMode, CoreResponseType, CoreRevocableToken, CoreSubjectIdentifierType,
+    CoreTokenResponse,
 };
 use openidconnect::{
     AdditionalProviderMetadata, AuthorizationCode, ClientId, CsrfToken, DeviceAuthorizationUrl,
@@ -114,21 +116,26 @@ impl Provider {
         self.extensions.device_authorization_endpoint.is_some()
     }
 
-    /// Runs the authorization code flow with PKCE. `visit` must lead the user to the URL.
+    /// Runs the authorization code flow with PKCE. `visit` must lead the user to the URL. With
+    /// `is_forced`, the provider authenticates the user even if they have a session.
     pub async fn sign_in_by_browser(
         &self,
         redirect: Redirect,
+        is_forced: bool,
         visit: impl FnOnce(&str) -> Result<(), CliError>,
     ) -> Result<Tokens, CliError> {
         let redirect_url = RedirectUrl::new(redirect.url()).map_err(failed)?;
         let client = self.client.clone().set_redirect_uri(redirect_url);
         let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
         let flow = CoreAuthenticationFlow::AuthorizationCode;
-        let (url, state, nonce) = client
+        let mut request = client
             .authorize_url(flow, CsrfToken::new_random, Nonce::new_random)
             .add_scopes(self.scopes.clone())
-            .set_pkce_challenge(challenge)
-            .url();
+            .set_pkce_challenge(challenge);
+        if is_forced {
+            request = request.add_prompt(CoreAuthPrompt::Login).set_max_age(Duration::ZERO);
+        }
+        let (url, state, nonce) = request.url();
         // The program that opens URLs would also run the handler of any other scheme.
         if url.scheme() != "https" {
             return Err(failed("the identity provider's authorization endpoint must use HTTPS"));

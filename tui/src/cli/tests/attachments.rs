@@ -11,7 +11,7 @@ use crate::testing::Fake;
 const ROWS: &str = "--row 'view[resource.void=true]=todo.todo_manage' --row view=todo.todo_read";
 
 fn acme() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V2);
+    let fake = Fake::acme_at(ClusterVersion::V3);
     done(&fake, "entity create todo");
     fake
 }

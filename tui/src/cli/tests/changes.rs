@@ -483,7 +483,7 @@ fn app_19_a_key_is_handed_over_also_by_a_command_that_is_interrupted() {
 
 #[test]
 fn a_credential_can_be_proved_by_a_certificate() {
-    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V2);
+    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V3);
     let authority = Authority::create("c").expect("an authority");
     let issued = authority.issue_operator("ines").expect("a certificate");
     let (file, _) = issued.write(fake.jobs.path(), "ines").expect("written");

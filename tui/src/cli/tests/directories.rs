@@ -14,7 +14,7 @@ use crate::testing::Fake;
 
 /// An organisation with the directory `okta`, and the unlinked users `bob` and `cy`.
 fn acme() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V2);
+    let fake = Fake::acme_at(ClusterVersion::V3);
     done(&fake, "directory create okta --name Okta --place zone:north --key-id okta-1");
     done(&fake, "user create bob --name Bob --email bob@acme.example --place org");
     done(&fake, "user create cy --name Cy --email cy@acme.example --place org");

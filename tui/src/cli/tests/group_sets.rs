@@ -26,7 +26,7 @@ fn acme(version: ClusterVersion) -> Fake {
 
 #[test]
 fn reports_name_the_group_that_a_set_comes_from() {
-    let fake = acme(ClusterVersion::V2);
+    let fake = acme(ClusterVersion::V3);
     done(&fake, ASSIGN);
     let field = |line: &str, name: &str| done(&fake, &format!("--json {line}")).json()[name].take();
     let inherited = json!([{"set": "care", "through": "managers", "places": ["zone:north"]}]);
@@ -55,7 +55,7 @@ fn reports_name_the_group_that_a_set_comes_from() {
 
 #[test]
 fn a_preview_shows_the_change_and_what_the_members_gain() {
-    let fake = acme(ClusterVersion::V2);
+    let fake = acme(ClusterVersion::V3);
     let preview = done(&fake, &format!("preview {ASSIGN}")).stdout;
     for expected in ["~ user-group:managers", "care at org", "user:bob: 2 gained"] {
         assert!(preview.contains(expected), "no `{expected}` in:\n{preview}");
@@ -64,7 +64,7 @@ fn a_preview_shows_the_change_and_what_the_members_gain() {
 
 #[test]
 fn an_export_restores_the_sets() {
-    let fake = acme(ClusterVersion::V2);
+    let fake = acme(ClusterVersion::V3);
     done(&fake, ASSIGN);
     let sets = || done(&fake, "--json user-group show Managers").field("sets");
     let (before, exported) = (sets(), done(&fake, "export org").stdout);

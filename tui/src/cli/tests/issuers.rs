@@ -30,7 +30,7 @@ fn show_fields(fake: &Fake, names: &[&str]) -> Value {
 
 #[test]
 fn options_are_set_kept_and_cleared() {
-    let fake = acme(ClusterVersion::V2);
+    let fake = acme(ClusterVersion::V3);
     let options = ["email_verification", "audience_claim", "sign_in_client", "sign_in_scopes"];
     expect(&fake, Exit::Done, &format!("{SET} --audience api"));
     assert_eq!(show_fields(&fake, &options), json!(["required", "aud", null, []]));
@@ -53,7 +53,7 @@ fn options_are_set_kept_and_cleared() {
 
 #[test]
 fn only_an_issuer_for_sign_in_needs_no_audience() {
-    let fake = acme(ClusterVersion::V2);
+    let fake = acme(ClusterVersion::V3);
     for wrong in ["", "--sign-in-client ''", "--audience api --sign-in-scope email"] {
         expect(&fake, Exit::Usage, &format!("{SET} {wrong}"));
     }

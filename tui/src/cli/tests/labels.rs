@@ -9,7 +9,7 @@ use crate::cli::exit::Exit;
 use crate::testing::Fake;
 
 fn acme() -> Fake {
-    Fake::acme_at(ClusterVersion::V2)
+    Fake::acme_at(ClusterVersion::V3)
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::testing::Fake;
 
 /// The owner `eve` reviews `bob` and `cy`, who both have the set `Care`. Each page has two items.
 fn reviewing() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V2);
+    let fake = Fake::acme_at(ClusterVersion::V3);
     fake.is_usage_complete.set(true);
     done(&fake, "permission-set create Care --grant 'Member Care/Customer Profile=VE'");
     done(&fake, "user create eve --type owner --place org");

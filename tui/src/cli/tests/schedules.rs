@@ -12,7 +12,7 @@ use crate::testing::{Fake, NOW};
 const DAY_MS: u64 = 86_400_000;
 
 fn acme() -> Fake {
-    Fake::acme_at(ClusterVersion::V2)
+    Fake::acme_at(ClusterVersion::V3)
 }
 
 fn listed(fake: &Fake) -> Vec<Value> {

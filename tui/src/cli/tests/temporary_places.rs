@@ -29,7 +29,7 @@ fn temporary_places(fake: &Fake) -> Value {
 
 #[test]
 fn the_warning_offers_the_flag_and_the_place_is_shown_but_not_exported() {
-    let fake = acme(ClusterVersion::V2);
+    let fake = acme(ClusterVersion::V3);
     for line in [format!("preview {ASSIGN}"), ASSIGN.to_owned()] {
         assert!(done(&fake, &line).stderr.contains("--widen-places"), "{line}");
     }
@@ -48,7 +48,7 @@ fn the_warning_offers_the_flag_and_the_place_is_shown_but_not_exported() {
 
 #[test]
 fn auto_widens_only_if_the_set_would_have_no_effect_somewhere() {
-    let fake = acme(ClusterVersion::V2);
+    let fake = acme(ClusterVersion::V3);
     done(&fake, "user sets add bob Care --place org --widen-places=auto");
     done(&fake, &format!("{ASSIGN} --widen-places=never"));
     assert_eq!(temporary_places(&fake), json!([]));
@@ -58,7 +58,7 @@ fn auto_widens_only_if_the_set_would_have_no_effect_somewhere() {
 
 #[test]
 fn memberships_and_roles_name_their_places() {
-    let fake = acme(ClusterVersion::V2);
+    let fake = acme(ClusterVersion::V3);
     done(&fake, "user-group members add Managers bob --widen-to zone:north");
     done(&fake, "user roles add bob csAgent --widen-to org");
     let expected = json!([

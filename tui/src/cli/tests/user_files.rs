@@ -23,8 +23,8 @@ fn acme_v1() -> Fake {
 
 fn acme() -> Fake {
     let fake = acme_v1();
-    fake.cluster_version.set(ClusterVersion::V2);
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    fake.cluster_version.set(ClusterVersion::V3);
+    fake.state.borrow_mut().cluster_version = ClusterVersion::V3;
     fake
 }
 

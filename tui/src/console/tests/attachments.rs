@@ -16,7 +16,7 @@ use crate::testing::Fake;
 
 fn world() -> Fake {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     world
 }
 

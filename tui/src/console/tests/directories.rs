@@ -20,7 +20,7 @@ fn mia() -> ObjectId {
 
 fn at_version_2() -> Fake {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     world
 }
 

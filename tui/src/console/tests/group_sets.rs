@@ -20,7 +20,7 @@ fn at(world: Fake, view: View, text: &str) -> Driver {
 #[test]
 fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let count =
         |driver: &Driver| driver.world.org(ORG).attachments.group_sets(&id("pickers")).len();
 

@@ -18,7 +18,7 @@ use crate::console::screens::allocate::marks_hidden;
 /// A console on a view, with additional stores `x0`, `x1` … whose label `zip` is their number.
 fn with_stores(count: usize, view: View) -> Driver {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let row = |n: usize| StoreRow {
         name: Some(id(&format!("Town {n}, TX"))),
         ..StoreRow::new(id(&format!("x{n}")))

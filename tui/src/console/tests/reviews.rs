@@ -13,7 +13,7 @@ use super::world::{ORG, retailer};
 /// The console of the admin of zone `north`, where `kit` and `lee` have a permission set.
 fn zone_admin() -> Driver {
     let world = retailer();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     world.is_usage_complete.set(true);
     let row = |user: &str, user_type| UserRow {
         name: Some(id(user)),

@@ -16,7 +16,7 @@ fn statuses(driver: &Driver) -> Vec<ScheduleStatus> {
 #[test]
 fn a_staged_change_is_scheduled_listed_and_cancelled() {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let mut driver = Driver::over(world);
     driver.size(160, 40);
     let stores = driver.world.org(ORG).stores.clone();

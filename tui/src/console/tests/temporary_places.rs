@@ -20,7 +20,7 @@ fn at_tess(world: Fake) -> Driver {
 #[test]
 fn the_form_widens_by_default_and_an_edit_starts_with_the_permanent_places() {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V2;
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let mut driver = at_tess(world);
     driver.press("a").type_text("store desk").seconds(1).press("enter");
     driver.type_text("store:north-8").press("enter").type_text("90d").press("enter").seconds(1);

@@ -20,6 +20,7 @@ use crate::model::mutation::{Deferred, Mutation};
 use crate::model::name::abbreviate;
 use crate::model::object::{Meta, Object};
 use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::provider_session::ProviderSession;
 use crate::model::review::ReviewCommand;
 use crate::model::schedule::{NewSchedule, ScheduleCommand};
 use crate::model::sign_in::SignInCommand;
@@ -47,6 +48,7 @@ pub(super) enum Wrapped {
     Widen(Widening),
     Schedule(ScheduleCommand),
     Review(ReviewCommand),
+    SignInWithSession { request: SignInCommand, session: ProviderSession },
 }
 
 /// Builds the command for a [`Mutation::Compound`] from other commands.
@@ -119,7 +121,12 @@ impl Mutation {
             Self::SetUsersActive { org, users, active } => {
                 (org, Wrapped::SetUsersActive { users, active })
             }
-            Self::SignIn { org, request } => (org, Wrapped::SignIn(request)),
+            Self::SignIn { org, request, session } if session == ProviderSession::default() => {
+                (org, Wrapped::SignIn(request))
+            }
+            Self::SignIn { org, request, session } => {
+                (org, Wrapped::SignInWithSession { request, session })
+            }
             Self::EraseUser { org, id } => (org, Wrapped::EraseUser { id }),
             Self::AssignGroupSets { org, request } => (org, Wrapped::AssignGroupSets(request)),
             Self::Widen { org, request } => (org, Wrapped::Widen(request)),
@@ -231,7 +238,12 @@ impl Decoder {
             Wrapped::SetUsersActive { users, active } => {
                 Mutation::SetUsersActive { org, users, active }
             }
-            Wrapped::SignIn(request) => Mutation::SignIn { org, request },
+            Wrapped::SignIn(request) => {
+                Mutation::SignIn { org, request, session: ProviderSession::default() }
+            }
+            Wrapped::SignInWithSession { request, session } => {
+                Mutation::SignIn { org, request, session }
+            }
             Wrapped::EraseUser { id } => Mutation::EraseUser { org, id },
             Wrapped::AssignGroupSets(request) => Mutation::AssignGroupSets { org, request },
             Wrapped::Widen(request) => Mutation::Widen { org, request },

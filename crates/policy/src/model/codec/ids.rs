@@ -126,7 +126,8 @@ fn parse_attachment(org: &OrgCode, text: &str) -> Option<IdKind> {
         ("entity", id) => ObjectId::Entity(org.clone(), id.parse().ok()?),
         ("credential", id) => ObjectId::Credential(id.parse().ok()?),
         ("settings", id) if id == org.as_str() => ObjectId::Settings(org.clone()),
-        _other => return None,
+        ("proposal", id) => ObjectId::Proposal(org.clone(), id.parse().ok()?),
+        _record => RecordId::parse(target)?.object_id(org),
     };
     kind.applies_to(&target).then_some(IdKind::Attachment(kind, target))
 }

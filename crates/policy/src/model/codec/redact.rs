@@ -38,7 +38,10 @@ impl Redactor {
                 Wrapped::Schedule(_) => {}
                 Wrapped::Review(command) => self.review_command(command),
                 // These name no user, or cannot be proposed.
-                Wrapped::AssignGroupSets(_) | Wrapped::Provision(_) | Wrapped::SignIn(_) => {}
+                Wrapped::AssignGroupSets(_)
+                | Wrapped::Provision(_)
+                | Wrapped::SignIn(_)
+                | Wrapped::SignInWithSession { .. } => {}
             }
             if extended != original {
                 *command = wrap(self.org(), EXTENDED, &extended);

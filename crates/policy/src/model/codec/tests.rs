@@ -22,6 +22,24 @@ const OBJECTS: &[(&str, &str)] = &[
     ("attachment:external-id:user:ann", r#"{"external_id":"a:b \"c\""}"#),
     ("attachment:external-id:application:erp", r#"{"external_id":"7"}"#),
     ("attachment:service-account:user:ci", r#""service_account""#),
+    ("attachment:author:credential:gate", r#"{"author":"operator-1"}"#),
+    ("attachment:author:review:q4", r#"{"author":"ann-1"}"#),
+    (
+        "attachment:intent:proposal:00000000000000000000000007",
+        r#"{"intent":{"references":[],"objects":[],"differences":[],"approver":null}}"#,
+    ),
+    (
+        "attachment:intent:schedule:7",
+        concat!(
+            r#"{"intent":{"references":[{"kind":"user_group","text":"Leads","id":"leads"}],"#,
+            r#""objects":[{"user":["acme","ann"]}],"#,
+            r#""differences":[[{"before":null,"after":null}]],"approver":"bob-1"}}"#
+        ),
+    ),
+    (
+        "attachment:provider-sessions:user:ann",
+        r#"{"provider_sessions":{"by_credential":{"sso-1":5},"revoked":[4],"revoked_at":9}}"#,
+    ),
     ("attachment:labels:store:s1", r#"{"labels":{"state":"MA","zip":"02134"}}"#),
     ("attachment:search-right:credential:gate", r#""search_right""#),
     ("attachment:directory:application:okta", r#"{"directory":{"places":["zone:north"]}}"#),
@@ -106,6 +124,14 @@ const COMMANDS: &[(&str, &str)] = &[
         concat!(
             r#"{"sign_in":{"end":{"secret":{"token_hash":[1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,"#,
             r#"1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1]}}}}"#
+        ),
+    ),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"sign_in_with_session":{"request":{"end":{"secret":{"token_hash":[1,1,1,1,1,1,1,1,"#,
+            r#"1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1]}}},"#,
+            r#""session":{"id":4,"authenticated_at":5}}}"#
         ),
     ),
     (EXTENDED, r#"{"erase_user":{"id":"ann"}}"#),
@@ -247,12 +273,16 @@ fn only_the_outermost_command_can_have_a_key() {
 fn the_released_types_read_the_same_json() {
     for (key, json) in OBJECTS.iter().filter(|(key, _)| key.starts_with("attachment")) {
         let stored = object(key, json);
+        if matches!(stored.id().classify(), IdKind::Attachment(kind, _) if kind.is_internal()) {
+            assert!(released::attachment::Attachment::from_object(&stored).is_none(), "{key}");
+            continue;
+        }
         let attachment = released::attachment::Attachment::from_object(&stored).expect(key);
         let kind = attachment.value.kind();
         assert_eq!(stored.id().as_attachment(), Some((kind, attachment.target.clone())));
         assert_eq!((attachment.id(), attachment.to_object()), (stored.id(), stored));
     }
-    for (tag, json) in COMMANDS {
+    for (tag, json) in COMMANDS.iter().filter(|(_, json)| !json.contains("sign_in_with_session")) {
         let command = apply(object(tag, json));
         let extended = command.as_extended().map(|it| it.into_command(&acme()));
         assert_eq!(extended.or(command.as_compound().map(|it| it.into_command())), Some(command));

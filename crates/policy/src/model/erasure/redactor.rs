@@ -11,16 +11,19 @@ use crate::limits::{LABEL_VALUE_CHARS_MAX, TEXT_CHARS_MAX};
 use crate::model::codec::{IdKind, tombstone_id};
 use crate::model::command::Actor;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, RequestId, UserId};
+use crate::model::intent::Intent;
 use crate::model::labels::LabelValue;
 use crate::model::name::Name;
 use crate::model::object::*;
 use crate::model::outcome::{AuditRow, Outcome, Recorded};
+use crate::model::provider_session::ProviderSessions;
 use crate::model::review::ReviewedUser;
 use crate::model::sign_in::has_node_prefix;
-use crate::model::state::State;
+use crate::model::state::{OrgState, State};
 use crate::model::stored::{
     Attachment, AttachmentKind, AttachmentValue, Delta, RecordId, RecordValue, Stored,
 };
+use crate::model::version::ClusterVersion;
 
 /// The name of an erased user, and the label of their credentials.
 const ERASED_NAME: &str = "Erased user";
@@ -36,6 +39,10 @@ pub struct Redactor {
     credentials: BTreeMap<CredentialId, CredentialId>,
     /// Credential labels that are the user's name. The first release recorded them as the author.
     author_labels: BTreeSet<Name>,
+    /// From cluster version 3 on, those of them that another author has too. They are replaced only
+    /// on the user's own credentials.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    shared_labels: BTreeSet<Name>,
     terms: Terms,
 }
 
@@ -48,6 +55,7 @@ impl Redactor {
             pseudonym,
             credentials: BTreeMap::new(),
             author_labels: BTreeSet::new(),
+            shared_labels: BTreeSet::new(),
             terms: Terms::default(),
         };
         redactor.terms.add(user.as_str());
@@ -66,6 +74,9 @@ impl Redactor {
                 redactor.terms.add(credential.label.as_str());
                 redactor.author_labels.insert(credential.label.clone());
             }
+        }
+        if state.cluster_version >= ClusterVersion::V3 {
+            redactor.shared_labels = state.shared_labels(org, user);
         }
         redactor
     }
@@ -94,6 +105,42 @@ impl Redactor {
         let mut extended = self.clone();
         extended.terms.extend(&other.terms);
         (self.is_user(&other.org, &other.user) && extended != *self).then_some(extended)
+    }
+
+    /// The objects in whose free text this redactor replaces something.
+    pub fn blanked_objects(&self, org: &OrgState) -> BTreeSet<ObjectId> {
+        self.blanked_beyond(&self.without_terms(), org).map(|it| it.id().subject()).collect()
+    }
+
+    /// Returns a test for the audit entries in whose free text this redactor replaces something.
+    pub fn blanked_entries(&self) -> impl Fn(&AuditRow) -> bool {
+        let plain = self.without_terms();
+        move |row| self.row(row).is_some_and(|redacted| plain.row(row) != Some(redacted))
+    }
+
+    /// The redacted form of the objects in which this redactor replaces more text than another.
+    pub(super) fn blanked_beyond(
+        &self,
+        plain: &Self,
+        org: &OrgState,
+    ) -> impl Iterator<Item = Stored> {
+        let has_text = |object: &Stored| match object {
+            Stored::Attachment(it) => {
+                matches!(it.value, AttachmentValue::Labels(_) | AttachmentValue::Intent(_))
+            }
+            Stored::User(_) | Stored::Tombstone(_) | Stored::Erasure(_) => false,
+            _other => true,
+        };
+        org.objects().filter(has_text).filter_map(|mut object| {
+            let mut without = object.clone();
+            plain.object(&mut without);
+            self.object(&mut object);
+            (object != without).then_some(object)
+        })
+    }
+
+    fn without_terms(&self) -> Self {
+        Self { terms: Terms::default(), ..self.clone() }
     }
 
     fn learn(&mut self, object: &Stored) {
@@ -191,6 +238,8 @@ impl Redactor {
         if object.org() != Some(&self.org) {
             return;
         }
+        let is_own_credential = !self.shared_labels.is_empty()
+            && matches!(object.id().subject(), ObjectId::Credential(id) if self.credentials.contains_key(&id));
         match object {
             Stored::User(user) if user.id == self.user => {
                 let more =
@@ -250,10 +299,10 @@ impl Redactor {
             | Stored::Tombstone(_)
             | Stored::Erasure(_) => {}
         }
-        if self.is_author(&object.meta().created_by) {
+        if self.is_author(&object.meta().created_by, is_own_credential) {
             object.meta_mut().created_by = self.pseudonym_label();
         }
-        if self.is_author(&object.meta().updated_by) {
+        if self.is_author(&object.meta().updated_by, is_own_credential) {
             object.meta_mut().updated_by = self.pseudonym_label();
         }
     }
@@ -298,7 +347,19 @@ impl Redactor {
             AttachmentValue::Labels(labels) => {
                 labels.values_mut().for_each(|value| self.store_label(value));
             }
-            AttachmentValue::ExternalId(_) | AttachmentValue::Link(_)
+            AttachmentValue::Author(credential) => self.credential_id(credential),
+            AttachmentValue::Intent(Intent { references: _, objects, differences, approver }) => {
+                let redact = |mut id| {
+                    self.id(&mut id);
+                    id
+                };
+                *objects = std::mem::take(objects).into_iter().map(redact).collect();
+                differences.iter_mut().for_each(|changes| self.changes(changes));
+                approver.iter_mut().for_each(|approver| self.credential_id(approver));
+            }
+            AttachmentValue::ExternalId(_)
+            | AttachmentValue::Link(_)
+            | AttachmentValue::ProviderSessions(_)
                 if !self.is_user_id(target) => {}
             AttachmentValue::ExternalId(id) => {
                 if let Ok(pseudonym) = self.pseudonym.as_str().parse() {
@@ -309,6 +370,7 @@ impl Redactor {
                 link.user_name = link.user_name.as_ref().map(|_| self.pseudonym.clone().into());
                 link.external_id = None;
             }
+            AttachmentValue::ProviderSessions(sessions) => *sessions = ProviderSessions::default(),
             AttachmentValue::ServiceAccount
             | AttachmentValue::ActionTable(_)
             | AttachmentValue::SearchRight
@@ -386,7 +448,7 @@ impl Redactor {
 
     /// Redacts the label of an actor.
     fn author(&self, label: &mut Arc<str>) {
-        if self.is_author(label) {
+        if self.is_author(label, false) {
             *label = self.pseudonym_label();
         }
     }
@@ -426,8 +488,11 @@ impl Redactor {
         text.strip_prefix("user:") == Some(self.user.as_str())
     }
 
-    fn is_author(&self, label: &str) -> bool {
-        let is_name = || self.author_labels.iter().any(|name| name.as_str() == label);
+    fn is_author(&self, label: &str, is_own_credential: bool) -> bool {
+        let is_among = |names: &BTreeSet<Name>| names.iter().any(|name| name.as_str() == label);
+        let is_name = || {
+            is_among(&self.author_labels) && (is_own_credential || !is_among(&self.shared_labels))
+        };
         if label.contains(':') { self.is_label(label) } else { is_name() }
     }
 

@@ -5,7 +5,7 @@ use super::Edit::{Additive, Exact, Replacing};
 use super::Urgency::{Growth, Ordinary, Urgent};
 use super::{Approval, Edit, Nesting, Operation, Sender, Urgency};
 use crate::model::codec::platform_role;
-use crate::model::command::{Command, PutMode};
+use crate::model::command::{Command, PutMode, Verb};
 use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::version::Feature;
 
@@ -87,17 +87,21 @@ pub(in crate::model) fn operation(command: &Command) -> Operation<'_> {
         Command::CreateUserGroup { org, .. } => change("user-group create", org, Growth, Exact),
         Command::EditUserGroup { org, .. } => change("user-group edit", org, Ordinary, Additive),
         Command::AssignControls { org, verb, .. } => {
-            change("user-group controls", org, Ordinary, *verb)
+            change("user-group controls", org, of_assignment(*verb, Ordinary), *verb)
         }
         Command::AssignMembers { org, verb, .. } => {
-            change("user-group members", org, Ordinary, *verb)
+            change("user-group members", org, of_assignment(*verb, Ordinary), *verb)
         }
         Command::CreateSet { org, .. } => change("permission-set create", org, Growth, Exact),
         Command::EditSet { org, grants, .. } => {
             change("permission-set edit", org, Ordinary, replacing_if(!grants.is_empty()))
         }
-        Command::AssignSets { org, verb, .. } => change("user sets", org, Ordinary, *verb),
-        Command::AssignUserRoles { org, verb, .. } => change("user roles", org, Ordinary, *verb),
+        Command::AssignSets { org, verb, .. } => {
+            change("user sets", org, of_assignment(*verb, Ordinary), *verb)
+        }
+        Command::AssignUserRoles { org, verb, .. } => {
+            change("user roles", org, of_assignment(*verb, Ordinary), *verb)
+        }
 
         Command::CreateRole { org, .. } => change("role create", org, Growth, Exact),
         Command::EditRole { org, verb, .. } => change("role edit", org, Ordinary, *verb),
@@ -111,7 +115,9 @@ pub(in crate::model) fn operation(command: &Command) -> Operation<'_> {
             let edit = replacing_if(scopes.is_some() || !group.is_keep());
             change("application edit", org, Ordinary, edit)
         }
-        Command::AssignRoles { org, verb, .. } => change("application roles", org, Ordinary, *verb),
+        Command::AssignRoles { org, verb, .. } => {
+            change("application roles", org, of_assignment(*verb, Ordinary), *verb)
+        }
         Command::RotateKey { org, .. } => change("application rotate-key", org, Growth, Exact),
 
         Command::CreateCredential { kind, .. } => Operation {
@@ -185,6 +191,11 @@ fn put<'a>(names: [&'static str; 3], org: &'a OrgCode, mode: PutMode) -> Operati
         PutMode::Edit => change(edit, org, Ordinary, Replacing),
         PutMode::Import => change(import, org, Growth, Replacing),
     }
+}
+
+/// Removing an assignment is a revocation.
+pub(super) fn of_assignment(verb: Verb, otherwise: Urgency) -> Urgency {
+    if verb == Verb::Remove { Urgent } else { otherwise }
 }
 
 fn replacing_if(replaces: bool) -> Edit {

@@ -4,6 +4,7 @@
 use super::{Mutation, basic};
 use crate::model::command::{Command, Verb};
 use crate::model::ids::{ObjectId, OrgCode};
+use crate::model::provider_session::ProviderSession;
 use crate::model::review::{ReviewCommand, Verdict};
 use crate::model::stored::{AttachmentEdit, AttachmentKind, Delta, Stored};
 use crate::model::version::Feature;
@@ -128,7 +129,7 @@ impl Mutation {
                 feature: Some(Feature::v2("changing the status of several users", "name one")),
                 ..basic::set_active(Some(org), *active)
             },
-            Self::SignIn { org, request } => Operation {
+            Self::SignIn { org, request, session } => Operation {
                 name: request.name(),
                 org: Some(org),
                 sender: Sender::Node,
@@ -138,7 +139,11 @@ impl Mutation {
                 approval: Approval::Exempt,
                 nesting: Nesting::Nothing,
                 edit: Edit::Exact,
-                feature: Some(AttachmentKind::SignIn.feature()),
+                feature: Some(if *session == ProviderSession::default() {
+                    AttachmentKind::SignIn.feature()
+                } else {
+                    AttachmentKind::ProviderSessions.feature()
+                }),
             },
             Self::EraseUser { org, .. } => Operation {
                 name: "user erase",
@@ -154,7 +159,7 @@ impl Mutation {
                 name: "user-group sets",
                 org: Some(org),
                 sender: Sender::Administrator,
-                urgency: Urgency::Growth,
+                urgency: basic::of_assignment(request.verb, Urgency::Growth),
                 approval: Approval::Required,
                 nesting: Nesting::Compound,
                 edit: request.verb.into(),
@@ -194,7 +199,10 @@ impl Mutation {
                 name: request.name(),
                 org: Some(org),
                 sender: Sender::Administrator,
-                urgency: Urgency::Growth,
+                urgency: match request {
+                    ReviewCommand::Decide { verdict: Verdict::Revoked, .. } => Urgency::Urgent,
+                    _other => Urgency::Growth,
+                },
                 // Only a revocation changes the policy, and only a deletion destroys evidence.
                 approval: match request {
                     ReviewCommand::Decide { verdict: Verdict::Revoked, .. }
@@ -326,6 +334,10 @@ fn compound_name(parts: &[Mutation], edits: &[AttachmentEdit]) -> &'static str {
             (AttachmentKind::PermissionSets, _) => "user-group sets",
             (AttachmentKind::Labels, _) => "store edit",
             (AttachmentKind::TemporaryPlaces, _) => "user edit",
+            (
+                AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions,
+                _,
+            ) => "apply",
         },
         (None, None) => "apply",
     }

@@ -8,10 +8,12 @@ use super::put::{join, leave};
 use crate::model::action_table::ActionTable;
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::*;
+use crate::model::intent::Intent;
 use crate::model::issuer::OptionsByIssuer;
 use crate::model::labels::Labels;
 use crate::model::name::fold;
 use crate::model::object::SetGrant;
+use crate::model::provider_session::ProviderSessions;
 use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
 
 /// The attachments of an organisation.
@@ -121,6 +123,29 @@ impl Attachments {
         let target = ObjectId::Entity(org.clone(), entity.clone());
         match &self.get(&target, AttachmentKind::ActionTable)?.value {
             AttachmentValue::ActionTable(table) => Some(table),
+            _other => None,
+        }
+    }
+
+    /// The credential that issued a credential or opened a review, if that is recorded.
+    pub fn author(&self, target: &ObjectId) -> Option<&CredentialId> {
+        match &self.get(target, AttachmentKind::Author)?.value {
+            AttachmentValue::Author(credential) => Some(credential),
+            _other => None,
+        }
+    }
+
+    /// The intent of a pending proposal or schedule, if that is recorded.
+    pub fn intent(&self, target: &ObjectId) -> Option<&Intent> {
+        match &self.get(target, AttachmentKind::Intent)?.value {
+            AttachmentValue::Intent(intent) => Some(intent),
+            _other => None,
+        }
+    }
+
+    pub fn provider_sessions(&self, user: &ObjectId) -> Option<&ProviderSessions> {
+        match &self.get(user, AttachmentKind::ProviderSessions)?.value {
+            AttachmentValue::ProviderSessions(sessions) => Some(sessions),
             _other => None,
         }
     }

@@ -36,7 +36,7 @@ impl State {
         self.credential_with(&name.secret()).filter(|credential| {
             self.cluster_version >= ClusterVersion::V2
                 && credential.label == *name.label()
-                && !credential.meta.created_by.starts_with("user:")
+                && self.issuing_user(credential).is_none()
         })
     }
 

@@ -4,14 +4,24 @@
 //! wrong. Outcomes below its lowest kept id may have been forgotten, so that id is the org's floor.
 //! The floor needn't be stored: the org falls below its limit only when outcomes expire by age, and
 //! then the floor of the whole table has risen past them.
+//!
+//! From cluster version 3 on, each user has a limit and a floor of the same kind. A user falls below
+//! theirs only when the org's floor, or the table's, has risen past them.
 
 use std::sync::Arc;
 
+use imbl::OrdSet;
+
 use super::State;
-use crate::limits::{REQUEST_AHEAD_MS, REQUESTS_OF_ORG_MAX, REQUESTS_OF_PLATFORM_MAX};
+use super::put::{join, leave};
+use crate::limits::{
+    REQUEST_AHEAD_MS, REQUESTS_OF_ORG_MAX, REQUESTS_OF_PLATFORM_MAX, REQUESTS_OF_USER_MAX,
+};
 use crate::model::command::{Actor, Idempotency};
-use crate::model::ids::{CredentialId, OrgCode, RequestId};
+use crate::model::ids::{CredentialId, ObjectId, OrgCode, RequestId};
+use crate::model::object::CredentialKind;
 use crate::model::outcome::{NewerCode, Outcome, Recorded, Rejection};
+use crate::model::version::ClusterVersion;
 
 /// Returns the number of outcomes that are kept for an org or for the platform.
 fn share(org: Option<&OrgCode>) -> usize {
@@ -52,10 +62,19 @@ impl State {
         }
     }
 
+    fn user_of(&self, actor: &Actor) -> Option<ObjectId> {
+        let Actor::Credential(id) = actor else { return None };
+        let kind = &self.credentials.get(id)?.kind;
+        matches!(kind, CredentialKind::User { .. }).then(|| kind.holder())
+    }
+
     /// Stores the outcome of a request. The actor's credential must be in the state.
     pub fn remember(&mut self, id: RequestId, recorded: Arc<Recorded>) {
         let org = self.org_of(&recorded.actor);
-        self.org_requests.entry(org).or_default().insert(id);
+        join(&mut self.org_requests, &org, &id);
+        if let Some(user) = self.user_of(&recorded.actor) {
+            join(&mut self.user_requests, &user, &id);
+        }
         if let Some(key) = key_of(&recorded) {
             self.keyed_requests.insert(key, id);
         }
@@ -69,28 +88,35 @@ impl State {
             self.keyed_requests.remove(&key);
         }
         let org = self.org_of(&recorded.actor);
-        if let Some(own) = self.org_requests.get_mut(&org) {
-            own.remove(&id);
-            if own.is_empty() {
-                self.org_requests.remove(&org);
-            }
+        leave(&mut self.org_requests, &org, &id);
+        if let Some(user) = self.user_of(&recorded.actor) {
+            leave(&mut self.user_requests, &user, &id);
         }
     }
 
-    /// Returns the lowest request id that the actor's org keeps, if the org has at least its limit
-    /// plus `more_than` outcomes.
-    fn least_of_full(&self, actor: &Actor, more_than: usize) -> Option<RequestId> {
+    /// The requests of the actor's user, and then those of the org, if they number at least their
+    /// limit plus `more_than`.
+    fn full_shares(
+        &self,
+        actor: &Actor,
+        more_than: usize,
+    ) -> impl Iterator<Item = &OrdSet<RequestId>> {
+        let user = self.user_of(actor).filter(|_| self.cluster_version >= ClusterVersion::V3);
         let org = self.org_of(actor);
-        let own = self.org_requests.get(&org)?;
-        (own.len() >= share(org.as_ref()) + more_than).then(|| own.get_min().copied()).flatten()
+        let shares = [
+            (user.and_then(|user| self.user_requests.get(&user)), REQUESTS_OF_USER_MAX),
+            (self.org_requests.get(&org), share(org.as_ref())),
+        ];
+        shares
+            .into_iter()
+            .filter_map(move |(ids, max)| ids.filter(|it| it.len() >= max + more_than))
     }
 
-    /// The request of an actor's org whose outcome goes first, if the org has more than its share:
+    /// The request whose outcome goes first, if the actor's user or org has more than its share:
     /// the oldest, unless some are of a time that was wrong.
     pub fn excess_request(&self, actor: &Actor) -> Option<RequestId> {
-        let least = self.least_of_full(actor, 1)?;
-        let latest = self.org_requests.get(&self.org_of(actor))?.get_max().copied();
-        latest.filter(|latest| self.is_of_the_future(*latest)).or(Some(least))
+        let ids = self.full_shares(actor, 1).next()?;
+        ids.get_max().filter(|latest| self.is_of_the_future(**latest)).or(ids.get_min()).copied()
     }
 
     /// Whether a request was made in a time that was wrong, and is ahead of the present one.
@@ -101,8 +127,7 @@ impl State {
     /// Whether the outcome of an actor's request could have been forgotten.
     pub fn is_forgotten(&self, actor: &Actor, id: RequestId) -> bool {
         id <= self.requests_floor
-            || self
-                .least_of_full(actor, 0)
-                .is_some_and(|least| id < least && !self.is_of_the_future(least))
+            || (self.full_shares(actor, 0).filter_map(OrdSet::get_min))
+                .any(|least| id < *least && !self.is_of_the_future(*least))
     }
 }

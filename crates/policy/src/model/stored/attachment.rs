@@ -7,12 +7,18 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::model::action_table::ActionTable;
+use crate::model::codec::IdKind;
 use crate::model::directory::{Directory, Link};
-use crate::model::ids::{ExternalId, IssuerId, ObjectId, OrgCode, UserGroupId, UserId};
+use crate::model::ids::{
+    CredentialId, ExternalId, IssuerId, ObjectId, OrgCode, UserGroupId, UserId,
+};
+use crate::model::intent::Intent;
 use crate::model::issuer::{IssuerOptions, IssuerOptionsEdit, OptionsByIssuer};
 use crate::model::labels::{LabelEdits, Labels};
 use crate::model::object::{Meta, SetGrant};
+use crate::model::provider_session::ProviderSessions;
 use crate::model::sign_in::SignInRecord;
+use crate::model::stored::RecordId;
 use crate::model::temporary_places::TemporaryPlace;
 use crate::model::version::Feature;
 
@@ -52,6 +58,12 @@ pub enum AttachmentValue {
     Labels(Labels),
     /// The places that a user has only with an assignment: sorted, and never empty.
     TemporaryPlaces(Vec<TemporaryPlace>),
+    /// The credential that issued a credential, or that opened a review.
+    Author(CredentialId),
+    /// What a pending proposal or schedule is meant to do.
+    Intent(Intent),
+    /// The provider sessions of a user's sign-ins.
+    ProviderSessions(ProviderSessions),
 }
 
 /// The kind of an attachment. An object has at most one attachment of each kind.
@@ -69,6 +81,9 @@ pub enum AttachmentKind {
     PermissionSets,
     Labels,
     TemporaryPlaces,
+    Author,
+    Intent,
+    ProviderSessions,
 }
 
 /// A requested change of an attachment.
@@ -116,7 +131,10 @@ impl Attachment {
                 | AttachmentValue::Link(_)
                 | AttachmentValue::IssuerOptions(_)
                 | AttachmentValue::SignIn(_)
-                | AttachmentValue::Labels(_),
+                | AttachmentValue::Labels(_)
+                | AttachmentValue::Author(_)
+                | AttachmentValue::Intent(_)
+                | AttachmentValue::ProviderSessions(_),
                 _,
             ) => Grants::Nothing,
         }
@@ -134,7 +152,10 @@ impl Attachment {
             | AttachmentKind::SignIn
             | AttachmentKind::PermissionSets
             | AttachmentKind::Labels
-            | AttachmentKind::TemporaryPlaces => false,
+            | AttachmentKind::TemporaryPlaces
+            | AttachmentKind::Author
+            | AttachmentKind::Intent
+            | AttachmentKind::ProviderSessions => false,
         }
     }
 
@@ -175,6 +196,9 @@ impl AttachmentValue {
             Self::PermissionSets(_) => AttachmentKind::PermissionSets,
             Self::Labels(_) => AttachmentKind::Labels,
             Self::TemporaryPlaces(_) => AttachmentKind::TemporaryPlaces,
+            Self::Author(_) => AttachmentKind::Author,
+            Self::Intent(_) => AttachmentKind::Intent,
+            Self::ProviderSessions(_) => AttachmentKind::ProviderSessions,
         }
     }
 }
@@ -193,7 +217,28 @@ impl AttachmentKind {
         Self::PermissionSets,
         Self::Labels,
         Self::TemporaryPlaces,
+        Self::Author,
+        Self::Intent,
+        Self::ProviderSessions,
     ];
+
+    /// Whether only planning writes this kind. No client can set, undo or read it.
+    pub fn is_internal(self) -> bool {
+        match self {
+            Self::Author | Self::Intent | Self::ProviderSessions => true,
+            Self::ExternalId
+            | Self::ServiceAccount
+            | Self::ActionTable
+            | Self::SearchRight
+            | Self::Directory
+            | Self::Link
+            | Self::IssuerOptions
+            | Self::SignIn
+            | Self::PermissionSets
+            | Self::Labels
+            | Self::TemporaryPlaces => false,
+        }
+    }
 
     /// The kind's name in stored IDs.
     pub fn as_str(self) -> &'static str {
@@ -209,6 +254,9 @@ impl AttachmentKind {
             Self::PermissionSets => "permission-sets",
             Self::Labels => "labels",
             Self::TemporaryPlaces => "temporary-places",
+            Self::Author => "author",
+            Self::Intent => "intent",
+            Self::ProviderSessions => "provider-sessions",
         }
     }
 
@@ -216,7 +264,9 @@ impl AttachmentKind {
     pub fn applies_to(self, target: &ObjectId) -> bool {
         match self {
             Self::ExternalId => matches!(target, ObjectId::User(..) | ObjectId::Application(..)),
-            Self::ServiceAccount | Self::TemporaryPlaces => matches!(target, ObjectId::User(..)),
+            Self::ServiceAccount | Self::TemporaryPlaces | Self::ProviderSessions => {
+                matches!(target, ObjectId::User(..))
+            }
             Self::ActionTable => matches!(target, ObjectId::Entity(..)),
             Self::SearchRight | Self::SignIn => matches!(target, ObjectId::Credential(_)),
             Self::Directory => matches!(target, ObjectId::Application(..)),
@@ -224,6 +274,14 @@ impl AttachmentKind {
             Self::IssuerOptions => matches!(target, ObjectId::Settings(_)),
             Self::PermissionSets => matches!(target, ObjectId::UserGroup(..)),
             Self::Labels => matches!(target, ObjectId::Store(..)),
+            Self::Author => {
+                matches!(target, ObjectId::Credential(_))
+                    || matches!(target.classify(), IdKind::Record(RecordId::Review(_)))
+            }
+            Self::Intent => {
+                matches!(target, ObjectId::Proposal(..))
+                    || matches!(target.classify(), IdKind::Record(RecordId::Schedule(_)))
+            }
         }
     }
 
@@ -244,6 +302,9 @@ impl AttachmentKind {
             Self::TemporaryPlaces => {
                 Feature::v2("widening a user's places", "edit the user's places")
             }
+            Self::Author | Self::Intent | Self::ProviderSessions => {
+                Feature::v3("this record", "omit it")
+            }
         }
     }
 }
@@ -262,6 +323,9 @@ impl fmt::Display for AttachmentKind {
             Self::PermissionSets => "permission sets",
             Self::Labels => "labels",
             Self::TemporaryPlaces => "temporary places",
+            Self::Author => "author",
+            Self::Intent => "intent",
+            Self::ProviderSessions => "provider sessions",
         })
     }
 }

@@ -6,8 +6,9 @@
 //! version for the objects that use it, and list the types that it contains.
 
 use crate::model::{
-    access, action_table, command, directory, effects, erasure, issuer, object, outcome, people,
-    permission, place, platform, proposal, review, schedule, sign_in, stored, temporary_places,
+    access, action_table, command, directory, effects, erasure, intent, issuer, object, outcome,
+    people, permission, place, platform, proposal, provider_session, review, schedule, sign_in,
+    stored, temporary_places,
 };
 
 macro_rules! structs {
@@ -143,7 +144,7 @@ structs! {
 enums! {
     stored::AttachmentValue { ExternalId(_), ServiceAccount, ActionTable(_), SearchRight,
         Directory(_), Link(_), IssuerOptions(_), SignIn(_), PermissionSets(_), Labels(_),
-        TemporaryPlaces(_) }
+        TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_) }
     action_table::PropertySource { Resource, Action }
     action_table::Scalar { Bool(_), Integer(_), Text(_) }
     issuer::EmailVerification { Required, Vouched, Assumed }
@@ -156,4 +157,14 @@ enums! {
     review::Verdict { Confirmed, Revoked }
     review::Note { Changed(_), Restored(_), Ended(_) }
     effects::Write { Put(_), Remove(_) }
+}
+
+// Cluster version 3, with the last three kinds of attachment.
+structs! {
+    intent::Intent { references, objects, differences, approver }
+    intent::ResolvedReference { kind, text, id }
+    provider_session::ProviderSessions { by_credential, revoked, revoked_at }
+}
+enums! {
+    intent::BundleKind { AccessGroup, AccessControl, UserGroup, PermissionSet, Role }
 }

@@ -12,7 +12,7 @@ use crate::decide::request::Subject;
 use crate::model::ids::*;
 use crate::model::object::*;
 use crate::model::place::{Bounds, Place};
-use crate::model::state::{OrgState, State};
+use crate::model::state::OrgState;
 use crate::model::stored::{Delta, Grants, Stored};
 use crate::report::entitlements::{Entitlement, Held};
 
@@ -89,7 +89,7 @@ pub fn rows(
     let mut judged = BTreeMap::new();
     for id in &touched.users {
         let subject = Subject::User(id.as_str());
-        let alike = [old, new].map(|org| org.users.get(id).map(|user| assignments(user)));
+        let alike = [old, new].map(|org| org.users.get(id).map(|user| assignments(org, user)));
         note(
             subject,
             judged
@@ -133,7 +133,7 @@ fn row(
 }
 
 /// All that decisions read of a user.
-fn assignments(user: &User) -> impl Ord {
+fn assignments<'a>(org: &'a OrgState, user: &'a User) -> impl Ord {
     let more = user.more();
     (
         user.user_type,
@@ -143,6 +143,7 @@ fn assignments(user: &User) -> impl Ord {
         &more.groups,
         &more.sets,
         &more.roles,
+        org.temporary_places(&user.id),
     )
 }
 
@@ -191,8 +192,8 @@ impl Touched {
                     Grants::GroupSets(group, _) => {
                         touched.users.extend(holders([&old.group_users, &new.group_users], group))
                     }
-                    // The places that are in force are stored in the user too.
-                    Grants::TemporaryPlaces(..) | Grants::Nothing => {}
+                    Grants::TemporaryPlaces(user, _) => touched.users.extend([user.clone()]),
+                    Grants::Nothing => {}
                 },
                 Stored::Tombstone(_) | Stored::Record(_) | Stored::Erasure(_) => {}
                 Stored::Role(role) => {
@@ -315,16 +316,16 @@ impl Touched {
         let mut told = Difference::default();
         let mut all = Vec::new();
         for moment in [None].into_iter().chain(moments.into_iter().map(Some)) {
-            let [was, is] = [before, after].map(|side| State {
-                clock: moment.unwrap_or(side.state.clock),
-                ..side.state.clone()
+            let [was, is] = [before, after].map(|side| {
+                let user = match subject {
+                    Subject::User(id) => side.org.users.get(id),
+                    Subject::Application(_) | Subject::Store(_) | Subject::Till(_) => None,
+                };
+                let user = user.map(|user| ObjectId::User(user.org.clone(), user.id.clone()));
+                side.state.projected(moment.unwrap_or(side.state.clock), user)
             });
-            let (lost, gained) = self.difference(
-                &Side { state: &was, ..*before },
-                &Side { state: &is, ..*after },
-                calls,
-                subject,
-            );
+            let (lost, gained) =
+                self.difference(&before.within(&was), &after.within(&is), calls, subject);
             let fresh = (&lost - &told.0, &gained - &told.1);
             if fresh != Difference::default() {
                 all.push((moment.is_some(), fresh));
@@ -391,7 +392,8 @@ fn bounds(side: &Side<'_>, subject: Subject<'_>) -> Vec<Bounds> {
                 .groups
                 .iter()
                 .map(|membership| membership.bounds)
-                .chain(side.org.sets_of(user).map(|set| set.bounds));
+                .chain(side.org.sets_of(user).map(|set| set.bounds))
+                .chain(side.org.temporary_places(&user.id).iter().map(|place| place.bounds));
             controls.chain(own).chain(more.roles.iter().map(|grant| grant.bounds)).collect()
         }),
         Subject::Application(id) => {

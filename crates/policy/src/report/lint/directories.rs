@@ -49,7 +49,7 @@ pub fn directories(state: &State, org: &OrgState) -> Vec<Finding> {
 fn credentials_of_leavers(state: &State, org: &OrgState) -> Vec<Finding> {
     let own = state.credentials.values().filter(|it| it.kind.org() == Some(&org.org.org));
     own.filter_map(|credential| {
-        let creator = credential.meta.created_by.strip_prefix("user:")?;
+        let creator = state.issuing_user(credential)?;
         let fate = match org.users.get(creator) {
             Some(user) if user.active => return None,
             Some(_) => "is suspended or deactivated",

@@ -67,8 +67,11 @@ pub(super) fn open(state: &State, viewer: &Viewer, names: &Names<'_>) -> Listed<
 /// Describes an audit log entry that creates, cancels or runs a schedule, or records its failure.
 pub(super) fn describe_entry(row: &AuditRow, names: &Names<'_>) -> Option<String> {
     let mut records = row.changes.iter().filter_map(|it| it.after.as_ref()?.record());
-    let record = records.find(|record| record.as_schedule().is_some())?;
-    let schedule = record.as_schedule()?;
+    let schedule = records.find_map(Record::as_schedule)?;
+    // A suspension or a revocation fails schedules too.
+    if schedule.status == ScheduleStatus::Failed && &*row.command != "schedule fail" {
+        return None;
+    }
     let (id, change) = (schedule.id, names.describe(&schedule.command));
     Some(match schedule.status {
         ScheduleStatus::Pending => {

@@ -25,6 +25,11 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentValue::Directory(_) => format!("set the places for new users of {target}"),
             AttachmentValue::Link(link) => format!("link {target} to directory {}", link.directory),
             AttachmentValue::IssuerOptions(_) => "set the options of all issuers".to_owned(),
+            AttachmentValue::Author(_)
+            | AttachmentValue::Intent(_)
+            | AttachmentValue::ProviderSessions(_) => {
+                format!("set the {} of {target}", value.kind())
+            }
         },
         AttachmentEdit::Issuer { issuer, .. } => format!("set the options of issuer {issuer}"),
         AttachmentEdit::Labels { edits, .. } => match Vec::from_iter(edits).as_slice() {
@@ -46,6 +51,9 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentKind::Directory => format!("clear the directory settings of {target}"),
             AttachmentKind::Link => format!("unlink {target} from its directory"),
             AttachmentKind::IssuerOptions => "clear the options of all issuers".to_owned(),
+            AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions => {
+                format!("clear the {kind} of {target}")
+            }
         },
     }
 }

@@ -9,6 +9,7 @@ use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::issuer::*;
 use bailiwick_policy::object::ApplicationType;
+use bailiwick_policy::provider_session::{ProviderSession, SessionId};
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
@@ -273,6 +274,7 @@ async fn keycloak() {
         expires_at: Tick(EXPIRY_S * 1_000),
         issued_at: Some(Tick(1_000_000)),
         nonce: Some("n".to_owned()),
+        session: ProviderSession { id: Some(SessionId::new("8a41")), authenticated_at: None },
     };
     assert_eq!(acme.sign_in(&issued("ID", json!("cli"), "cli")).await.unwrap(), expected);
     for wrong in [

@@ -11,6 +11,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::DirectoriesRequest;
+use bailiwick_rpc::call::SkippedRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -254,7 +255,9 @@ async fn report(
     Org(org): Org,
     Consistency(at): Consistency,
 ) -> Result<Reply<DirectoryReport>, Problem> {
-    let request = DirectoriesRequest { org: Some(org), at };
+    let request = DirectoriesRequest { org: Some(org.clone()), at };
     let reply = call.service().read(call.caller(), request).await?;
-    Ok(Reply::new(&call, reply.revision, Some(reply.staleness_ms), (&reply).into()))
+    let skipped = call.service().read(call.caller(), SkippedRequest::new(Some(org))).await?;
+    let report = DirectoryReport::from(&reply).with_skipped(skipped);
+    Ok(Reply::new(&call, reply.revision, Some(reply.staleness_ms), report))
 }

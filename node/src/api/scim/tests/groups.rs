@@ -77,14 +77,13 @@ async fn a_request_without_a_difference_submits_nothing() {
 }
 
 #[tokio::test]
-async fn removals_take_effect_although_the_rest_is_refused() {
+async fn a_refused_request_removes_no_member() {
     let node = Node::new().await;
     let eve = node.hire("eve").await;
     node.create("Groups", json!({"displayName": "South", "externalId": "s"})).await;
     let north = node.create("Groups", json!({"displayName": "North"})).await;
     let put = format!("PUT Groups/{north}");
     for (group, status, scim_type) in [
-        (json!({"displayName": "North", "members": [{"value": "nobody"}]}), 400, "invalidValue"),
         (json!({"displayName": "x".repeat(101)}), 400, "invalidValue"),
         (json!({"displayName": "south"}), 409, "uniqueness"),
         (json!({"displayName": "North", "externalId": "s"}), 409, "uniqueness"),
@@ -93,8 +92,18 @@ async fn removals_take_effect_although_the_rest_is_refused() {
             .await
             .expect(200);
         node.send(&put, group).await.error(status, scim_type);
-        assert!(node.members(&north).await.is_empty());
+        assert_eq!(node.members(&north).await, [eve.as_str()]);
     }
+}
+
+#[tokio::test]
+async fn an_unknown_member_is_skipped_and_reported() {
+    let node = Node::new().await;
+    let eve = node.hire("eve").await;
+    let group = json!({"displayName": "North", "members": [{"value": "gone"}, {"value": eve}]});
+    let north = node.create("Groups", group).await;
+    assert_eq!(node.members(&north).await, [eve]);
+    assert!(node.skipped().await[0].contains("\"gone\""));
 }
 
 #[tokio::test]

@@ -135,6 +135,13 @@ impl Node {
         strings(&self.get(&format!("Groups/{group}")).await["members"], "value")
     }
 
+    /// The messages about skipped parts of requests, newest first.
+    async fn skipped(&self) -> Vec<String> {
+        let request = bailiwick_rpc::call::SkippedRequest::new(Some(id("acme")));
+        let reply = self.fixture.service.read(&self.fixture.operator, request).await;
+        reply.unwrap().into_iter().map(|skipped| skipped.message).collect()
+    }
+
     /// A user as the policy stores them.
     fn stored(&self, user: &str) -> Option<Arc<User>> {
         self.fixture.pdp.reader().latest().state.orgs["acme"].users.get(user).cloned()

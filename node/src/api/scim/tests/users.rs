@@ -37,14 +37,13 @@ async fn a_refused_attribute_changes_nothing_but_never_blocks_a_deactivation() {
         assert_eq!(node.revision(), before, "{operation}");
 
         let operations = json!([valid, operation, set("active", json!(false))]);
-        node.patch(&path, operations).await.error(status, scim_type);
+        node.patch(&path, operations).await.expect(200);
+        assert!(node.skipped().await[0].contains(&user), "{operation}");
         let stored = node.stored(&user).unwrap();
         assert!(!stored.active && stored.more().profile.first.is_none(), "{operation}");
     }
     let eve = node.hire("eve").await;
-    node.send(&format!("PUT Users/{eve}"), json!({"active": false}))
-        .await
-        .error(400, "invalidValue");
+    node.send(&format!("PUT Users/{eve}"), json!({"active": false})).await.expect(200);
     assert!(!node.stored(&eve).unwrap().active);
 }
 
@@ -137,7 +136,7 @@ async fn a_directory_neither_sees_nor_adopts_what_is_not_linked_to_it() {
         assert!(!detail.contains(&eve) && !detail.contains(&north), "{detail}");
     }
     let group = json!({"displayName": "South", "members": [{"value": eve}]});
-    send("POST Groups", group).await.error(400, "invalidValue");
+    assert_eq!(send("POST Groups", group).await.expect(201).json["members"], json!([]));
 }
 
 #[tokio::test]

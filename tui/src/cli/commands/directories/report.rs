@@ -2,6 +2,7 @@
 
 use bailiwick_admin::results::directories::{DirectoryReport, DirectoryStatus};
 use bailiwick_rpc::api::{ApiError, DirectoriesRequest};
+use bailiwick_rpc::call::SkippedRequest;
 use serde::Serialize;
 
 use super::{FEATURE, not_found};
@@ -23,7 +24,8 @@ pub(super) struct DirectoryView {
 }
 
 pub(super) async fn list<A: Api>(context: &Context<'_, A>) -> Result<DirectoryReport, CliError> {
-    let request = DirectoriesRequest { org: Some(context.org().await?), at: context.at() };
+    let org = Some(context.org().await?);
+    let request = DirectoriesRequest { org: org.clone(), at: context.at() };
     let reply = context.api.call(request).await;
     let may_be_too_old = match &reply {
         Ok(reply) => reply.directories.is_empty(),
@@ -32,7 +34,11 @@ pub(super) async fn list<A: Api>(context: &Context<'_, A>) -> Result<DirectoryRe
     if may_be_too_old {
         require_version_2(context, FEATURE).await?;
     }
-    Ok(DirectoryReport::from(&reply?))
+    let report = DirectoryReport::from(&reply?);
+    match context.api.call(SkippedRequest::new(org)).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(report),
+        skipped => Ok(report.with_skipped(skipped?)),
+    }
 }
 
 pub(super) async fn show<A: Api>(
@@ -65,7 +71,14 @@ impl Render for DirectoryReport {
     }
 
     fn remarks(&self) -> Vec<String> {
-        silence(&self.silent)
+        let skipping = self.directories.iter().filter(|it| !it.skipped.is_empty());
+        let remark = |it: &DirectoryStatus| {
+            format!(
+                "parts of recent requests were skipped: see `bailiwick directory show {}`",
+                it.id
+            )
+        };
+        skipping.map(remark).chain(silence(&self.silent)).collect()
     }
 }
 
@@ -73,13 +86,16 @@ impl Render for DirectoryView {
     fn render(&self, text: &mut Text) {
         let mut fields = show::fields(self);
         if let Some(fields) = fields.as_object_mut() {
-            fields.retain(|name, _| !matches!(name.as_str(), "at_revision" | "silent"));
+            fields.retain(|name, _| !matches!(name.as_str(), "at_revision" | "silent" | "skipped"));
             fields.insert("last_sync_at".to_owned(), last_sync(&self.status).into());
             if self.status.keys.is_empty() {
                 fields.insert("keys".to_owned(), "none valid".into());
             }
         }
         text.lines(show::card(&fields));
+        for skipped in &self.status.skipped {
+            text.line(format!("skipped at {}: {}", skipped.at, skipped.message));
+        }
     }
 
     fn remarks(&self) -> Vec<String> {

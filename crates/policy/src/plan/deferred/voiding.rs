@@ -1,0 +1,177 @@
+//! Changes that void pending work. Each of them names that work in a warning.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Pending, limit_replanning};
+use crate::authority::visibility::{Viewer, visible};
+use crate::model::command::{Actor, Command};
+use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
+use crate::model::mutation::{Mutation, Submission};
+use crate::model::outcome::RejectionCode;
+use crate::model::schedule::Failure;
+use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
+use crate::model::version::ClusterVersion;
+use crate::plan::draft::Draft;
+use crate::plan::objects::list_names;
+use crate::plan::{Plan, schedules};
+
+/// Fails the work that a revoked credential, or a suspended or removed user, has submitted or
+/// approved. This cannot wait for the due time: the user may have been resumed by then, and a
+/// revoked sign-in looks like one that has logged out.
+///
+/// An operator's work can be in any organisation, so it stays pending, and fails when it is due.
+pub(in crate::plan) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>) {
+    let state = draft.state;
+    if state.cluster_version < ClusterVersion::V2 {
+        return;
+    }
+    let leavers = draft.changes().iter().filter(|it| stops_user(it)).filter_map(Delta::id);
+    let mut distrusted: Vec<_> = leavers.flat_map(|user| state.credentials_of(user)).collect();
+    if let Mutation::Basic(Command::RevokeCredential { id }) = submission.mutation {
+        distrusted.extend(state.credentials.get(id));
+    }
+    let Some(org) = distrusted.iter().find_map(|it| state.orgs.get(it.kind.org()?)) else { return };
+    let distrusted: BTreeSet<&CredentialId> = distrusted.iter().map(|it| &it.id).collect();
+    let finished: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
+    let failure = Failure {
+        code: RejectionCode::CredentialRefused.as_str().into(),
+        message: "its author or approver was suspended or removed, or their credential was revoked"
+            .into(),
+    };
+    let mut failed = Vec::new();
+    for work in Pending::all(org) {
+        if work.credentials(state).all(|it| !distrusted.contains(it))
+            || finished.contains(&work.id())
+        {
+            continue;
+        }
+        match work {
+            Pending::Proposal(_) => draft.remove(&work.id()),
+            Pending::Schedule(org, it) => schedules::put_failed(draft, org, it, failure.clone()),
+        }
+        failed.push(work.id());
+    }
+    if !failed.is_empty() {
+        draft.warn(format!(
+            "this change voids the pending work that the user or credential submitted or approved: \
+             {}; have someone else submit it again if it is still wanted",
+            describe(state, submission.actor, &failed)
+        ));
+    }
+}
+
+/// Whether there is any pending work that a mutation could void.
+pub(in crate::plan) fn may_void(state: &State, mutation: &Mutation) -> bool {
+    let has_work = |org: &OrgState| Pending::all(org).next().is_some();
+    state.cluster_version >= ClusterVersion::V2
+        && mutation
+            .operation()
+            .org
+            .is_none_or(|it| state.orgs.get(it).is_some_and(|it| has_work(it)))
+}
+
+/// Names the pending work that could take effect before a plan, but not after it. The plan takes
+/// effect at `from`, so schedules that are due earlier are safe.
+pub(in crate::plan) fn warn_of_voided(
+    state: &State,
+    actor: &Actor,
+    plan: &Plan,
+    now: Tick,
+    from: Tick,
+) -> Vec<Arc<str>> {
+    let Some(after) = plan.after.as_ref() else { return Vec::new() };
+    let mut work: Vec<Pending<'_>> =
+        affected_orgs(after, &plan.changes).flat_map(Pending::all).collect();
+    work.retain(|work| !matches!(work, Pending::Schedule(_, schedule) if schedule.due <= from));
+    if work.is_empty() {
+        return Vec::new();
+    }
+    let changed: BTreeSet<ObjectId> =
+        plan.changes.iter().filter_map(Delta::id).map(ObjectId::subject).collect();
+    let affects_any = plan.changes.iter().any(|change| !affects_only_itself(change));
+    let is_named = |work: &Pending<'_>| {
+        work.intent(state).is_some_and(|intent| !intent.objects.is_disjoint(&changed))
+            || work.credentials(state).any(|id| changed.contains(&ObjectId::Credential(id.clone())))
+    };
+    work.retain(|work| (affects_any || is_named(work)) && state.get(&work.id()).is_some());
+    work.sort_by_cached_key(|work| !is_named(work));
+    let unchecked = limit_replanning(state, &mut work);
+    work.retain(|work| !would_succeed(*work, after, now) && would_succeed(*work, state, now));
+
+    let (voided, mut warnings) = (Vec::from_iter(work.into_iter().map(Pending::id)), Vec::new());
+    if !voided.is_empty() {
+        warnings.push(format!(
+            "this change voids pending work: {}; cancel or withdraw it, and submit it again if it \
+             is still wanted",
+            describe(state, actor, &voided)
+        ));
+    }
+    if unchecked > 0 {
+        warnings.push(format!(
+            "this change may void pending proposals or schedules: {unchecked} were not checked, \
+             because there are too many"
+        ));
+    }
+    warnings.into_iter().map(Arc::from).collect()
+}
+
+/// A schedule is judged by the time limits that hold when it is due.
+fn would_succeed(work: Pending<'_>, state: &State, now: Tick) -> bool {
+    let clock = match work {
+        Pending::Proposal(_) => state.clock,
+        Pending::Schedule(_, schedule) => state.clock.max(schedule.due),
+    };
+    let holders =
+        work.credentials(state).filter_map(|id| Some(state.credentials.get(id)?.kind.holder()));
+    let objects = work.intent(state).into_iter().flat_map(|intent| intent.objects.iter().cloned());
+    work.plan(&state.projected(clock, holders.chain(objects)), now).is_ok()
+}
+
+fn stops_user(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
+        (Some(Stored::User(old)), Some(Stored::User(new))) => old.active && !new.active,
+        (Some(Stored::User(_)), None) => true,
+        _other => false,
+    }
+}
+
+/// The catalogue and the credentials of operators matter to every organisation.
+fn affected_orgs<'a>(state: &'a State, changes: &[Delta]) -> impl Iterator<Item = &'a OrgState> {
+    let mut codes: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).collect();
+    if changes.iter().any(|change| change.org().is_none() && change.before.is_some()) {
+        codes.extend(state.orgs.keys());
+    }
+    let orgs: Vec<&OrgState> =
+        codes.iter().filter_map(|it| Some(&**state.orgs.get(*it)?)).collect();
+    orgs.into_iter()
+}
+
+/// Whether a change matters only to work that involves the same object. These are the frequent
+/// changes, which thus plan nothing again.
+fn affects_only_itself(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
+        (Some(Stored::Store(old)), Some(Stored::Store(new))) => {
+            (&old.zone, &old.concept) == (&new.zone, &new.concept)
+        }
+        (None, Some(Stored::Store(_))) | (_, Some(Stored::Till(_) | Stored::Credential(_))) => true,
+        _other => match change.object() {
+            Some(Stored::Attachment(it)) => change.is_internal() || it.labels().is_some(),
+            other => matches!(other, Some(Stored::Proposal(_) | Stored::Record(_))),
+        },
+    }
+}
+
+/// Lists the work that the actor sees, and counts the rest.
+fn describe(state: &State, actor: &Actor, work: &[ObjectId]) -> String {
+    let viewer = Viewer::of_actor(state, actor);
+    let is_seen = |id: &&ObjectId| viewer.as_ref().is_some_and(|viewer| visible(viewer, state, id));
+    let seen: Vec<String> = work.iter().filter(is_seen).map(ToString::to_string).collect();
+    let names = list_names(&Vec::from_iter(seen.iter().map(String::as_str)));
+    match (seen.len(), work.len() - seen.len()) {
+        (_, 0) => names,
+        (0, hidden) => format!("{hidden} of the proposals and schedules that you cannot see"),
+        (_, hidden) => format!("{names}, and {hidden} that you cannot see"),
+    }
+}

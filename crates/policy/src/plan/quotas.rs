@@ -1,0 +1,69 @@
+//! The limits that the users of an organisation share. Each has a part per user, so that nobody can
+//! keep the others from working.
+
+use crate::authority::visibility::Viewer;
+use crate::limits::*;
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::state::{OrgState, State};
+use crate::model::version::ClusterVersion;
+
+pub(super) struct Quota {
+    of_org: usize,
+    /// The part of a user who is not an owner. An owner's is half, and so is that of all operators.
+    of_user: usize,
+    items: &'static str,
+    remedy: &'static str,
+}
+
+pub(super) const PROPOSALS: Quota = Quota {
+    of_org: PROPOSALS_MAX,
+    of_user: PROPOSALS_OF_ONE_MAX,
+    items: "pending proposals",
+    remedy: "have some approved, declined or withdrawn first",
+};
+pub(super) const SCHEDULES: Quota = Quota {
+    of_org: SCHEDULES_MAX,
+    of_user: SCHEDULES_OF_ONE_MAX,
+    items: "pending or failed schedules",
+    remedy: "cancel some first",
+};
+pub(super) const OPEN_REVIEWS: Quota = Quota {
+    of_org: REVIEWS_OPEN_MAX,
+    of_user: REVIEWS_OPEN_OF_ONE_MAX,
+    items: "open reviews",
+    remedy: "close one first",
+};
+pub(super) const REVIEWS: Quota = Quota {
+    of_org: REVIEWS_MAX,
+    of_user: REVIEWS_OF_ONE_MAX,
+    items: "reviews",
+    remedy: "have an owner export and delete an old one first",
+};
+
+impl Quota {
+    /// Checks that there is room for another item. `are_own` says for each existing one whether it
+    /// is the author's.
+    pub(super) fn check(
+        &self,
+        state: &State,
+        org: &OrgState,
+        author: &Viewer,
+        are_own: impl Iterator<Item = bool>,
+    ) -> Result<(), Rejection> {
+        let Self { of_org, of_user, items, remedy } = *self;
+        let (all, own) = are_own.fold((0, 0), |(all, own), is| (all + 1, own + usize::from(is)));
+        let part = match author.sees_all(state, org.org.org.as_str()) {
+            true if state.cluster_version < ClusterVersion::V2 => of_org,
+            true => of_org / 2,
+            false => of_user,
+        };
+        let message = if all >= of_org {
+            format!("organisation `{}` already has {of_org} {items}: {remedy}", org.org.org)
+        } else if own >= part {
+            format!("you already have {part} {items}: {remedy}")
+        } else {
+            return Ok(());
+        };
+        Err(Rejection::new(RejectionCode::TooMany, message))
+    }
+}

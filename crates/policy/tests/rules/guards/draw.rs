@@ -1,0 +1,338 @@
+//! Draws a change and its sender, for every variant of `Mutation`.
+
+use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::command::*;
+use bailiwick_policy::document::Document;
+use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{CredentialKind, UserType};
+use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::provider_session::{ProviderSession, SessionId};
+use bailiwick_policy::report::reviews::{ItemFilter, review_page};
+use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
+use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus};
+
+use super::user_of;
+use crate::attachments::{compound, external};
+use crate::dice::Dice;
+use crate::histories::{GROUPS, PLACES, SETS, USERS, at, bounds, some, verb, wish};
+use crate::maker::{approval, approve, decline, propose, withdraw};
+use crate::people::*;
+use crate::schedules::{self, HOUR};
+use crate::world::*;
+use crate::{app, deferred, directory_histories, document, erasure, group_sets, issuers};
+use crate::{labels, sign_ins, temporary_places};
+
+/// The names that user groups pass around.
+pub const NAMES: [&str; 3] = ["Leads", "Cover", "Former"];
+
+type Sent = (Actor, Command);
+type Generator = fn(&mut Draw<'_>) -> Sent;
+
+/// Lists a weight and a generator for each variant. The `match` makes a missing one an error.
+macro_rules! generators {
+    ($($variant:ident: $weight:literal, $generator:expr;)*) => {
+        pub const GENERATORS: &[(&str, usize, Generator)] =
+            &[$((stringify!($variant), $weight, $generator)),*];
+
+        pub fn variant(mutation: &Mutation) -> &'static str {
+            match mutation {
+                $(Mutation::$variant { .. } => stringify!($variant),)*
+            }
+        }
+    };
+}
+
+generators! {
+    Basic: 44, |draw| draw.basic();
+    Apply: 1, |draw| draw.by_person(Draw::policy_file);
+    Revert: 3, |draw| draw.by_person(Draw::undo);
+    Propose: 8, |draw| draw.by_person(Draw::proposal);
+    Compound: 8, |draw| draw.by_person(Draw::compound);
+    Expiring: 2, |draw| draw.by_person(|it| it.credential().with_expiry(Tick(it.soon())));
+    Provision: 5, |draw| (by("okta"), draw.provision());
+    SetUsersActive: 2, |draw| draw.by_person(Draw::set_active);
+    SignIn: 4, |draw| (sign_ins::node(), draw.sign_in());
+    EraseUser: 2, |draw| draw.by_person(|it| erasure::erase(it.leaver()));
+    AssignGroupSets: 4, |draw| draw.by_person(Draw::group_sets);
+    Widen: 3, |draw| draw.by_person(Draw::widening);
+    Schedule: 8, |draw| draw.by_person(Draw::schedule);
+    CancelSchedule: 4, |draw| draw.by_person(|it| schedules::cancel(it.pending_schedule().0));
+    RunSchedule: 3, |draw| draw.run();
+    FailSchedule: 1, |draw| draw.fail();
+    Review: 3, |draw| draw.by_person(Draw::review);
+}
+
+/// Draws the next change. It may let time pass first.
+pub fn next(dice: &mut Dice, world: &mut World, rows: &[AuditRow], number: u64) -> Sent {
+    let proposals = &world.acme_state().proposals;
+    if let Some((oldest, proposal)) = proposals.get_min().filter(|_| proposals.len() > 4) {
+        let actor = if proposal.maker.as_str() == "operator-1" { "sid" } else { "operator-1" };
+        return (by(actor), if dice.one_in(2) { approve(*oldest) } else { decline(*oldest) });
+    }
+    let all = || GENERATORS.iter().flat_map(|(_, weight, it)| std::iter::repeat_n(it, *weight));
+    let generator = dice.nth(all().count(), all()).expect("a generator");
+    generator(&mut Draw { dice, world, rows, number })
+}
+
+pub struct Draw<'a> {
+    dice: &'a mut Dice,
+    world: &'a mut World,
+    rows: &'a [AuditRow],
+    number: u64,
+}
+
+impl Draw<'_> {
+    /// Sends a change as someone who may be allowed to: the first of a few people who is, if any.
+    fn by_person(&mut self, change: impl FnOnce(&mut Self) -> Command) -> Sent {
+        let mut command = change(self);
+        if self.world.acme_state().approval_required() && self.dice.one_in(2) {
+            command = propose(command);
+        }
+        let mut people = [(); 4].map(|()| by(&self.user_credential())).to_vec();
+        people.push(by(some(self.dice, &["acme-ann", "acme-bob", "acme-bob", "sid"])));
+        let last = people.len() - 1;
+        let is_allowed =
+            |actor: &Actor| self.world.clone().try_as(actor.clone(), command.clone()).row.is_some();
+        let index = people.iter().position(is_allowed).unwrap_or(last);
+        (people.swap_remove(index), command)
+    }
+
+    fn user_credential(&mut self) -> String {
+        let state = &self.world.state;
+        let all: Vec<_> = (state.credentials.keys())
+            .filter(|it| user_of(state, it).is_some() && it.as_str() != "beta-ann")
+            .filter(|it| Viewer::of_credential(state, it).is_some())
+            .collect();
+        self.dice.choose(&all).map_or_else(|| "acme-ann".to_owned(), ToString::to_string)
+    }
+
+    fn user(&mut self) -> &'static str {
+        if self.dice.one_in(8) { "bob" } else { some(self.dice, &USERS[1..]) }
+    }
+
+    /// A user who is not active, if one of a few is.
+    fn leaver(&mut self) -> &'static str {
+        let few = [(); 4].map(|()| self.user());
+        let has_left =
+            |user: &&str| self.world.acme_state().users.get(*user).is_none_or(|it| !it.active);
+        few.into_iter().find(has_left).unwrap_or(few[0])
+    }
+
+    /// The ID or a name of a user group.
+    fn group(&mut self) -> &'static str {
+        if self.dice.one_in(2) { some(self.dice, &NAMES) } else { some(self.dice, &GROUPS) }
+    }
+
+    /// A secret. If it is in use already, the change is rejected.
+    fn byte(&self) -> u8 {
+        100 + (self.number % 150) as u8
+    }
+
+    fn soon(&mut self) -> u64 {
+        self.world.now + (1 + self.dice.below(4) as u64) * HOUR / 2
+    }
+
+    fn basic(&mut self) -> Sent {
+        match self.dice.below(44) {
+            0 => {
+                self.world.now = self.soon();
+                (Actor::System, Command::Tick { to: Tick(self.world.now) })
+            }
+            1 => {
+                (by(&self.user_credential()), redeem(&format!("own-{}", self.number), self.byte()))
+            }
+            2..=13 => self.by_person(Self::settlement),
+            14..=16 => self.by_person(Self::credential),
+            17 | 18 => self.by_person(|it| revoke(&it.user_credential())),
+            19 => self.by_person(|it| approval(!it.world.acme_state().approval_required())),
+            20..=24 => self.by_person(|it| {
+                deferred::rename_user_group(some(it.dice, &GROUPS), some(it.dice, &NAMES))
+            }),
+            _ => self.by_person(Self::change),
+        }
+    }
+
+    fn settlement(&mut self) -> Command {
+        let proposals: Vec<_> = self.world.acme_state().proposals.keys().copied().collect();
+        let Some(proposal) = self.dice.choose(&proposals).copied() else { return self.change() };
+        match self.dice.below(8) {
+            0 => decline(proposal),
+            1 => withdraw(proposal),
+            _ => approve(proposal),
+        }
+    }
+
+    /// A change of the policy that can be deferred.
+    fn change(&mut self) -> Command {
+        let (user, now) = (self.user(), self.world.now);
+        match self.dice.below(20) {
+            0..=3 => self.group_sets(),
+            4 | 5 => Command::AssignMembers {
+                org: id("acme"),
+                group: self.group().into(),
+                verb: Verb::Add,
+                users: vec![id(user)],
+                bounds: bounds(self.dice, now),
+                applications: Vec::new(),
+            },
+            6 => retyped(user, [UserType::Standard, UserType::Admin][self.dice.below(2)]),
+            7 => {
+                let email = Field::To(format!("{}@a.example", self.number).into());
+                put_users(PutMode::Edit, vec![UserRow { email, ..UserRow::new(id(user)) }])
+            }
+            8 => put_users(PutMode::Create, vec![user_row(user, &[some(self.dice, &PLACES)])]),
+            9 => directory_histories::administration(self.dice),
+            10 => {
+                let (place, set) = (some(self.dice, &PLACES), some(self.dice, &["care", "desk"]));
+                let assign = group_sets::at(set, &["zone:North", place]);
+                let sets = vec![Assign { bounds: bounds(self.dice, now), ..assign }];
+                let (org, user, permissions) = (id("acme"), id(user), Vec::new());
+                Command::AssignSets { org, user, verb: Verb::Add, sets, permissions }
+            }
+            _ => wish(self.dice, self.world, &[], self.number),
+        }
+    }
+
+    fn credential(&mut self) -> Command {
+        let (user, name) = (self.user(), format!("new-{}", self.number));
+        match self.dice.below(8) {
+            0 | 1 => invite(user, &name, self.byte(), 4 * HOUR),
+            2 => app::rotate("erp", self.byte(), None, None),
+            3 => Command::PutIssuer { org: id("acme"), issuer: issuers::issuer(&name) },
+            _ => {
+                let kind = CredentialKind::User { org: id("acme"), user: id(user) };
+                credential(&name, kind, self.byte())
+            }
+        }
+    }
+
+    fn policy_file(&mut self) -> Command {
+        let (mut wanted, change) = (self.world.clone(), self.change());
+        wanted.try_as(operator(), change);
+        document::difference(&self.world.state, &Document::from_org(wanted.acme_state()), false)
+    }
+
+    fn undo(&mut self) -> Command {
+        let latest = &self.rows[self.rows.len().saturating_sub(12)..];
+        self.dice.choose(latest).map_or_else(|| default(Some("POS")), undo)
+    }
+
+    fn proposal(&mut self) -> Command {
+        propose(match self.dice.below(8) {
+            0..=2 => self.schedule(),
+            3 => self.compound(),
+            _ => self.change(),
+        })
+    }
+
+    fn compound(&mut self) -> Command {
+        let text = format!("client-{}", self.number);
+        match self.dice.below(6) {
+            0 | 1 => compound(vec![self.change(), self.change()], Vec::new()),
+            2 => compound(Vec::new(), vec![external(user_id(self.user()), &text)]),
+            3 => compound(vec![self.change()], vec![labels::label("north-1", &["size=large"])]),
+            _ => {
+                let erp = ObjectId::Application(id("acme"), id("erp"));
+                compound(Vec::new(), vec![external(erp, &text)])
+            }
+        }
+    }
+
+    fn provision(&mut self) -> Command {
+        directory_histories::request(self.dice, self.world, self.number as usize)
+    }
+
+    fn set_active(&mut self) -> Command {
+        let (users, active) = (vec![id(self.user()), id(self.user())], !self.dice.one_in(3));
+        Mutation::SetUsersActive { org: id("acme"), users, active }.into_command()
+    }
+
+    /// Each user has one session at the provider, which began with the history.
+    fn sign_in(&mut self) -> Command {
+        let user = some(self.dice, &["bob", "nor"]);
+        if self.dice.one_in(3) {
+            let own = self.world.state.credentials_of(user_id(user));
+            let bytes = own.filter_map(|it| it.id.as_str().strip_prefix("sso-")?.parse().ok());
+            return sign_ins::end(bytes.last().unwrap_or_default());
+        }
+        let (id, authenticated_at) = (Some(SessionId::new(user)), Some(Tick(START)));
+        sign_ins::start_in(self.world, user, self.byte(), ProviderSession { id, authenticated_at })
+    }
+
+    fn group_sets(&mut self) -> Command {
+        let (verb, set) = (verb(self.dice), some(self.dice, &["care", "care", "desk", "keeper"]));
+        let mut assign = Assign::new(set).at(at(self.dice));
+        if verb != Verb::Remove {
+            assign.bounds = bounds(self.dice, self.world.now);
+        }
+        group_sets::group_sets(self.group(), verb, vec![assign])
+    }
+
+    fn widening(&mut self) -> Command {
+        let (user, place) = (self.user(), some(self.dice, &PLACES));
+        let bounds = bounds(self.dice, self.world.now);
+        if self.dice.one_in(2) {
+            temporary_places::promote(user, some(self.dice, &SETS), &[place], bounds)
+        } else {
+            temporary_places::enrol(&[user], &[place], bounds)
+        }
+    }
+
+    fn schedule(&mut self) -> Command {
+        let change = match self.dice.below(10) {
+            0 => self.compound(),
+            1 => self.widening(),
+            2..=4 => self.group_sets(),
+            _ => self.change(),
+        };
+        schedules::at(self.soon(), change)
+    }
+
+    fn pending_schedule(&mut self) -> (ScheduleId, u64) {
+        let all = self.world.acme_state().records.schedules().map(|(_, schedule)| schedule);
+        let pending: Vec<&Schedule> =
+            all.filter(|it| it.status == ScheduleStatus::Pending).collect();
+        self.dice.choose(&pending).map_or((ScheduleId(0), 0), |it| (it.id, it.due.0))
+    }
+
+    /// Advances the clock to the next schedule, and runs it.
+    fn run(&mut self) -> Sent {
+        let next = self.world.state.next_schedule().map(|(_, it)| (it.id, it.due.0));
+        let (id, due) = next.unwrap_or((ScheduleId(0), 0));
+        sign_ins::pass(self.world, due.saturating_sub(self.world.now) + 1_000);
+        let run = schedules::step(ScheduleCommand::Run { id });
+        if self.world.clone().try_as(Actor::System, run.clone()).row.is_some() {
+            return (Actor::System, run);
+        }
+        failure(id)
+    }
+
+    fn fail(&mut self) -> Sent {
+        failure(self.pending_schedule().0)
+    }
+
+    fn review(&mut self) -> Command {
+        let (review, state, org) = (id("q4"), &self.world.state, self.world.acme_state());
+        let (viewer, all) = (self.world.viewer("operator-1"), ItemFilter::default());
+        let request = match review_page(state, &viewer, org, &review, &all, None, usize::MAX) {
+            None => ReviewCommand::Create { id: review, name: None, place: id("org"), due: None },
+            Some(_) if self.dice.one_in(10) => {
+                ReviewCommand::Close { id: review, undecided: Vec::new(), is_last: true }
+            }
+            Some(_) if self.dice.one_in(10) => ReviewCommand::Delete { id: review, part: 0 },
+            Some(page) => ReviewCommand::Decide {
+                id: review,
+                verdict: [Verdict::Confirmed, Verdict::Revoked][self.dice.below(2)],
+                rights: self.dice.choose(&page.items).map(SeenRight::from).into_iter().collect(),
+                comment: None,
+            },
+        };
+        request.into_command(&id("acme"))
+    }
+}
+
+fn failure(id: ScheduleId) -> Sent {
+    let failure = Failure { code: "forbidden".into(), message: "rejected".into() };
+    (Actor::System, schedules::step(ScheduleCommand::Fail { id, failure }))
+}

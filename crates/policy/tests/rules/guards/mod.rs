@@ -1,0 +1,145 @@
+//! Random histories in which all features meet. Every kind of mutation is drawn, by people, a
+//! directory, operators and the cluster, while proposals and schedules wait and time passes.
+//!
+//! Each accepted change is judged by four oracles: `gains`, `losses`, `pending` and `identity`.
+//! `CHANGES=200000 SEED=7` makes a longer run. A failure names the seed that repeats it.
+
+mod draw;
+mod gains;
+mod identity;
+mod losses;
+mod pending;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
+use bailiwick_policy::ids::{CredentialId, Tick, UserId};
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{CredentialKind, UserType};
+use bailiwick_policy::outcome::{AuditRow, Outcome};
+use bailiwick_policy::preview::{Preview, preview};
+use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Delta;
+
+use crate::credential_terms::bind;
+use crate::deferred::rename_user_group;
+use crate::dice::Dice;
+use crate::directories::{create_directory, group_id, link};
+use crate::group_sets::{at, group_sets};
+use crate::histories::{self, run_length};
+use crate::issuers::issuer;
+use crate::people::*;
+use crate::sign_ins::{client, offer};
+use crate::world::*;
+
+const STEPS: u64 = 300;
+
+/// An accepted change.
+struct Step<'a> {
+    before: &'a World,
+    after: &'a World,
+    actor: &'a Actor,
+    mutation: &'a Mutation,
+    preview: &'a Preview,
+    changes: &'a [Delta],
+    warnings: &'a [Arc<str>],
+}
+
+impl Step<'_> {
+    fn credential(&self) -> Option<&CredentialId> {
+        if let Actor::Credential(id) = self.actor { Some(id) } else { None }
+    }
+
+    fn warns(&self, text: &str) -> bool {
+        self.warnings.iter().any(|warning| warning.contains(text))
+    }
+}
+
+/// What an oracle found wrong.
+type Verdict = Result<(), String>;
+
+fn ensure(holds: bool, fault: impl FnOnce() -> String) -> Verdict {
+    if holds { Ok(()) } else { Err(fault()) }
+}
+
+fn user_of<'a>(state: &'a State, credential: &CredentialId) -> Option<&'a UserId> {
+    match &state.credentials.get(credential)?.kind {
+        CredentialKind::User { user, .. } | CredentialKind::Invitation { user, .. } => Some(user),
+        _other => None,
+    }
+}
+
+/// The people of `histories`, with a second owner, a directory, single sign-on, and a gateway whose
+/// operator has the name of a user.
+fn world() -> World {
+    let mut world = histories::acme();
+    world.state.cluster_version = NEWEST;
+    for command in [
+        put_users(PutMode::Create, vec![typed(UserType::Owner, user_row("bob", &[]))]),
+        credential("acme-bob", CredentialKind::User { org: id("acme"), user: id("bob") }, 60),
+        credential("sid", CredentialKind::Operator, 61),
+        Command::PutIssuer { org: id("acme"), issuer: issuer("login") },
+        offer(client("cli")),
+        give("kim", "Integrator", "org"),
+        give("lee", "Keeper", "zone:North"),
+        rename_user_group("keepers", draw::NAMES[0]),
+        rename_user_group("nobody", draw::NAMES[1]),
+        group_sets("keepers", Verb::Add, vec![at("care", &["zone:South"])]),
+        create_directory("okta", "zone:North", 70),
+        link("okta", group_id("pickers")),
+        link("okta", user_id("sam")),
+    ] {
+        world.ok(command);
+    }
+    world.ok_as(by("sid"), bind("gateway"));
+    world
+}
+
+/// Plays a history, and counts its accepted changes by the variant of their mutation.
+fn play(mut world: World, seed: u64, accepted: &mut BTreeMap<&'static str, usize>) {
+    let (mut dice, mut rows) = (Dice::new(seed), Vec::<AuditRow>::new());
+    let (mut pending, mut identity) = (pending::Ledger::default(), identity::Ledger::default());
+    for number in 0..STEPS {
+        let (actor, command) = draw::next(&mut dice, &mut world, &rows, number);
+        let (before, mutation) = (world.clone(), Mutation::from(&command));
+        let executed = world.try_as(actor.clone(), command.clone());
+        let (Some(row), Outcome::Committed { warnings, .. }) = (executed.row, executed.outcome)
+        else {
+            assert_eq!(world.state.revision, before.state.revision, "seed {seed}: {mutation:?}");
+            continue;
+        };
+        let preview = preview(&before.state, &actor, &[command], Tick(world.now), true);
+        let step = Step {
+            before: &before,
+            after: &world,
+            actor: &actor,
+            mutation: &mutation,
+            preview: &preview,
+            changes: &row.changes,
+            warnings: &warnings,
+        };
+        let verdict = gains::judge(&step, &pending.responsible(&step))
+            .and_then(|()| losses::judge(&step))
+            .and_then(|()| pending.judge(&step))
+            .and_then(|()| identity.judge(&step));
+        assert_eq!(verdict, Ok(()), "seed {seed}, step {number}, {actor:?}: {mutation:?}");
+        *accepted.entry(draw::variant(&mutation)).or_default() += 1;
+        rows.push(row);
+    }
+}
+
+#[test]
+fn no_history_gets_past_a_guard() {
+    let ((wanted, first), world) = (run_length(500), world());
+    let mut accepted = BTreeMap::new();
+    for seed in first.. {
+        play(world.clone(), seed, &mut accepted);
+        let has_all = draw::GENERATORS.iter().all(|(variant, ..)| accepted.contains_key(variant));
+        if has_all && accepted.values().sum::<usize>() >= wanted {
+            break;
+        }
+        assert!(has_all || seed < first + 20, "some variants are never accepted: {accepted:?}");
+    }
+    println!("from seed {first} on: {accepted:?}");
+}
