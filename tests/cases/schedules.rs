@@ -2,8 +2,8 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::command::{Command, PutMode, UserRow};
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::schedule::{NewSchedule, ScheduleCommand, ScheduleId};
 use bailiwick_rpc::api::{At, AuditEntry, AuditQuery};
@@ -58,10 +58,11 @@ async fn changes_run_once_across_a_leader_change_unless_the_author_lost_the_righ
     cluster.reached(operator.change(&credential(ORG, "bob", &token)).await.1).await;
     let bob = cluster.caller(leader, &Credential::Token(token));
 
-    story.phase("schedule suspensions, and one change by an owner who is then suspended");
+    story.phase("schedule suspensions, and one change by an owner who is then demoted");
     let first_due = now_ms() + LEAD_MS;
     let refused = schedule(&bob, first_due, seed::zones(ORG, &["never"])).await;
-    operator.change(&Command::Suspend { target: ObjectId::User(code(ORG), code("bob")) }).await;
+    let rows = vec![UserRow { user_type: Some(UserType::Standard), ..UserRow::new(code("bob")) }];
+    operator.change(&Command::PutUsers { org: code(ORG), mode: PutMode::Edit, rows }).await;
     let dues: Vec<u64> = (first_due..).step_by(SPACING_MS as usize).take(STORES).collect();
     for (store, due) in seed::codes(STORES).iter().zip(&dues) {
         schedule(operator, *due, Command::Suspend { target: seed::store_id(ORG, store) }).await;

@@ -26,6 +26,11 @@ pub(super) fn may_change(rights: &AdminRights<'_>, after: &State, target: &Objec
     let mut had = rights.org.temporary_places(id).to_vec();
     had.retain(|it| it.place.is_known(org));
     let has = org.temporary_places(id);
+    // Until a place elsewhere starts, its user is still managed by the admin of their own places.
+    let mut dropped = had.iter().filter(|it| !has.contains(it));
+    if dropped.any(|it| it.bounds.not_before > Some(after.clock) && !rights.reaches(&it.place)) {
+        return false;
+    }
     // Whoever may end or shorten an assignment does the same to its places.
     if settled(user, &had, after.clock).1 == has {
         return true;

@@ -285,6 +285,12 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
         AdminRights::for_user(before, "acme", subject.trim_start_matches("user:"))
             .is_some_and(|rights| rights.is_owner())
     };
+    // A user's present admin may take rights that would also apply at a later temporary place.
+    let keeps_temporary_places = |subject: &str| {
+        let Ok(user) = subject.trim_start_matches("user:").parse() else { return false };
+        let [had, has] = [before, after].map(|state| state.orgs["acme"].temporary_places(&user));
+        !had.is_empty() && had == has
+    };
     // An owner holds everything, whatever becomes of an endpoint.
     for ((subject, moment), now) in has.iter().filter(|((subject, _), _)| !owns(subject)) {
         let blank = vec![false; now.len()];
@@ -304,7 +310,8 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
             if now[at] && !old[at] && !given && is_there {
                 return Some(format!("{} gains what `{actor}` doesn't hold", what()));
             }
-            if old[at] && !now[at] && !administers(&rights, &place) {
+            let is_later_elsewhere = *moment > after.clock.0 && keeps_temporary_places(subject);
+            if old[at] && !now[at] && !administers(&rights, &place) && !is_later_elsewhere {
                 return Some(format!("{} loses it by `{actor}`, who has no right there", what()));
             }
         }

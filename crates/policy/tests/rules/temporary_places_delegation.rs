@@ -146,3 +146,13 @@ fn um_32_no_history_with_temporary_places_gives_more_than_its_actor_may() {
     }
     assert!(widened >= 3, "{widened} of {judged} changes concerned temporary places");
 }
+
+#[test]
+fn um_32_an_admin_cannot_cancel_a_later_assignment_elsewhere() {
+    let mut world = world();
+    let row = world.ok_row(promote("kit", "Care", &["store:south-1"], hours(1, 2)));
+    assert_eq!(refused(&mut world, "nor", undo(&row)), OwnerOnly);
+    world.try_as(by("acme-nor"), assign("kit", Verb::Remove, &[("Care", &[])]));
+    assert_eq!(world.acme_state().temporary_places(&id("kit")).len(), 1);
+    world.ok_as(by("acme-adm"), assign("kit", Verb::Remove, &[("Care", &[])]));
+}

@@ -111,10 +111,11 @@ async fn visible_row(
     if let Some(org) = org.or(cx.viewer().org()) {
         row = row.and_then(|row| restrict_to_org(row, org));
     }
-    let total = row.as_ref().map_or(0, policy_changes);
+    let total =
+        row.as_ref().map_or(0, |row| row.changes.iter().filter(|it| !it.is_internal()).count());
     match row.and_then(|row| audit_part(cx.viewer(), &cx.latest().state, row)) {
         Some(row) => {
-            let is_complete = policy_changes(&row) == total;
+            let is_complete = row.changes.len() == total;
             Ok((row, is_complete))
         }
         None if revision < floor && revision > Revision(0) => Err(Error::Other(ApiError::new(
@@ -125,14 +126,6 @@ async fn visible_row(
         ))),
         None => Err(Error::NotFound(format!("audit log entry {revision} not found"))),
     }
-}
-
-/// Counts the changes that an undo could reverse. It leaves settled and voided work alone.
-fn policy_changes(row: &AuditRow) -> usize {
-    let is_work = |change: &Delta| {
-        change.changes_record() || matches!(change.id(), Some(ObjectId::Proposal(..)))
-    };
-    row.changes.iter().filter(|change| !change.is_internal() && !is_work(change)).count()
 }
 
 /// Finds the entry that undid `row`. Also returns the weight of the entries read to find it.

@@ -29,10 +29,10 @@ fn an_erasure_runs_only_after_the_id_is_typed() {
 fn the_preview_lists_what_else_an_erasure_would_blank() {
     let fake = Fake::acme_at(ClusterVersion::V3);
     let run = |line: &str| done(&fake, &format!("--org acme {line}"));
-    let entry = run("zone create far --reason Auditor --json").field("revision");
+    let entry = run("zone create far --name Far --reason Auditor --json").field("revision");
     run("user create bob --name Auditor --place org");
     run("suspend user bob");
     let preview = run("preview user erase bob");
-    let listed = format!("1 audit entry: r{}", entry.as_str().expect("a revision"));
+    let listed = format!("1 audit entry: r{entry}");
     assert!(format!("{}{}", preview.stdout, preview.stderr).contains(&listed), "{preview:?}");
 }

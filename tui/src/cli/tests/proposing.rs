@@ -343,26 +343,13 @@ fn an_import_tells_the_impact_and_asks_for_a_large_loss() {
 }
 
 #[test]
-fn a_suspension_that_voids_a_proposal_does_not_settle_it_and_can_be_undone() {
-    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V3);
+fn a_suspension_that_voids_a_proposal_does_not_settle_it() {
+    let fake = checked();
+    fake.state.borrow_mut().cluster_version = bailiwick_policy::version::ClusterVersion::V3;
     let done = |fake: &Fake, line: &str| super::done(fake, &format!("--org acme {line}"));
-    for line in [
-        "user create nor --type admin --place zone:north",
-        "user create sam --place zone:north",
-        "permission-set create Desk --grant Administration/Stores=view,edit",
-        "user sets add sam Desk --place zone:north",
-        "user sets add nor Desk --place zone:north",
-        "credential create user nor-key --user nor",
-        "credential create user sam-key --user sam",
-    ] {
-        done(&fake, line);
-    }
-    let fake = as_(fake, "sam-key");
-    done(&fake, "propose suspend store north-7");
-    let fake = as_(fake, "nor-key");
-    let revision = done(&fake, "suspend user sam --json").field("revision");
-    done(&fake, &format!("undo {revision} --yes"));
-    let fake = as_(fake, "operator-1");
+    done(&fake, "propose default set Admin");
+    let fake = as_(fake, "bob-key");
+    let revision = done(&fake, "suspend user ada --json").field("revision");
     let entry = done(&fake, &format!("audit show {revision} --json")).json();
     assert!(entry["proposed"].is_null() && entry.to_string().contains("proposal"), "{entry}");
 }
