@@ -99,7 +99,7 @@ async fn full_disks_end_no_node() {
     assert!(cluster.nodes().iter().all(|node| node.process.ended().is_none()));
 
     story.phase("there is room again");
-    (1..=3).for_each(|node| cluster.disk(node).empty());
+    cluster.disk(3).empty();
     until("each node has a new snapshot", BOUND, async || {
         let all = cluster.status(false).await;
         let done = all.iter().zip(&before).all(|(status, before)| {

@@ -19,7 +19,10 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
         let message = format!("`user:{id}` is the pseudonym of a user who has been erased already");
         return Err(Rejection::new(NewerCode::UserErased, message));
     }
-    let erasure = pseudonym(draft.state, org).and_then(|name| Erasure::new(org, id, name));
+    // The state that a plan leaves is not redacted yet, so it still knows an erased user.
+    let erasure = pseudonym(draft.state, org)
+        .filter(|_| !org.retired.contains_key(&org.erased_id(id)))
+        .and_then(|name| Erasure::new(org, id, name));
     // The outcome is stored, so after an erasure it must not repeat the ID.
     let erasure = erasure.ok_or_else(|| {
         Rejection::new(

@@ -265,3 +265,11 @@ fn um_28_an_erasure_leaves_the_changes_and_gateways_of_a_namesake_alone() {
     assert_eq!(&*world.store("operators").meta.created_by, "Jane Zebedee");
     assert!(world.state.credential_named(&name()).is_some());
 }
+
+#[test]
+fn an_erasure_names_the_proposal_of_the_same_erasure() {
+    let mut world = world();
+    world.ok(remove(user_id("jzeb")));
+    let proposal = world.proposed("acme-ann", erase("jzeb")).to_string();
+    assert!(world.ok(erase("jzeb")).warnings.iter().any(|warning| warning.contains(&proposal)));
+}
