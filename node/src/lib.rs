@@ -10,7 +10,7 @@ pub mod config;
 mod error;
 pub mod process;
 mod recovery;
-mod server;
+pub mod server;
 mod service;
 
 /// A write allocates a lot and frees it on other threads, which the system allocator does slowly.

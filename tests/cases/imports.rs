@@ -17,10 +17,8 @@ use crate::support::{example, settings};
 const ORG: &str = "acme";
 /// Stores of the large file.
 const STORES: usize = 4_640;
-/// How long the import of the large file is promised to take, and how long it may take here, where
-/// the machine may have much else to do.
-const IMPORT_PROMISED: Duration = Duration::from_secs(5);
-const IMPORT_MAX: Duration = Duration::from_secs(15);
+/// How long the import may take.
+const IMPORT_MAX: Duration = promised(Duration::from_secs(5));
 
 #[tokio::test(flavor = "multi_thread")]
 async fn examples_go_in_and_faulty_files_stay_out() {
@@ -168,11 +166,7 @@ async fn thousands_of_stores_take_seconds() {
     assert_eq!(count_stores(&cluster).await, STORES as u64);
 
     let batches = ran.field("batches");
-    println!(
-        "imports: stores={STORES} batches={batches} took_ms={} promised_ms={}",
-        ran.took.as_millis(),
-        IMPORT_PROMISED.as_millis()
-    );
+    println!("imports: stores={STORES} batches={batches} took_ms={}", ran.took.as_millis(),);
     assert!(ran.took <= IMPORT_MAX, "{STORES} stores took {:?}", ran.took);
 
     story.phase("the same file again changes nothing");

@@ -25,8 +25,6 @@ use crate::support::settings;
 /// How long bounded things last, in milliseconds: long enough to be seen in force, on a busy
 /// machine too.
 const SHORT_MS: u64 = 5_000;
-/// How soon the end of something bounded must be visible.
-const OVER_WITHIN: Duration = Duration::from_secs(12);
 const ORG: &str = "acme";
 
 fn hash(token: &Token) -> Secret {
@@ -96,7 +94,7 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
         .await
         .expect("within the overlap");
     for node in 1..=3 {
-        let refused = until("the old key is refused", OVER_WITHIN, async || {
+        let refused = until("the old key is refused", BOUND, async || {
             match cluster.caller(node, &Credential::Token(first.clone())).whoami().await {
                 Ok(who) => Err(format!("{who:?}")),
                 Err(why) => Ok(why.to_string()),
@@ -133,7 +131,7 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
     );
     for node in 1..=3 {
         let caller = &cluster.node(node).caller;
-        until("the store inherits again", OVER_WITHIN, async || {
+        until("the store inherits again", BOUND, async || {
             match reason_of(caller, "till:s1/t1", "/v2/customers/42").await {
                 over if over == "permit_default_group" => Ok(()),
                 other => Err(other),

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{CredentialKind, Secret, UserType};
+use bailiwick_policy::object::UserType;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::{At, PreviewRequest, SubmitReply, SubmitRequest, encode_command};
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;
+use bailiwick_tests::harness::seed::{credential, user};
 use bailiwick_tests::harness::*;
 
 use crate::support::settings;
@@ -18,29 +19,6 @@ use crate::support::settings;
 const ORG: &str = "acme";
 /// How long a short proposal lasts, in milliseconds: long enough to be seen waiting.
 const SHORT_MS: u64 = 1_500;
-/// How soon an expired proposal must be gone.
-const OVER_WITHIN: Duration = Duration::from_secs(10);
-
-pub fn user(org: &str, id: &str, user_type: UserType) -> Command {
-    let row = UserRow {
-        name: Some(code(id)),
-        user_type: Some(user_type),
-        places: Field::To(vec![Place::Org]),
-        ..UserRow::new(code(id))
-    };
-    Command::PutUsers { org: code(org), mode: PutMode::Create, rows: vec![row] }
-}
-
-pub fn credential(org: &str, user: &str, token: &Token) -> Command {
-    let id = format!("{org}-{user}");
-    let kind = CredentialKind::User { org: code(org), user: code(user) };
-    Command::CreateCredential {
-        id: code(&id),
-        label: code(&id),
-        kind,
-        secret: Secret::TokenHash(token.hash()),
-    }
-}
 
 pub fn approval(org: &str, required: bool) -> Command {
     Command::EditSettings {
@@ -197,7 +175,7 @@ async fn one_proposes_and_another_approves_through_any_node() {
     story.phase("what nobody approves in time goes by itself, everywhere at one revision");
     let short = proposed(&cluster, &as_(2, &ada), seed::default(ORG, None), Some(SHORT_MS)).await;
     for node in 1..=3 {
-        until("the proposal is gone", OVER_WITHIN, async || {
+        until("the proposal is gone", BOUND, async || {
             let left = waiting(&as_(node, &bob)).await;
             if left.contains(&short) { Err(format!("{left:?}")) } else { Ok(()) }
         })

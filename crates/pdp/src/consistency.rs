@@ -40,6 +40,12 @@ pub trait StateSource: Send + Sync + 'static {
         self.freshness().staleness().ok_or(StaleRefusal::AgeUnknown)
     }
 
+    /// Whether new changes are known to reach this copy. Confirming that it is current takes only
+    /// outgoing connections, while changes arrive on incoming ones.
+    fn is_reachable(&self) -> bool {
+        true
+    }
+
     /// Why this copy must not be used at all, if it is known to be wrong.
     fn corruption(&self) -> Option<Arc<String>>;
 
@@ -239,6 +245,11 @@ impl Reader {
     /// Whether the latest view is within the staleness bound.
     pub fn is_fresh(&self) -> bool {
         self.is_fresh_within(self.bound)
+    }
+
+    /// Whether new changes are known to reach this node.
+    pub fn is_reachable(&self) -> bool {
+        self.source.is_reachable()
     }
 
     /// Succeeds if checks are answered within the staleness bound.

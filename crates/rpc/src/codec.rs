@@ -337,12 +337,9 @@ mod tests {
         for (secs, nanos) in
             [(u64::MAX, u32::MAX), (u64::MAX, 0), (i64::MAX as u64, 0), (61, 0), (60, 999_999_999)]
         {
-            let read = read(&request(secs, nanos));
-            let left = read.context.deadline.saturating_duration_since(Instant::now());
-            assert!(
-                left <= DEADLINE_MAX && left > DEADLINE_MAX - Duration::from_secs(5),
-                "{secs}.{nanos}: {left:?}"
-            );
+            let before = Instant::now();
+            let clamped_at = read(&request(secs, nanos)).context.deadline - DEADLINE_MAX;
+            assert!((before..=Instant::now()).contains(&clamped_at), "{secs}.{nanos}");
         }
         let short = read(&request(2, 0)).context.deadline.saturating_duration_since(Instant::now());
         assert!(short <= Duration::from_secs(2));

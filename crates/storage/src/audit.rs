@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::outcome::AuditRow;
@@ -22,6 +21,7 @@ use crate::keys::audit::{Chained, Head};
 use crate::keys::audit_index::AuditSubject;
 use crate::keys::{audit_relations, watermark};
 use crate::redaction::{self, Redactions};
+use crate::state::generations::CurrentEngine;
 use crate::views::Views;
 
 /// Which way, from where, and how many.
@@ -76,22 +76,11 @@ impl PendingRows {
     }
 }
 
-/// The engine of the state's present generation.
-trait Present: Send + Sync {
-    fn engine(&self) -> Arc<dyn Engine>;
-}
-
-impl<E: Engine> Present for ArcSwap<E> {
-    fn engine(&self) -> Arc<dyn Engine> {
-        self.load_full()
-    }
-}
-
 /// Reads the audit of this node. Cheap to clone. Its calls read the disk: they don't belong on a
 /// runtime's threads.
 #[derive(Clone)]
 pub struct AuditReader {
-    present: Arc<dyn Present>,
+    present: Arc<CurrentEngine>,
     pending: Arc<PendingRows>,
     views: Views,
 }
@@ -100,8 +89,8 @@ pub struct AuditReader {
 type EachRow<'a> = &'a mut dyn FnMut(Revision, &[u8]) -> Result<(), Fault>;
 
 impl AuditReader {
-    pub(crate) fn new<E: Engine>(
-        present: Arc<ArcSwap<E>>,
+    pub(crate) fn new(
+        present: Arc<CurrentEngine>,
         pending: Arc<PendingRows>,
         views: Views,
     ) -> Self {
@@ -138,7 +127,7 @@ impl AuditReader {
         let pending = self
             .pending
             .matching(|row| subjects.is_empty() || subjects.iter().any(|subject| subject.has(row)));
-        let engine = self.present.engine();
+        let engine = self.present.load();
         let (low, high) = match page.order {
             Order::Up => (page.from, head),
             Order::Down => (Revision(0), page.from.min(head)),
@@ -204,7 +193,7 @@ impl AuditReader {
 
     /// The first revision whose row is kept here. Below it, the answer is `compacted`.
     pub fn floor(&self) -> Result<Revision, Fault> {
-        Ok(self.floor_head(&*self.present.engine())?.0)
+        Ok(self.floor_head(&*self.present.load())?.0)
     }
 
     /// The head of the chain after the row of a revision; none if that row isn't kept here, or is
@@ -214,7 +203,7 @@ impl AuditReader {
             return Ok(Some(chained.head));
         }
         let key = keys::audit::key(revision);
-        let value = self.present.engine().get(Space::Audit, &key)?;
+        let value = self.present.load().get(Space::Audit, &key)?;
         value.map(|value| Ok(keys::audit::decode(&key, &value)?.head)).transpose()
     }
 
@@ -223,7 +212,7 @@ impl AuditReader {
         let jobs = self.pending.redactions.jobs();
         let pending = self.pending.rows().get(&revision).map(|chained| chained.value.clone());
         let key = keys::audit::key(revision);
-        let stored = self.present.engine().get(Space::Audit, &key)?;
+        let stored = self.present.load().get(Space::Audit, &key)?;
         let Some(value) = pending.or(stored) else { return Ok(None) };
         let chained = keys::audit::decode(&key, &value)?;
         let unwritten = redaction::redact(&jobs, &chained).map(|(erasure, _)| erasure);
@@ -243,7 +232,7 @@ impl AuditReader {
     pub fn verify(&self) -> Result<ChainVerdict, Fault> {
         loop {
             let (epoch, view) = (self.views.epoch(), self.views.load());
-            let (from, head) = self.floor_head(&*self.present.engine())?;
+            let (from, head) = self.floor_head(&*self.present.load())?;
             let mut verifier = Verifier::new(from, head);
             let verdict = self
                 .values((from, head), view.revision, &mut |revision, value| {
@@ -302,7 +291,7 @@ impl AuditReader {
         let mut jobs = self.pending.redactions.jobs();
         jobs.retain(|job| job.erasure.revision <= upto);
         let pending = self.pending.matching(|row| row.revision >= from && row.revision <= upto);
-        let engine = self.present.engine();
+        let engine = self.present.load();
         let mut visit_redacted = |revision: Revision, value: &[u8]| {
             let redacted = redaction::redact_value(&jobs, &previous, revision, value, upto)?;
             previous = keys::audit::head(value)?;
@@ -331,7 +320,7 @@ impl AuditReader {
     /// The floor at which the newest rows up to a revision take at most so many bytes, and the head
     /// before it.
     pub(crate) fn newest(&self, upto: Revision, bytes_max: u64) -> Result<(Revision, Head), Fault> {
-        let engine = self.present.engine();
+        let engine = self.present.load();
         let floor = self.floor_head(&*engine)?;
         let mut bytes = 0u64;
         let mut cut = None;

@@ -15,26 +15,25 @@
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::index::Index;
 
 use crate::audit::{AuditReader, PendingRows};
 use crate::disk::{self, DiskSpace};
-use crate::engine::{Database, Engine, MemoryEngine};
+use crate::engine::{Database, Engine};
 use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
-use crate::identity::{Identity, IdentityExpectation};
+use crate::identity::Identity;
 use crate::keys::watermark::Watermark;
 use crate::log::{self, LogShared, LogStore};
+use crate::memory_disk::TemporaryFolder;
 use crate::progress::Marks;
 use crate::redaction;
 use crate::snapshot::{SnapshotFile, SnapshotStore};
-use crate::state::generations::{Home, MemoryHome};
+use crate::state::generations::{CurrentEngine, Home};
 use crate::state::load::{Loaded, load};
 use crate::state::persist::{self, Persister};
 use crate::state::{Shared, StateMachine};
@@ -43,11 +42,11 @@ use crate::views::{View, Views};
 use crate::worker::{Driver, Worker};
 
 /// Everything that opening a data folder gives.
-pub struct Opened<E: Engine> {
+pub struct Opened {
     /// Raft's log, to be handed to openraft.
-    pub log: LogStore<E>,
+    pub log: LogStore,
     /// Raft's state machine, likewise.
-    pub machine: StateMachine<E>,
+    pub machine: StateMachine,
     /// The state, for everybody who reads.
     pub views: Views,
     /// The audit and older states.
@@ -74,10 +73,7 @@ pub struct Storage {
 impl Storage {
     /// Opens the data folder of this node of this cluster, or makes it if the folder is new.
     #[cfg(feature = "rocksdb")]
-    pub fn open(
-        folder: &Path,
-        expected: &IdentityExpectation,
-    ) -> Result<Opened<crate::engine::RocksEngine>, Fault> {
+    pub fn open(folder: &Path, expected: &crate::IdentityExpectation) -> Result<Opened, Fault> {
         use crate::engine::RocksEngine;
         use crate::state::generations::FolderHome;
 
@@ -98,26 +94,6 @@ impl Storage {
             identity,
             driver: Driver::Thread,
             temporary: None,
-        };
-        open_parts(parts)
-    }
-
-    /// A new, empty store in memory, on threads. (Snapshots are files all the same, in a temporary
-    /// folder.)
-    pub fn open_memory() -> Result<Opened<MemoryEngine>, Fault> {
-        Self::open_disk(&MemoryDisk::new()?, Driver::Thread)
-    }
-
-    /// Opens an in-memory disk, for tests that cut the power and restart.
-    pub fn open_disk(disk: &MemoryDisk, driver: Driver) -> Result<Opened<MemoryEngine>, Fault> {
-        let expected = IdentityExpectation { cluster: "memory".to_owned(), node: 1 };
-        let parts = Parts {
-            engine: disk.raft.clone(),
-            home: disk.home.clone(),
-            folder: disk.folder.0.clone(),
-            identity: Identity::new(&expected),
-            driver,
-            temporary: Some(disk.folder.clone()),
         };
         open_parts(parts)
     }
@@ -255,87 +231,17 @@ impl Storage {
     }
 }
 
-/// A pretended disk: engines in memory, and a temporary folder for snapshots. Clones are the same
-/// disk.
-#[derive(Clone)]
-pub struct MemoryDisk {
-    raft: Arc<MemoryEngine>,
-    home: Arc<MemoryHome>,
-    folder: Arc<TemporaryFolder>,
-}
-
-impl MemoryDisk {
-    /// A new one, with the records without which a store is damaged.
-    pub fn new() -> Result<Self, Fault> {
-        let raft = Arc::new(MemoryEngine::default());
-        log::found(&*raft)?;
-        let home = MemoryHome::default();
-        let (generation, state) = home.create()?;
-        persist::found(&*state)?;
-        home.publish(generation, &state)?;
-        Ok(Self { raft, home: Arc::new(home), folder: Arc::new(TemporaryFolder::new()?) })
-    }
-
-    /// What is left of it after the loss of power at this moment.
-    pub fn after_power_loss(&self) -> Result<Self, Fault> {
-        Ok(Self {
-            raft: Arc::new(self.raft.after_power_loss()),
-            home: Arc::new(MemoryHome::with(
-                self.state()?.map(|state| Arc::new(state.after_power_loss())),
-            )),
-            folder: self.folder.clone(),
-        })
-    }
-
-    /// The engine of the log: to make it fail, or rot.
-    pub fn raft(&self) -> Arc<MemoryEngine> {
-        self.raft.clone()
-    }
-
-    /// The engine of the state's present generation.
-    pub fn state(&self) -> Result<Option<Arc<MemoryEngine>>, Fault> {
-        self.home.current()
-    }
-}
-
-#[cfg(test)]
-impl MemoryDisk {
-    /// The next installed snapshot takes over, and then the disk fails.
-    pub(crate) fn fail_after_next_install(&self, fault: Fault) {
-        self.home.fail_next(fault);
-    }
-}
-
-struct TemporaryFolder(PathBuf);
-
-impl TemporaryFolder {
-    fn new() -> Result<Self, Fault> {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        let n = NEXT.fetch_add(1, Ordering::Relaxed);
-        let path =
-            std::env::temp_dir().join(format!("bailiwick-memory-{}-{n}", std::process::id()));
-        std::fs::create_dir_all(&path).map_err(|e| Fault::io(path.display().to_string(), &e))?;
-        Ok(Self(path))
-    }
-}
-
-impl Drop for TemporaryFolder {
-    fn drop(&mut self) {
-        drop(std::fs::remove_dir_all(&self.0));
-    }
-}
-
 /// What a store is put together from.
-struct Parts<E: Engine, H: Home<E>> {
-    engine: Arc<E>,
-    home: Arc<H>,
-    folder: PathBuf,
-    identity: Identity,
-    driver: Driver,
-    temporary: Option<Arc<TemporaryFolder>>,
+pub(crate) struct Parts {
+    pub engine: Arc<dyn Engine>,
+    pub home: Arc<dyn Home>,
+    pub folder: PathBuf,
+    pub identity: Identity,
+    pub driver: Driver,
+    pub temporary: Option<Arc<TemporaryFolder>>,
 }
 
-fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Opened<E>, Fault> {
+pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
     let Parts { engine, home, folder, identity, driver, temporary } = parts;
     let state_engine = home.current()?.ok_or_else(|| {
         Fault::new(
@@ -379,14 +285,14 @@ fn open_parts<E: Engine, H: Home<E> + 'static>(parts: Parts<E, H>) -> Result<Ope
         views.announce_erasure(&job.redactor);
         pending.redactions.add(Arc::new(job));
     }
-    let present = Arc::new(ArcSwap::new(state_engine));
+    let present = Arc::new(CurrentEngine::new(state_engine));
     let databases = (Arc::downgrade(&engine), Arc::downgrade(&present));
     let compact = Box::new(move || {
         let Some((log, state)) = databases.0.upgrade().zip(databases.1.upgrade()) else {
             return Ok(false);
         };
         let is_log_compacted = log.compact(Database::Raft)?;
-        Ok(state.load_full().compact(Database::State)? && is_log_compacted)
+        Ok(state.load().compact(Database::State)? && is_log_compacted)
     });
     let audit = AuditReader::new(present.clone(), pending.clone(), views.clone());
 
@@ -541,7 +447,7 @@ mod rocks {
         let home = FolderHome::new(state);
         let (generation, engine) = home.create()?;
         persist::found(&*engine)?;
-        home.publish(generation, &engine)?;
+        home.publish(generation)?;
         let identity = Identity::new(expected);
         identity.write(folder)?;
         made(folder)?;

@@ -23,12 +23,27 @@ pub enum Planted {
     StricterRule,
     /// The store `planted` is inactive in memory after it is created.
     WrongObject,
+    /// Votes are granted without a sync.
+    SkipVoteSync,
+    /// An entry is applied although it was planned on another state.
+    ApplyVoidEntry,
+    /// The planner answers a retry before the first attempt's entry is applied.
+    RetryFromTip,
+    /// The leader returns a read index without asking a quorum.
+    SkipReadQuorum,
+    /// A state counts as current as of the end of its read barrier, not its start.
+    LateFreshness,
+    /// A schedule stays pending after its run.
+    ScheduleStaysPending,
+    /// An upgrade ignores the members that do not respond.
+    UnconfirmedUpgrade,
+    /// The log is purged before the state is flushed.
+    PurgeBeforeFlush,
+    /// Entries are applied before they are on this node's disk.
+    ApplyBeforeSync,
 }
 
 impl Planted {
-    /// The bugs that lose or repeat a change, which the chaos test must detect.
-    pub const ALL: [Self; 3] = [Self::SkipLogSync, Self::DropRequestIds, Self::SnapshotAhead];
-
     /// Its name in the environment.
     pub fn name(self) -> &'static str {
         match self {
@@ -37,6 +52,15 @@ impl Planted {
             Self::SnapshotAhead => "snapshot-ahead",
             Self::StricterRule => "stricter-rule",
             Self::WrongObject => "wrong-object",
+            Self::SkipVoteSync => "skip-vote-sync",
+            Self::ApplyVoidEntry => "apply-void-entry",
+            Self::RetryFromTip => "retry-from-tip",
+            Self::SkipReadQuorum => "skip-read-quorum",
+            Self::LateFreshness => "late-freshness",
+            Self::ScheduleStaysPending => "schedule-stays-pending",
+            Self::UnconfirmedUpgrade => "unconfirmed-upgrade",
+            Self::PurgeBeforeFlush => "purge-before-flush",
+            Self::ApplyBeforeSync => "apply-before-sync",
         }
     }
 

@@ -192,7 +192,11 @@ fn serve(file: Option<&Path>, overrides: &Overrides, moved: bool) -> Result<(), 
     for variable in variables.unrecognised(&flag_variables(&Cli::command())) {
         tracing::warn!(variable, "ignoring an unrecognised environment variable");
     }
-    server::serve(Config::resolve_for_serving(file, &variables, overrides)?, moved)
+    server::serve(
+        std::sync::Arc::new(server::System),
+        Config::resolve_for_serving(file, &variables, overrides)?,
+        moved,
+    )
 }
 
 /// The variables of the flags of a command and its subcommands.

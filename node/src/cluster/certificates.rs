@@ -7,7 +7,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 use bailiwick_pdp::task::ticker;
 use bailiwick_rpc::renewal::{Expiry, NodeTls};
-use tokio::signal::unix::Signal;
+use futures::StreamExt;
+use futures::stream::BoxStream;
 use tracing::{error, info, warn};
 
 use super::{Alarm, AlarmKind};
@@ -18,13 +19,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const REMINDER_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// Loads new certificates when the files change, and at once on `hangup`. Never returns.
-pub async fn reload(tls: Arc<NodeTls>, mut hangup: Signal) {
+pub async fn reload(tls: Arc<NodeTls>, mut hangup: BoxStream<'static, ()>) {
     let mut ticks = ticker(POLL_INTERVAL);
     let mut reminded: Option<Instant> = None;
     loop {
         let is_signalled = tokio::select! {
             _ = ticks.tick() => false,
-            _ = hangup.recv() => true,
+            _ = hangup.next() => true,
         };
         let (previous_error, reading) = (tls.fault(), tls.clone());
         match tokio::task::spawn_blocking(move || reading.renew()).await {

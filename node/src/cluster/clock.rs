@@ -323,15 +323,16 @@ mod tests {
     fn a_timestamp_is_within_two_seconds_of_the_majority() {
         let clock = MajorityClock::default();
         assert_eq!(clock.clamp(Tick(90_000)), None, "no reading yet");
+        let at = Timestamp::now();
         clock.record(Reading {
-            at: Timestamp::now(),
+            at,
             reached: Tick(50_000),
             clocks: clocks(&[(1, 50_000), (2, 49_000), (3, 172_850_000)]),
         });
         let within = |own: u64, min: u64| {
-            clock
-                .clamp(Tick(own))
-                .is_some_and(|timestamp| (min..min + 1_000).contains(&timestamp.0))
+            clock.clamp(Tick(own)).is_some_and(|timestamp| {
+                (min..=min + at.elapsed().as_millis() as u64).contains(&timestamp.0)
+            })
         };
         assert!(within(200_000_000, 52_000), "the local clock is days ahead");
         assert!(within(1_000, 48_000), "the local clock is far behind");

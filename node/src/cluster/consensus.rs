@@ -7,8 +7,7 @@ use std::time::Duration;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_rpc::api::NodeStatus;
 use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
-use bailiwick_storage::engine::RocksEngine;
-use bailiwick_storage::{LogStore, PeerNode, StateMachine, TypeConfig, Views};
+use bailiwick_storage::{LogStore, PeerNode, Planted, StateMachine, TypeConfig, Views};
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
@@ -29,7 +28,7 @@ use crate::config::Config;
 use crate::error::BoxError;
 
 /// Raft with this node's storage.
-pub type Raft = openraft::Raft<TypeConfig, StateMachine<RocksEngine>>;
+pub type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// How long the leader may take to return a read index.
 const READ_INDEX_WAIT: Duration = Duration::from_secs(1);
@@ -54,8 +53,8 @@ impl Consensus {
     pub async fn start(
         config: &Config,
         peers: Peers,
-        log: LogStore<RocksEngine>,
-        machine: StateMachine<RocksEngine>,
+        log: LogStore,
+        machine: StateMachine,
         pool: BackgroundPool,
     ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
         let (network, views) = (Network::new(peers.clone()), machine.views());
@@ -157,6 +156,9 @@ impl Consensus {
 
     /// Returns a read index after confirming this node's leadership with a round of heartbeats.
     pub async fn read_index_as_leader(&self) -> Result<u64, PeerError> {
+        if Planted::SkipReadQuorum.is_active() && self.is_leader() {
+            return Ok(self.views.load().applied_index().unwrap_or(0));
+        }
         match timeout(READ_INDEX_WAIT, self.raft.get_read_log_id(ReadPolicy::ReadIndex)).await {
             Ok(Ok((read, _applied))) => Ok(read.log_id().index),
             Ok(Err(error)) => Err(no_leader(&error.to_string())),

@@ -47,11 +47,10 @@ use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::net::Net;
 use bailiwick_rpc::renewal::NodeTls;
-use bailiwick_storage::engine::RocksEngine;
 use bailiwick_storage::{Folders, Opened, Storage, Views};
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use tokio::signal::unix::Signal;
+use futures::stream::BoxStream;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
@@ -118,7 +117,7 @@ impl Cluster {
     /// proposals, and also those of [`Self::tasks`].
     pub async fn start(
         config: Arc<Config>,
-        opened: Opened<RocksEngine>,
+        opened: Opened,
         folders: Folders,
         net: Arc<dyn Net>,
         tls: Arc<NodeTls>,
@@ -157,6 +156,7 @@ impl Cluster {
             freshness: Default::default(),
             // Starting Raft has applied the committed entries of the log.
             last_known: LastKnown::load(&config.data, &views.load()),
+            has_joined: Default::default(),
         });
         let reader = Reader::new(replica.clone(), config.staleness_bound())
             .with_stale_answers(config.serve_stale());
@@ -204,7 +204,11 @@ impl Cluster {
 
     /// The periodic duties of a member. `first_operator` is needed until the cluster has its first
     /// entry, and `hangup` triggers a reload of the certificates.
-    pub fn tasks(self: &Arc<Self>, first_operator: Option<Secret>, hangup: Signal) -> Vec<Task> {
+    pub fn tasks(
+        self: &Arc<Self>,
+        first_operator: Option<Secret>,
+        hangup: BoxStream<'static, ()>,
+    ) -> Vec<Task> {
         vec![
             self.task("bootstrap", async |cluster| {
                 if let Some(operator) = first_operator {

@@ -18,7 +18,7 @@ use bailiwick_rpc::server::{Connection, Handler};
 use bailiwick_storage::{Fault, FaultKind, Snapshot, TypeConfig, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use openraft::raft::{TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
 use parking_lot::Mutex;
 use tarpc::context::Context;
 use tokio::time::Instant;
@@ -245,6 +245,9 @@ impl Peer for PeerConnection {
         self.validate_sender(&request.vote)?;
         let reply =
             appends::receive(&self.cluster.consensus.raft, request).await.map_err(stopped)?;
+        if !matches!(reply, AppendEntriesResponse::HigherVote(_)) {
+            self.cluster.replica.note_joined();
+        }
         reply.encode().map_err(malformed)
     }
 

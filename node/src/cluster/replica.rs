@@ -1,6 +1,7 @@
 //! This node's copy of the state, as the source from which checks and queries are answered.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
@@ -11,7 +12,7 @@ use bailiwick_pdp::stale::StaleRefusal;
 use bailiwick_pdp::task::ticker;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_storage::Views;
+use bailiwick_storage::{Planted, Views};
 use tokio::time::timeout;
 
 use super::clock::Clock;
@@ -37,6 +38,8 @@ pub struct Replica {
     pub past: PastViews,
     pub freshness: Freshness,
     pub last_known: LastKnown,
+    /// Whether this node has followed a leader's append, or has led, since the process started.
+    pub has_joined: AtomicBool,
 }
 
 impl Replica {
@@ -56,6 +59,11 @@ impl Replica {
                 polled = Instant::now();
             }
         }
+    }
+
+    /// Notes that this node leads, or has received an append from the leader.
+    pub fn note_joined(&self) {
+        self.has_joined.store(true, Ordering::Relaxed);
     }
 
     /// An upper bound for the age of the state, also from before a restart.
@@ -97,6 +105,10 @@ impl StateSource for Replica {
         self.age().ok_or(StaleRefusal::AgeUnknown)
     }
 
+    fn is_reachable(&self) -> bool {
+        self.has_joined.load(Ordering::Relaxed)
+    }
+
     fn corruption(&self) -> Option<Arc<String>> {
         self.divergence.corruption()
     }
@@ -114,8 +126,12 @@ impl StateSource for Replica {
         if !self.is_confirmed() {
             self.last_known.leader_replied();
         }
+        if !self.is_reachable() && self.consensus.is_leader() {
+            self.note_joined();
+        }
         let mut progress = self.views.subscribe();
         progress.wait_for(|(applied, _)| *applied >= Some(index)).await.ok()?;
+        let start = if Planted::LateFreshness.is_active() { Timestamp::now() } else { start };
         self.freshness.record(start, round_trip);
         Some(ReadView { view: self.view(), staleness: start.elapsed_max() })
     }

@@ -10,7 +10,6 @@ use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
-use bailiwick_storage::engine::Engine;
 use bailiwick_storage::{
     Entry, EntryPayload, LeaderId, LogId, LogStore, Membership, Opened, PeerNode, TypeConfig, Vote,
     offline,
@@ -38,16 +37,14 @@ pub(super) struct Renewal {
 }
 
 /// Selects the log's `RaftLogStorage` implementation for `TypeConfig`.
-pub(super) fn log<E: Engine>(
-    opened: &mut Opened<E>,
-) -> &mut (impl RaftLogStorage<TypeConfig> + use<E>) {
+pub(super) fn log(opened: &mut Opened) -> &mut (impl RaftLogStorage<TypeConfig> + use<>) {
     &mut opened.log
 }
 
 /// Applies everything that the log knows to be committed.
-pub async fn catch_up<E: Engine>(opened: &mut Opened<E>, node: u64) -> Result<(), BoxError> {
+pub async fn catch_up(opened: &mut Opened, node: u64) -> Result<(), BoxError> {
     let Opened { log, machine, .. } = opened;
-    StorageHelper::<TypeConfig, LogStore<E>, _>::new(log, machine)
+    StorageHelper::<TypeConfig, LogStore, _>::new(log, machine)
         .with_id(node)
         .get_initial_state()
         .await?;
@@ -56,7 +53,7 @@ pub async fn catch_up<E: Engine>(opened: &mut Opened<E>, node: u64) -> Result<()
 
 /// Starts the new incarnation. Log entries that are not known to be committed are kept, because
 /// they may have been acknowledged.
-pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Result<(), BoxError> {
+pub async fn renew(opened: &mut Opened, renewal: Renewal) -> Result<(), BoxError> {
     let Renewal { node, voters, retired, operator, reason } = renewal;
     let vote =
         RaftLogReader::<TypeConfig>::read_vote(&mut log(opened).get_log_reader().await).await?;
@@ -118,7 +115,7 @@ pub async fn renew<E: Engine>(opened: &mut Opened<E>, renewal: Renewal) -> Resul
 
 /// The state after the last entry of the log. The entries are applied to a copy, because they
 /// become committed only together with the new incarnation.
-async fn state_after_log<E: Engine>(opened: &mut Opened<E>) -> Result<State, BoxError> {
+async fn state_after_log(opened: &mut Opened) -> Result<State, BoxError> {
     let view = opened.views.load();
     let unapplied = view.applied_index().map_or(0, |index| index + 1)..;
     let mut reader = log(opened).get_log_reader().await;
@@ -133,7 +130,7 @@ async fn state_after_log<E: Engine>(opened: &mut Opened<E>) -> Result<State, Box
 
 /// Replaces the applied log entries with a snapshot, so that no other node replays them under the
 /// rules of a different version.
-pub async fn replace_log<E: Engine>(opened: &mut Opened<E>) -> Result<(), BoxError> {
+pub async fn replace_log(opened: &mut Opened) -> Result<(), BoxError> {
     let mut builder =
         RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;
     let snapshot = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await?;

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
-use bailiwick_storage::engine::Engine;
 use bailiwick_storage::{IdentityExpectation, Opened, PeerNode, Receiving, Storage, TypeConfig};
 use openraft::storage::{RaftLogStorage, RaftStateMachine};
 
@@ -157,8 +156,8 @@ fn remove(path: &PathBuf) -> std::io::Result<()> {
 
 /// Installs a backup into fresh storage, as if it were a snapshot from another node. Returns its
 /// description and its revision.
-async fn install<E: Engine>(
-    opened: &mut Opened<E>,
+async fn install(
+    opened: &mut Opened,
     input: &mut Input,
     cluster: &str,
 ) -> Result<(String, Revision), BoxError> {

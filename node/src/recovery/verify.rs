@@ -6,7 +6,6 @@ use std::path::Path;
 
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
-use bailiwick_storage::engine::RocksEngine;
 use bailiwick_storage::{ChainVerdict, Fault, Identity, IdentityExpectation, Opened, Storage};
 
 use super::ownership::{RUN_AS_OWNER, ensure_same_owner};
@@ -52,7 +51,7 @@ pub(super) fn describe_redactions(verdict: &ChainVerdict) -> String {
 }
 
 /// Opens the data directory of a stopped node, and returns the node's identity with its storage.
-pub fn open_stopped(data: &Path) -> Result<(Identity, Opened<RocksEngine>), BoxError> {
+pub fn open_stopped(data: &Path) -> Result<(Identity, Opened), BoxError> {
     // The identity is read first, because opening the storage would create a missing directory.
     let identity = Identity::read(data)?.ok_or_else(|| {
         format!("`{}` is not a node's data directory: it has no `identity` file", data.display())

@@ -1,6 +1,7 @@
 //! Runs one node: builds its layers in dependency order, supervises them, and stops them in
 //! reverse.
 
+mod host;
 mod node_id;
 mod signals;
 mod supervisor;
@@ -18,15 +19,14 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_pdp::{Pdp, http};
 use bailiwick_policy::object::Secret;
-use bailiwick_rpc::net::{Listener, Net, Tcp};
+use bailiwick_rpc::net::{Listener, Net};
 use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
-use bailiwick_storage::engine::RocksEngine;
 use bailiwick_storage::{
-    Fault, Folders, IdentityExpectation, Opened, Storage, UsageRead, UsageStore, disk_free,
+    Fault, Folders, IdentityExpectation, Opened, UsageRead, UsageStore, disk_free,
 };
-use tokio::runtime::{Builder, Handle};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::runtime::Handle;
+use tokio::signal::unix::SignalKind;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
@@ -35,6 +35,8 @@ use crate::config::Config;
 use crate::error::BoxError;
 use crate::service::{Dependencies, Service};
 use crate::{api, process, recovery};
+pub use host::Host;
+pub(crate) use host::System;
 use signals::{StopSignal, StopSignals};
 use supervisor::Supervisor;
 
@@ -47,7 +49,7 @@ const BACKGROUND_ASYNC_THREADS: usize = 2;
 
 /// Runs a node until it receives SIGTERM or SIGINT, or fails. `moved` confirms that the data
 /// directory was moved as a whole and is not an older copy.
-pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
+pub fn serve(host: Arc<dyn Host>, config: Config, moved: bool) -> Result<(), BoxError> {
     recovery::ensure_same_owner(&config.data.join("identity"))?;
     process::raise_open_file_limit();
     for key in config.shares.obsolete_keys() {
@@ -60,8 +62,8 @@ pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
         );
     }
     let runtime = |name: &str, threads: usize| {
-        let mut builder = Builder::new_multi_thread();
-        builder.worker_threads(threads).thread_name(name).enable_all();
+        let mut builder = host.runtime();
+        builder.worker_threads(threads).thread_name(name);
         builder
     };
     let raft = runtime("raft", RAFT_THREADS).build()?;
@@ -70,7 +72,7 @@ pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
         .max_blocking_threads(BackgroundPool::THREADS)
         .build()?;
     let pool = BackgroundPool::new(background.handle().clone());
-    let result = raft.block_on(run(config, moved, requests.handle(), pool));
+    let result = raft.block_on(run(&host, config, moved, requests.handle(), pool));
     background.shutdown_background();
     requests.shutdown_timeout(Duration::from_secs(1));
     raft.shutdown_timeout(Duration::from_secs(2));
@@ -78,26 +80,27 @@ pub fn serve(config: Config, moved: bool) -> Result<(), BoxError> {
 }
 
 async fn run(
+    host: &Arc<dyn Host>,
     config: Config,
     moved: bool,
     requests: &Handle,
     pool: BackgroundPool,
 ) -> Result<(), BoxError> {
     // First of all, because SIGHUP terminates a process that has no handler.
-    let hangup = signal(SignalKind::hangup())?;
+    let hangup = host.signal(SignalKind::hangup())?;
     let mut signals = StopSignals::default();
     // The kernel discards an unhandled signal to PID 1, so a container would miss it during
     // recovery.
     if std::process::id() == 1 {
-        signals.listen()?;
+        signals.listen(&**host)?;
     }
-    let Some(node) = node_id::resolve(&config, &mut signals).await? else { return Ok(()) };
+    let Some(node) = node_id::resolve(&**host, &config, &mut signals).await? else { return Ok(()) };
     let config = Arc::new(Config { node, ..config });
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
     recovery::refuse_unfinished(&config.data)?;
     // Before the storage is opened, so that a port in use does not cost a recovery.
-    let listeners = Listeners::bind(&config).await?;
-    let Data { opened, usage, folders } = Data::open(&config, moved).await?;
+    let listeners = Listeners::bind(&*host.net(), &config).await?;
+    let Data { opened, usage, folders } = Data::open(host.clone(), &config, moved).await?;
     let (views, audit) = (opened.views.clone(), opened.audit.clone());
     // Only the first entry needs this certificate, and the file may be long gone.
     let first_operator = match views.load().state.cluster {
@@ -114,7 +117,7 @@ async fn run(
     };
 
     let (cluster, (proposals_name, proposals)) =
-        Cluster::start(config.clone(), opened, folders, Arc::new(Tcp), tls.clone(), pool.clone())
+        Cluster::start(config.clone(), opened, folders, host.net(), tls.clone(), pool.clone())
             .await?;
     let pdp = decision_point(&config, cluster.reader(), pool)?;
     record_first_operator(&pdp, &config.first_operator);
@@ -162,7 +165,7 @@ async fn run(
 
     // A node that has answered a client must shut down gracefully, also while it builds its
     // routers.
-    signals.listen()?;
+    signals.listen(&**host)?;
     let limits = Limits { connections_max: CONNECTIONS_MAX, ..Limits::default() };
     let (name, rpc_api) =
         (NodeName { folder: String::new(), ..name }, Arc::new(api::rpc::RpcApi(service.clone())));
@@ -245,9 +248,9 @@ struct Listeners {
 }
 
 impl Listeners {
-    async fn bind(config: &Config) -> Result<Self, BoxError> {
+    async fn bind(net: &dyn Net, config: &Config) -> Result<Self, BoxError> {
         let bind = async |key: &str, address: &str| {
-            Tcp.bind(address)
+            net.bind(address)
                 .await
                 .map_err(|error| format!("cannot listen on `{address}` (`{key}`): {error}"))
         };
@@ -268,19 +271,19 @@ impl Listeners {
 
 /// The opened data directory.
 struct Data {
-    opened: Opened<RocksEngine>,
+    opened: Opened,
     usage: (UsageStore, UsageRead),
     folders: Folders,
 }
 
 impl Data {
-    async fn open(config: &Config, moved: bool) -> Result<Self, BoxError> {
+    async fn open(host: Arc<dyn Host>, config: &Config, moved: bool) -> Result<Self, BoxError> {
         let expected = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
         let directory = config.data.clone();
         let opening = tokio::task::spawn_blocking(move || {
             // The storage verifies whose directory this is, so it must come before any other write.
-            let opened = Storage::open(&directory, &expected)?;
-            let usage = UsageStore::open(&directory, wall_clock());
+            let opened = host.open_storage(&directory, &expected)?;
+            let usage = host.open_usage(&directory);
             Ok::<_, Fault>(Self { opened, usage, folders: Folders::start(&directory, moved)? })
         });
         let mut data = opening.await??;

@@ -9,11 +9,11 @@ use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
 use bailiwick_storage::{Fault, FaultKind, Identity};
 use futures::FutureExt;
 use futures::future::{BoxFuture, select_all};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::SignalKind;
 use tokio_util::sync::CancellationToken;
 
-use super::Listeners;
 use super::signals::StopSignals;
+use super::{Host, Listeners};
 use crate::cluster::{WaitingNode, reload_certificates};
 use crate::config::Config;
 use crate::error::BoxError;
@@ -25,6 +25,7 @@ const NOT_READY: &str = "this node has no data, and is waiting for a node ID: se
 /// This node's ID: the configured one, the one in its data directory, or else one that the other
 /// members confirm. Returns `None` if the node is told to stop while it waits for that.
 pub(super) async fn resolve(
+    host: &dyn Host,
     config: &Config,
     signals: &mut StopSignals,
 ) -> Result<Option<u64>, BoxError> {
@@ -38,8 +39,8 @@ pub(super) async fn resolve(
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, NO_ID)?);
     let (initial_id, member) = config.own_member().ok_or_else(|| config.unknown_name(name))?;
     let node = WaitingNode::new(initial_id, member);
-    signals.listen()?;
-    let serving = select_all(tasks(config, &tls, &node).await?);
+    signals.listen(host)?;
+    let serving = select_all(tasks(host, config, &tls, &node).await?);
     tokio::select! {
         id = node.wait_for_id(config, tls.peers()) => Ok(Some(id)),
         _ = signals.received() => Ok(None),
@@ -69,11 +70,12 @@ pub(super) fn check_data_owner(config: &Config, logged_peer: &str) -> Result<(),
 
 /// The tasks of a waiting node. The client listener stays closed, so that clients fail over.
 async fn tasks(
+    host: &dyn Host,
     config: &Config,
     tls: &Arc<NodeTls>,
     node: &WaitingNode,
 ) -> Result<Vec<BoxFuture<'static, ()>>, BoxError> {
-    let listeners = Listeners::bind(config).await?;
+    let listeners = Listeners::bind(&*host.net(), config).await?;
     let name = NodeName {
         node: NO_ID,
         cluster: config.cluster.clone(),
@@ -89,7 +91,7 @@ async fn tasks(
         Stats::named("peer"),
         CancellationToken::new(),
     );
-    let reload = reload_certificates(tls.clone(), signal(SignalKind::hangup())?);
+    let reload = reload_certificates(tls.clone(), host.signal(SignalKind::hangup())?);
     let mut tasks = vec![peers.boxed(), reload.boxed()];
     if let Some(listener) = listeners.http {
         tasks.push(starting::serve(listener, Some(tls.callers().clone()), NOT_READY).boxed());

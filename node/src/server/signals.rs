@@ -2,12 +2,16 @@
 
 use std::io;
 
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use tokio::signal::unix::SignalKind;
+
+use super::Host;
 
 /// SIGTERM and SIGINT. They end the process at once until [`Self::listen`] is first called. From
 /// then on, a signal is kept until it is received.
 #[derive(Default)]
-pub(super) struct StopSignals(Option<(Signal, Signal)>);
+pub(super) struct StopSignals(Option<[BoxStream<'static, ()>; 2]>);
 
 /// A signal that stops the node.
 pub(super) enum StopSignal {
@@ -17,19 +21,22 @@ pub(super) enum StopSignal {
 
 impl StopSignals {
     /// Installs the handlers, unless they are installed.
-    pub fn listen(&mut self) -> io::Result<()> {
+    pub fn listen(&mut self, host: &dyn Host) -> io::Result<()> {
         if self.0.is_none() {
-            self.0 = Some((signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?));
+            self.0 = Some([
+                host.signal(SignalKind::terminate())?,
+                host.signal(SignalKind::interrupt())?,
+            ]);
         }
         Ok(())
     }
 
     /// Waits for the next signal.
     pub async fn received(&mut self) -> StopSignal {
-        let Some((terminate, interrupt)) = &mut self.0 else { return std::future::pending().await };
+        let Some([terminate, interrupt]) = &mut self.0 else { return std::future::pending().await };
         tokio::select! {
-            _ = terminate.recv() => StopSignal::Terminate,
-            _ = interrupt.recv() => StopSignal::Interrupt,
+            _ = terminate.next() => StopSignal::Terminate,
+            _ = interrupt.next() => StopSignal::Interrupt,
         }
     }
 }

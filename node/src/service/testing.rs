@@ -27,7 +27,6 @@ use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::token::Token;
 use bailiwick_storage::codec::{EncodedStep, encode_effects};
-use bailiwick_storage::engine::MemoryEngine;
 use bailiwick_storage::{
     Driver, Entry, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Payload, Storage, TypeConfig,
     UsageStore, Views, encode_envelope,
@@ -62,7 +61,7 @@ const OPERATOR_FINGERPRINT: [u8; 32] = [7; 32];
 /// A node's storage in memory, with the organisations `acme` and `rival`, each owned by `ann`.
 pub struct MemoryStore {
     pub disk: MemoryDisk,
-    pub store: Opened<MemoryEngine>,
+    pub store: Opened,
 }
 
 impl MemoryStore {

@@ -110,7 +110,7 @@ mod tests {
 
         // Corrupt the other org's entry, so that any watch that reads it fails.
         let nth = usize::try_from(rivals.0 - 1).unwrap();
-        memory.disk.state().unwrap().unwrap().rot(Space::Audit, nth, 20);
+        memory.disk.state().unwrap().rot(Space::Audit, nth, 20);
         assert!(watch(None, start, 10).is_err());
         assert_eq!(watch(Some("acme"), start, 10).unwrap(), (vec![first, second], head));
         assert_eq!(

@@ -10,7 +10,8 @@ use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::*;
 
-use crate::proposals::{approval, credential, user};
+use crate::proposals::approval;
+use bailiwick_tests::harness::seed::{credential, user};
 
 const ORG: &str = "checked";
 

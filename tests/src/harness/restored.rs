@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use bailiwick_policy::command::Envelope;
-use bailiwick_storage::engine::MemoryEngine;
 use bailiwick_storage::{
     Driver, Entry, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Payload, Receiving, Storage,
     TypeConfig, View, content_hash, encode_envelope,
@@ -16,7 +15,7 @@ const CHUNK_BYTES: usize = 1_000;
 
 /// A storage that commits commands without other nodes, and that others can be restored from.
 pub struct Original {
-    store: Opened<MemoryEngine>,
+    store: Opened,
     next: u64,
 }
 
@@ -26,14 +25,14 @@ impl std::fmt::Debug for Original {
     }
 }
 
-fn open() -> Opened<MemoryEngine> {
+fn open() -> Opened {
     let disk = MemoryDisk::new().expect("a disk in memory");
     Storage::open_disk(&disk, Driver::Inline).expect("an empty storage opens")
 }
 
 /// Selects the implementation for `TypeConfig`, since the log implements the trait for any
 /// configuration.
-fn log(store: &mut Opened<MemoryEngine>) -> &mut (impl RaftLogStorage<TypeConfig> + use<>) {
+fn log(store: &mut Opened) -> &mut (impl RaftLogStorage<TypeConfig> + use<>) {
     &mut store.log
 }
 

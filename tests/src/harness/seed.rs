@@ -4,6 +4,9 @@
 use bailiwick_policy::access::{Class, Grant, Level, Levels};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
+use bailiwick_policy::object::{CredentialKind, Secret, UserType};
+use bailiwick_policy::place::Place;
+use bailiwick_rpc::token::Token;
 
 use super::ask::code;
 use super::caller::Caller;
@@ -126,6 +129,29 @@ pub fn allocate(org: &str, stores: &[&str], group: Option<&str>) -> Command {
         tills: Vec::new(),
         group: group.map(GroupRef::from),
         observe: false,
+    }
+}
+
+/// Creates a user who belongs to the whole org.
+pub fn user(org: &str, id: &str, user_type: UserType) -> Command {
+    let row = UserRow {
+        name: Some(code(id)),
+        user_type: Some(user_type),
+        places: Field::To(vec![Place::Org]),
+        ..UserRow::new(code(id))
+    };
+    Command::PutUsers { org: code(org), mode: PutMode::Create, rows: vec![row] }
+}
+
+/// Creates a token credential for a user.
+pub fn credential(org: &str, user: &str, token: &Token) -> Command {
+    let id = format!("{org}-{user}");
+    let kind = CredentialKind::User { org: code(org), user: code(user) };
+    Command::CreateCredential {
+        id: code(&id),
+        label: code(&id),
+        kind,
+        secret: Secret::TokenHash(token.hash()),
     }
 }
 

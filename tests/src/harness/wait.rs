@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 /// failed.
 pub const BOUND: Duration = Duration::from_secs(30);
 
-/// A time that is promised of what is shipped. Programs without optimisation get three times as
-/// long.
+/// A time that the release build promises, which `scripts/test --all` checks. The debug build
+/// promises none, so its limit only ends a test that hangs.
 pub const fn promised(limit: Duration) -> Duration {
-    limit.saturating_mul(if cfg!(debug_assertions) { 3 } else { 1 })
+    if cfg!(debug_assertions) { Duration::from_mins(10) } else { limit }
 }
 
 /// How often a condition is looked at.

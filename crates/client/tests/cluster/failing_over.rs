@@ -347,6 +347,7 @@ impl Net for Silent {
 #[tokio::test]
 async fn a_client_that_is_closed_gives_up_connecting() {
     let fakes = Fakes::start(1).await;
+    tokio::time::pause();
     let client = Client::connect(ClientConfig {
         net: Arc::new(Silent),
         read_timeout: Duration::from_millis(100),

@@ -15,6 +15,9 @@ use crate::stale::StaleRefusal;
 /// The path of the gRPC method.
 pub const GRPC_PATH: &str = "/grpc.health.v1.Health/Check";
 
+/// A rolling restart must not go on past a node that cannot count towards the leader's quorum.
+const UNREACHABLE: &str = "the leader has not contacted this node since it started: check that \
+    the other nodes can resolve and reach its peer address";
 /// The size limit for a gRPC request, which holds only the name of a service.
 const REQUEST_BYTES_MAX: usize = 1_024;
 
@@ -87,7 +90,13 @@ fn readiness(reader: &Reader, requirement: Requirement) -> Result<String, String
     if reader.is_shutting_down() {
         return Err("this node is shutting down".to_owned());
     }
-    let Err(reason) = reader.readiness() else { return Ok("ready".to_owned()) };
+    let Err(reason) = reader.readiness() else {
+        return if reader.is_reachable() {
+            Ok("ready".to_owned())
+        } else {
+            Err(UNREACHABLE.into())
+        };
+    };
     match (requirement, reader.read_stale()) {
         (Requirement::Answers, Ok(read)) => Ok(format!(
             "stale: answering from a policy that is up to {} ms old",

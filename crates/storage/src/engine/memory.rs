@@ -12,9 +12,21 @@ use crate::fault::Fault;
 
 type Rows = BTreeMap<(Space, Vec<u8>), Vec<u8>>;
 
+/// Runs before a sync takes effect, and can delay it or make it fail.
+pub type SyncHook = fn() -> Result<(), Fault>;
+
 /// An engine that keeps its rows in memory.
-#[derive(Debug, Default)]
-pub struct MemoryEngine(Mutex<Inner>);
+#[derive(Debug)]
+pub struct MemoryEngine {
+    inner: Mutex<Inner>,
+    pub(crate) on_sync: SyncHook,
+}
+
+impl Default for MemoryEngine {
+    fn default() -> Self {
+        Self::new(|| Ok(()))
+    }
+}
 
 #[derive(Debug, Default)]
 struct Inner {
@@ -30,14 +42,20 @@ struct Inner {
 }
 
 impl MemoryEngine {
-    /// What is left after the loss of power at this moment, as an engine of its own.
-    pub fn after_power_loss(&self) -> Self {
+    pub(crate) fn new(on_sync: SyncHook) -> Self {
+        Self { inner: Mutex::default(), on_sync }
+    }
+
+    /// What is left after a crash now, as a new engine. Given the number of unsynced batches,
+    /// `survivors` returns how many of the oldest are kept.
+    pub fn after_crash(&self, survivors: impl FnOnce(usize) -> usize) -> Self {
         let inner = self.inner();
-        Self(Mutex::new(Inner {
-            live: inner.durable.clone(),
-            durable: inner.durable.clone(),
-            ..Inner::default()
-        }))
+        let mut rows = inner.durable.clone();
+        for batch in inner.unsynced.iter().take(survivors(inner.unsynced.len())) {
+            apply(&mut rows, batch.clone());
+        }
+        let left = Inner { live: rows.clone(), durable: rows, ..Inner::default() };
+        Self { inner: Mutex::new(left), on_sync: self.on_sync }
     }
 
     /// The next write or flush fails with this, having written nothing.
@@ -73,7 +91,13 @@ impl MemoryEngine {
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.0.lock()
+        self.inner.lock()
+    }
+
+    fn sync(&self) -> Result<(), Fault> {
+        (self.on_sync)()?;
+        self.inner().sync();
+        Ok(())
     }
 }
 
@@ -161,17 +185,13 @@ impl Engine for MemoryEngine {
         inner.writes += 1;
         apply(&mut inner.live, batch.clone());
         inner.unsynced.push(batch);
-        if sync {
-            inner.sync();
-        }
-        Ok(())
+        drop(inner);
+        if sync { self.sync() } else { Ok(()) }
     }
 
     fn flush(&self) -> Result<(), Fault> {
-        let mut inner = self.inner();
-        inner.fail()?;
-        inner.sync();
-        Ok(())
+        self.inner().fail()?;
+        self.sync()
     }
 
     fn retire(&self) {
@@ -194,7 +214,7 @@ mod tests {
         put("a", false);
         put("b", true);
         put("c", false);
-        let left = engine.after_power_loss();
+        let left = engine.after_crash(|_| 0);
         assert!(left.get(Space::Log, b"a").unwrap().is_some());
         assert!(left.get(Space::Log, b"b").unwrap().is_some());
         assert_eq!(left.get(Space::Log, b"c").unwrap(), None);

@@ -8,7 +8,7 @@ mod rocks;
 #[cfg(feature = "rocksdb")]
 mod write_ahead;
 
-pub use memory::MemoryEngine;
+pub use memory::{MemoryEngine, SyncHook};
 #[cfg(feature = "rocksdb")]
 pub use rocks::RocksEngine;
 

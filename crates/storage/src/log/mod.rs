@@ -26,31 +26,31 @@ use crate::types::{Entry, EntryPayload, LogId, Types, Vote};
 use crate::worker::{Driver, Worker};
 
 /// The log, and the vote, which is a part of it. Given to Raft, which owns it.
-pub struct LogStore<E: Engine> {
-    core: Arc<Core<E>>,
+pub struct LogStore {
+    core: Arc<Core>,
 }
 
 /// Reads the log while others write it.
-pub struct LogReader<E: Engine> {
-    core: Arc<Core<E>>,
+pub struct LogReader {
+    core: Arc<Core>,
 }
 
-struct Core<E: Engine> {
-    engine: Arc<E>,
+struct Core {
+    engine: Arc<dyn Engine>,
     shared: Arc<LogShared>,
-    writer: Arc<Worker<Writer<E>>>,
+    writer: Arc<Worker<Writer>>,
     marks: Arc<Marks>,
     health: Health,
 }
 
 /// What the rest of the crate holds of a log: to wait for it, and to close it.
-pub(crate) struct LogHandle<E: Engine> {
+pub(crate) struct LogHandle {
     pub(crate) shared: Arc<LogShared>,
-    pub(crate) writer: Arc<Worker<Writer<E>>>,
+    pub(crate) writer: Arc<Worker<Writer>>,
 }
 
 /// Makes the records without which a log is damaged.
-pub(crate) fn found<E: Engine>(engine: &E) -> Result<(), Fault> {
+pub(crate) fn found(engine: &dyn Engine) -> Result<(), Fault> {
     let mut batch = crate::engine::Batch::default();
     batch.put(Space::Marks, keys::mark::COMMITTED, keys::mark::value(None));
     batch.put(Space::Marks, keys::mark::PURGED, keys::mark::value(None));
@@ -59,14 +59,14 @@ pub(crate) fn found<E: Engine>(engine: &E) -> Result<(), Fault> {
 }
 
 /// Tells what a newer version wrote from what is damaged: both can't be read.
-pub(crate) fn perhaps_newer<E: Engine>(engine: &E, fault: Fault) -> Fault {
+pub(crate) fn perhaps_newer(engine: &dyn Engine, fault: Fault) -> Fault {
     let is_newer =
         fault.kind == FaultKind::Corrupt && rules(engine).is_ok_and(|written| written > RULES);
     Fault { kind: if is_newer { FaultKind::Newer } else { fault.kind }, ..fault }
 }
 
 /// Returns the rules by which the commands of a log were applied.
-fn rules<E: Engine>(engine: &E) -> Result<u32, Fault> {
+fn rules(engine: &dyn Engine) -> Result<u32, Fault> {
     let place = format!("{} marker `rules`", engine.place());
     let written = engine
         .get(Space::Marks, keys::rules::KEY)?
@@ -78,7 +78,7 @@ fn rules<E: Engine>(engine: &E) -> Result<u32, Fault> {
 /// Refuses a log that this program would apply otherwise than the one that wrote it: rules are
 /// applied when an entry is, so this node would come to another state than those that have applied
 /// it.
-pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Result<(), Fault> {
+pub(crate) fn check_rules(engine: &dyn Engine, applied: Option<LogId>) -> Result<(), Fault> {
     let written = rules(engine)?;
     if written == RULES {
         return Ok(());
@@ -105,7 +105,7 @@ pub(crate) fn check_rules<E: Engine>(engine: &E, applied: Option<LogId>) -> Resu
 
 /// Reads the whole log and judges it: marks present, checksums right, no hole. What its entries say
 /// is read when they are wanted, but for the last.
-pub(crate) fn load<E: Engine>(engine: &E) -> Result<LogShared, Fault> {
+pub(crate) fn load(engine: &dyn Engine) -> Result<LogShared, Fault> {
     let mark = |key: &'static [u8], name: &str| match engine.get(Space::Marks, key)? {
         Some(value) => keys::mark::decode(&format!("{} marker `{name}`", engine.place()), &value),
         None => Err(Fault::new(
@@ -141,15 +141,15 @@ pub(crate) fn load<E: Engine>(engine: &E) -> Result<LogShared, Fault> {
     Ok(shared)
 }
 
-impl<E: Engine> LogStore<E> {
+impl LogStore {
     /// Starts the writer over a log that was loaded.
     pub(crate) fn start(
-        engine: Arc<E>,
+        engine: Arc<dyn Engine>,
         shared: LogShared,
         marks: Arc<Marks>,
         health: Health,
         driver: Driver,
-    ) -> Result<(Self, LogHandle<E>), Fault> {
+    ) -> Result<(Self, LogHandle), Fault> {
         debug_assert_eq!(Database::Raft.spaces(), &[Space::Log, Space::Marks]);
         let shared = Arc::new(shared);
         let step = Writer::new(engine.clone(), shared.clone(), marks.clone(), health.clone());
@@ -202,7 +202,7 @@ impl<E: Engine> LogStore<E> {
     }
 }
 
-impl<E: Engine> Core<E> {
+impl Core {
     fn entries(&self, range: impl RangeBounds<u64>) -> Result<Vec<Entry>, Fault> {
         let from = match range.start_bound() {
             Bound::Included(from) => *from,
@@ -252,7 +252,7 @@ impl<E: Engine> Core<E> {
     }
 }
 
-impl<C: Types, E: Engine> RaftLogReader<C> for LogReader<E> {
+impl<C: Types> RaftLogReader<C> for LogReader {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + Send>(
         &mut self,
         range: RB,
@@ -288,15 +288,15 @@ const READ_ENTRIES_MAX: u64 = 4_096;
 /// limited to 4 MiB.
 const READ_BYTES_MAX: u64 = 3 << 20;
 
-impl<C: Types, E: Engine> RaftLogStorage<C> for LogStore<E> {
-    type LogReader = LogReader<E>;
+impl<C: Types> RaftLogStorage<C> for LogStore {
+    type LogReader = LogReader;
 
     async fn get_log_state(&mut self) -> Result<LogState<C>, io::Error> {
         let (last_purged_log_id, last_log_id) = self.core.shared.ends();
         Ok(LogState { last_purged_log_id, last_log_id })
     }
 
-    async fn get_log_reader(&mut self) -> LogReader<E> {
+    async fn get_log_reader(&mut self) -> LogReader {
         LogReader { core: self.core.clone() }
     }
 
@@ -359,7 +359,7 @@ impl<C: Types, E: Engine> RaftLogStorage<C> for LogStore<E> {
     }
 }
 
-impl<E: Engine> LogStore<E> {
+impl LogStore {
     /// Returns whether the log's commands were applied by the rules of another version. Another
     /// node that got them would apply them by those of this one: before this node joins the others,
     /// a snapshot has to take their place.

@@ -12,7 +12,7 @@ use super::shared::LogShared;
 use crate::engine::{Batch, Engine, Space};
 use crate::fault::Fault;
 use crate::health::Health;
-use crate::planted_bugs::{self, Planted};
+use crate::planted_bugs::Planted;
 use crate::progress::Marks;
 use crate::types::{Entry, LogId, Vote};
 use crate::worker::Step;
@@ -52,8 +52,8 @@ struct Plan {
 }
 
 /// The writer's own state.
-pub(crate) struct Writer<E: Engine> {
-    engine: Arc<E>,
+pub(crate) struct Writer {
+    engine: Arc<dyn Engine>,
     shared: Arc<LogShared>,
     marks: Arc<Marks>,
     health: Health,
@@ -119,7 +119,9 @@ fn plan(
 }
 
 fn release(plan: &mut Plan, held: &mut Option<LogId>, flushed: Option<u64>) {
-    if let Some(upto) = held.take_if(|upto| flushed >= Some(upto.index)) {
+    let is_safe =
+        |upto: &mut LogId| flushed >= Some(upto.index) || Planted::PurgeBeforeFlush.is_active();
+    if let Some(upto) = held.take_if(is_safe) {
         plan.batch.delete_range(
             Space::Log,
             keys::log::key(0),
@@ -131,9 +133,9 @@ fn release(plan: &mut Plan, held: &mut Option<LogId>, flushed: Option<u64>) {
     }
 }
 
-impl<E: Engine> Writer<E> {
+impl Writer {
     pub(crate) fn new(
-        engine: Arc<E>,
+        engine: Arc<dyn Engine>,
         shared: Arc<LogShared>,
         marks: Arc<Marks>,
         health: Health,
@@ -193,7 +195,8 @@ impl<E: Engine> Writer<E> {
             (false, false) => ("append_sync.before", "append_sync.after"),
         };
         failpoint::at(before);
-        let sync = !planted_bugs::has(Planted::SkipLogSync);
+        let sync =
+            !(Planted::SkipLogSync.is_active() || votes && Planted::SkipVoteSync.is_active());
         self.engine.write(batch, sync).map_err(|fault| fault.while_doing("writing the log"))?;
         failpoint::at(after);
         (self.committed, self.last) = (committed, last);
@@ -201,7 +204,7 @@ impl<E: Engine> Writer<E> {
     }
 }
 
-impl<E: Engine> Step for Writer<E> {
+impl Step for Writer {
     type Request = Request;
     const NAME: &'static str = "log writer";
 

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use super::format::Writer;
 use super::{SnapshotFile, SnapshotStore, Temporary};
-use crate::engine::Engine;
 use crate::fault::Fault;
 use crate::planted_bugs::{self, Planted};
 use crate::state::Shared;
@@ -25,10 +24,7 @@ pub(crate) const AUDIT_BYTES_MAX: u64 = if cfg!(test) { 64 << 10 } else { 1 << 3
 const BUFFER_BYTES: usize = 1 << 20;
 
 /// Builds a snapshot of a view and publishes it, unless a newer one is there.
-pub(crate) async fn build<E: Engine>(
-    shared: &Arc<Shared<E>>,
-    view: Arc<View>,
-) -> Result<Snapshot, Fault> {
+pub(crate) async fn build(shared: &Arc<Shared>, view: Arc<View>) -> Result<Snapshot, Fault> {
     if let Some(present) = shared.snapshots.current()
         && present.meta.last_log_id >= view.applied
     {
@@ -73,7 +69,7 @@ impl Write for Sparing<'_> {
     }
 }
 
-fn write<E: Engine>(shared: &Shared<E>, view: &View) -> Result<SnapshotFile, Fault> {
+fn write(shared: &Shared, view: &View) -> Result<SnapshotFile, Fault> {
     failpoint::at("snapshot_write.before");
     let store = &*shared.snapshots;
     let (temporary, file) = Temporary::create(store.folder(), "building")?;

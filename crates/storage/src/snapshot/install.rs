@@ -27,8 +27,8 @@ pub(crate) struct Installed {
 }
 
 /// Installs a file that Raft says has this last entry and this membership.
-pub(crate) async fn install<E: Engine>(
-    shared: &Arc<Shared<E>>,
+pub(crate) async fn install(
+    shared: &Arc<Shared>,
     meta: &SnapshotMeta,
     file: SnapshotFile,
 ) -> Result<Installed, Fault> {
@@ -49,11 +49,11 @@ pub(crate) async fn install<E: Engine>(
     Ok(installed)
 }
 
-fn replace<E: Engine>(
-    shared: &Shared<E>,
+fn replace(
+    shared: &Shared,
     meta: &SnapshotMeta,
     file: SnapshotFile,
-) -> Result<(Installed, Arc<E>), Fault> {
+) -> Result<(Installed, Arc<dyn Engine>), Fault> {
     let (generation, engine) = shared.home.create()?;
     let made = fill(&*engine, meta, &file).and_then(|installed| {
         // The file first: should the pointer not follow, Raft installs it again at the next start.
@@ -64,7 +64,7 @@ fn replace<E: Engine>(
         Ok(installed) => {
             // Should this fail, the pointer may name either generation: the next start sees which,
             // and removes the other.
-            shared.home.publish(generation, &engine)?;
+            shared.home.publish(generation)?;
             Ok((installed, engine))
         }
         Err(fault) => {
@@ -74,11 +74,7 @@ fn replace<E: Engine>(
     }
 }
 
-fn fill<E: Engine>(
-    engine: &E,
-    meta: &SnapshotMeta,
-    file: &SnapshotFile,
-) -> Result<Installed, Fault> {
+fn fill(engine: &dyn Engine, meta: &SnapshotMeta, file: &SnapshotFile) -> Result<Installed, Fault> {
     let place = file.path().display().to_string();
     let mut filler = Filler { engine, batch: Batch::default(), bytes: 0 };
     let source = std::fs::File::open(file.path()).map_err(|e| Fault::io(&place, &e))?;
@@ -125,13 +121,13 @@ fn fill<E: Engine>(
     Ok(Installed { state: contents.state, mark })
 }
 
-struct Filler<'a, E: Engine> {
-    engine: &'a E,
+struct Filler<'a> {
+    engine: &'a dyn Engine,
     batch: Batch,
     bytes: usize,
 }
 
-impl<E: Engine> Filler<'_, E> {
+impl Filler<'_> {
     fn put(&mut self, space: Space, key: Vec<u8>, value: Vec<u8>) -> Result<(), Fault> {
         self.bytes += key.len() + value.len();
         self.batch.put(space, key, value);

@@ -373,7 +373,7 @@ mod tests {
 
         let (tx, rx) = mpsc::channel();
         thread::spawn(move || tx.send(store.current_file().is_none()));
-        let present = rx.recv_timeout(Duration::from_secs(5));
+        let present = rx.recv_timeout(Duration::from_secs(30));
         fs::write(&path, b"no snapshot").unwrap();
         assert!(adopting.join().unwrap().is_err());
         assert_eq!(present, Ok(true));

@@ -132,6 +132,9 @@ impl Work {
     }
 
     fn apply_effects(&mut self, effects: Effects, written: &mut Written) -> Result<Reply, Fault> {
+        if Planted::ApplyVoidEntry.is_active() {
+            self.state.last_entry = effects.position.follows;
+        }
         if !self.state.enter(effects.position) {
             return Ok(Reply::Void { revision: self.state.revision });
         }

@@ -8,58 +8,35 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use crate::engine::MemoryEngine;
-use crate::fault::{Fault, FaultKind};
+use crate::engine::Engine;
+use crate::fault::Fault;
+
+/// The engine of the current generation.
+pub(crate) struct CurrentEngine(Mutex<Arc<dyn Engine>>);
+
+impl CurrentEngine {
+    pub(crate) fn new(engine: Arc<dyn Engine>) -> Self {
+        Self(Mutex::new(engine))
+    }
+
+    pub(crate) fn load(&self) -> Arc<dyn Engine> {
+        self.0.lock().clone()
+    }
+
+    /// Replaces the engine, and returns the previous one.
+    pub(crate) fn swap(&self, engine: Arc<dyn Engine>) -> Arc<dyn Engine> {
+        std::mem::replace(&mut self.0.lock(), engine)
+    }
+}
 
 /// Where generations live.
-pub(crate) trait Home<E>: Send + Sync {
+pub(crate) trait Home: Send + Sync {
     /// The present generation, if there has been one.
-    fn current(&self) -> Result<Option<Arc<E>>, Fault>;
+    fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault>;
     /// A new one, empty, beside it.
-    fn create(&self) -> Result<(u64, Arc<E>), Fault>;
+    fn create(&self) -> Result<(u64, Arc<dyn Engine>), Fault>;
     /// Makes that one the present one.
-    fn publish(&self, generation: u64, engine: &Arc<E>) -> Result<(), Fault>;
-}
-
-/// Generations in memory.
-#[derive(Default)]
-pub(crate) struct MemoryHome {
-    current: Mutex<Option<Arc<MemoryEngine>>>,
-    fail_next: Mutex<Option<Fault>>,
-}
-
-impl MemoryHome {
-    pub(crate) fn with(engine: Option<Arc<MemoryEngine>>) -> Self {
-        Self { current: Mutex::new(engine), fail_next: Mutex::default() }
-    }
-
-    /// The next generation is published, and then its folder can't be synced.
-    #[cfg(test)]
-    pub(crate) fn fail_next(&self, fault: Fault) {
-        *self.fail_next.lock() = Some(fault);
-    }
-}
-
-impl Home<MemoryEngine> for MemoryHome {
-    fn current(&self) -> Result<Option<Arc<MemoryEngine>>, Fault> {
-        match self.current.lock().clone() {
-            Some(engine) if engine.is_retired() => Err(Fault::new(
-                FaultKind::Missing,
-                "memory",
-                "the current state generation is missing",
-            )),
-            current => Ok(current),
-        }
-    }
-
-    fn create(&self) -> Result<(u64, Arc<MemoryEngine>), Fault> {
-        Ok((0, Arc::new(MemoryEngine::default())))
-    }
-
-    fn publish(&self, _generation: u64, engine: &Arc<MemoryEngine>) -> Result<(), Fault> {
-        *self.current.lock() = Some(engine.clone());
-        self.fail_next.lock().take().map_or(Ok(()), Err)
-    }
+    fn publish(&self, generation: u64) -> Result<(), Fault>;
 }
 
 /// Generations as folders `gen-N`, with the pointer file `current`.
@@ -70,10 +47,11 @@ pub(crate) struct FolderHome {
 
 #[cfg(feature = "rocksdb")]
 mod folder {
-    use super::{Arc, Fault, FaultKind, FolderHome, Home, Path, PathBuf};
+    use super::{Arc, Engine, Fault, FolderHome, Home, Path, PathBuf};
     use crate::codec::frame;
     use crate::disk;
     use crate::engine::{Database, RocksEngine};
+    use crate::fault::FaultKind;
 
     /// The pointer file: a frame around the number of the generation, eight bytes.
     pub(crate) const POINTER: &str = "current";
@@ -112,8 +90,8 @@ mod folder {
         }
     }
 
-    impl Home<RocksEngine> for FolderHome {
-        fn current(&self) -> Result<Option<Arc<RocksEngine>>, Fault> {
+    impl Home for FolderHome {
+        fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault> {
             let Some(generation) = self.pointed()? else { return Ok(None) };
             let path = self.path(generation);
             if !path.is_dir() {
@@ -127,7 +105,7 @@ mod folder {
             Ok(Some(Arc::new(RocksEngine::open(&path, Database::State)?)))
         }
 
-        fn create(&self) -> Result<(u64, Arc<RocksEngine>), Fault> {
+        fn create(&self) -> Result<(u64, Arc<dyn Engine>), Fault> {
             let mut next = self.pointed()?.map_or(1, |present| present.saturating_add(1));
             // Readers of a generation replaced before may still hold its folder.
             while self.path(next).exists() {
@@ -136,7 +114,7 @@ mod folder {
             Ok((next, Arc::new(RocksEngine::create(&self.path(next), Database::State)?)))
         }
 
-        fn publish(&self, generation: u64, _engine: &Arc<RocksEngine>) -> Result<(), Fault> {
+        fn publish(&self, generation: u64) -> Result<(), Fault> {
             disk::sync_folder(&self.path(generation))?;
             disk::sync_folder(&self.folder)?;
             disk::write_whole(

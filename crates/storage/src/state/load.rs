@@ -18,7 +18,7 @@ pub(crate) struct Loaded {
 }
 
 /// Reads a generation.
-pub(crate) fn load<E: Engine>(engine: &E) -> Result<Loaded, Fault> {
+pub(crate) fn load(engine: &dyn Engine) -> Result<Loaded, Fault> {
     let place =
         |fault: Fault| Fault { place: format!("{} {}", engine.place(), fault.place), ..fault };
     let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
@@ -55,7 +55,7 @@ pub(crate) fn with_mark(state: State, mark: &Watermark) -> State {
 }
 
 /// After a clean restart the content is what it was when it was closed.
-fn check_content<E: Engine>(engine: &E, mark: &Watermark, state: &State) -> Result<(), Fault> {
+fn check_content(engine: &dyn Engine, mark: &Watermark, state: &State) -> Result<(), Fault> {
     let Some(value) = engine.get(Space::Watermark, keys::content::KEY)? else { return Ok(()) };
     let (applied, content) = keys::content::decode(&value)?;
     if Some(applied) == mark.applied && content_hash(state) != content {
@@ -69,7 +69,7 @@ fn check_content<E: Engine>(engine: &E, mark: &Watermark, state: &State) -> Resu
 
 /// The last row kept makes the head that the watermark names. (The whole chain is judged on
 /// demand.)
-fn check_audit_end<E: Engine>(engine: &E, mark: &Watermark) -> Result<(), Fault> {
+fn check_audit_end(engine: &dyn Engine, mark: &Watermark) -> Result<(), Fault> {
     let mut head = mark.audit_floor.1;
     engine.scan(
         Space::Audit,

@@ -19,11 +19,11 @@ use openraft::type_config::TypeConfigExt;
 use tokio::sync::oneshot;
 
 use crate::audit::{AuditReader, PendingRows};
-use crate::engine::Engine;
 use crate::failpoint;
 use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
 use crate::log::LogShared;
+use crate::planted_bugs::Planted;
 use crate::progress::Marks;
 use crate::snapshot::{self, SnapshotFile, SnapshotStore};
 use crate::types::{Entry, LogId, Reply, Snapshot, SnapshotMeta, StoredMembership, Types};
@@ -43,27 +43,27 @@ const SNAPSHOT_RETRY: Duration =
     if cfg!(test) { Duration::from_millis(20) } else { Duration::from_secs(15) };
 
 /// The state machine. Given to Raft, which owns it and applies one batch at a time.
-pub struct StateMachine<E: Engine> {
+pub struct StateMachine {
     work: Worker<Work>,
-    shared: Arc<Shared<E>>,
+    shared: Arc<Shared>,
 }
 
 /// What the state machine shares with the rest of the storage.
-pub(crate) struct Shared<E: Engine> {
+pub(crate) struct Shared {
     pub(crate) views: Views,
     pub(crate) log: Arc<LogShared>,
     pub(crate) marks: Arc<Marks>,
     pub(crate) health: Health,
-    pub(crate) persister: Arc<Worker<Persister<E>>>,
+    pub(crate) persister: Arc<Worker<Persister>>,
     pub(crate) pending: Arc<PendingRows>,
-    pub(crate) home: Arc<dyn Home<E>>,
+    pub(crate) home: Arc<dyn Home>,
     pub(crate) snapshots: Arc<SnapshotStore>,
     pub(crate) audit: AuditReader,
     pub(crate) driver: Driver,
 }
 
-impl<E: Engine> StateMachine<E> {
-    pub(crate) fn new(loaded: Loaded, index: Index, shared: Arc<Shared<E>>) -> Result<Self, Fault> {
+impl StateMachine {
+    pub(crate) fn new(loaded: Loaded, index: Index, shared: Arc<Shared>) -> Result<Self, Fault> {
         let work = Work::new(loaded.state, index, &loaded.mark, shared.audit.clone());
         Ok(Self { work: Worker::start(shared.driver, work, shared.health.clone())?, shared })
     }
@@ -97,6 +97,7 @@ impl<E: Engine> StateMachine<E> {
             biased;
             fault = self.shared.health.failed() => return Err(fault),
             () = self.shared.log.on_disk(last.log_id.index) => {}
+            () = async {}, if Planted::ApplyBeforeSync.is_active() => {}
         }
         failpoint::at("apply_batch.before");
         let (entries, responders): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
@@ -135,9 +136,9 @@ impl<E: Engine> StateMachine<E> {
     }
 }
 
-impl<C: Types, E: Engine> RaftStateMachine<C> for StateMachine<E> {
+impl<C: Types> RaftStateMachine<C> for StateMachine {
     type SnapshotData = SnapshotFile;
-    type SnapshotBuilder = SnapshotBuilder<E>;
+    type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
         let view = self.shared.views.load();
@@ -170,7 +171,7 @@ impl<C: Types, E: Engine> RaftStateMachine<C> for StateMachine<E> {
 
     /// openraft forces a snapshot only while a node starts: then a full disk is an error at once.
     /// Later the builder waits for room.
-    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<SnapshotBuilder<E>> {
+    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<SnapshotBuilder> {
         Some(SnapshotBuilder {
             view: self.shared.views.load(),
             shared: self.shared.clone(),
@@ -178,7 +179,7 @@ impl<C: Types, E: Engine> RaftStateMachine<C> for StateMachine<E> {
         })
     }
 
-    async fn get_snapshot_builder(&mut self) -> SnapshotBuilder<E> {
+    async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
         SnapshotBuilder {
             view: self.shared.views.load(),
             shared: self.shared.clone(),
@@ -201,14 +202,14 @@ impl<C: Types, E: Engine> RaftStateMachine<C> for StateMachine<E> {
 }
 
 /// Writes one view into a file, off the apply path.
-pub struct SnapshotBuilder<E: Engine> {
+pub struct SnapshotBuilder {
     view: Arc<View>,
-    shared: Arc<Shared<E>>,
+    shared: Arc<Shared>,
     /// Whether it waits until there is room.
     patient: bool,
 }
 
-impl<C: Types, E: Engine> RaftSnapshotBuilder<C> for SnapshotBuilder<E> {
+impl<C: Types> RaftSnapshotBuilder<C> for SnapshotBuilder {
     type SnapshotData = SnapshotFile;
 
     /// Raft's core stops at an error, and a full disk is no reason for that: what can't be written

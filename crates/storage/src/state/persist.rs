@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use arc_swap::ArcSwap;
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_policy::outcome::Recorded;
 use bailiwick_policy::state::State;
@@ -25,6 +24,7 @@ use crate::keys::watermark::{self, Watermark};
 use crate::keys::{audit_index, audit_relations};
 use crate::progress::Marks;
 use crate::redaction::{Job, Rewrite};
+use crate::state::generations::CurrentEngine;
 use crate::types::{LogId, StoredMembership};
 use crate::views::Views;
 use crate::worker::{Driver, Step};
@@ -75,32 +75,32 @@ pub(crate) fn mark_of(
 }
 
 /// Makes the row without which a generation is damaged.
-pub(crate) fn found<E: Engine>(engine: &E) -> Result<(), Fault> {
+pub(crate) fn found(engine: &dyn Engine) -> Result<(), Fault> {
     let mut batch = Batch::default();
     batch.put(Space::Watermark, watermark::KEY, watermark::value(&Watermark::default()));
     engine.write(batch, true)
 }
 
 /// A new generation that was built from a snapshot and is now the present one.
-pub(crate) struct Replaced<E> {
-    pub(crate) engine: Arc<E>,
+pub(crate) struct Replaced {
+    pub(crate) engine: Arc<dyn Engine>,
     pub(crate) mark: Watermark,
 }
 
 /// What the persister can be asked for.
-pub(crate) enum Request<E> {
+pub(crate) enum Request {
     /// To write what was applied.
     Write(Box<Written>),
     /// To go on in another generation. What was asked before belongs to the old one, which is no
     /// longer needed.
-    Replace(Box<Replaced<E>>, oneshot::Sender<()>),
+    Replace(Box<Replaced>, oneshot::Sender<()>),
     /// To look whether a flush is wanted.
     Wake,
 }
 
 /// The persister's own state.
-pub(crate) struct Persister<E: Engine> {
-    present: Arc<ArcSwap<E>>,
+pub(crate) struct Persister {
+    present: Arc<CurrentEngine>,
     pending: Arc<PendingRows>,
     marks: Arc<Marks>,
     health: Health,
@@ -181,9 +181,9 @@ impl Coalesced {
     }
 }
 
-impl<E: Engine> Persister<E> {
+impl Persister {
     pub(crate) fn new(
-        present: Arc<ArcSwap<E>>,
+        present: Arc<CurrentEngine>,
         pending: Arc<PendingRows>,
         marks: Arc<Marks>,
         health: Health,
@@ -194,7 +194,7 @@ impl<E: Engine> Persister<E> {
         // The inline driver is deterministic, so it must not depend on the clock.
         let synced = (driver == Driver::Thread).then(Instant::now);
         let rewrites = pending.redactions.jobs().into_iter().map(Rewrite::new).collect();
-        let indexed = Some(audit_relations::read_mark(&**present.load()).unwrap_or_default());
+        let indexed = Some(audit_relations::read_mark(&*present.load()).unwrap_or_default());
         Self { present, pending, marks, health, views, mark, synced, rewrites, indexed }
     }
 
@@ -225,7 +225,7 @@ impl<E: Engine> Persister<E> {
         let Some(rewrite) = self.rewrites.front_mut() else { return Ok(()) };
         self.health.check()?;
         let is_done = rewrite
-            .advance(&**self.present.load(), self.mark.audit_floor)
+            .advance(&*self.present.load(), self.mark.audit_floor)
             .map_err(|fault| fault.while_doing("redacting the audit log"))?;
         if is_done {
             self.pending.redactions.remove(rewrite.revision());
@@ -244,7 +244,7 @@ impl<E: Engine> Persister<E> {
         let Some(indexed) = self.index_backlog() else { return Ok(()) };
         self.health.check()?;
         let engine = self.present.load();
-        match backfill::next_slice(&**engine, indexed, self.mark.revision) {
+        match backfill::next_slice(&*engine, indexed, self.mark.revision) {
             Ok((batch, reached)) => {
                 let written = engine.write(batch, false);
                 written.map_err(|fault| fault.while_doing("indexing the audit log"))?;
@@ -296,7 +296,7 @@ impl<E: Engine> Persister<E> {
         }
     }
 
-    fn replace(&mut self, replaced: Replaced<E>) {
+    fn replace(&mut self, replaced: Replaced) {
         let old = self.present.swap(replaced.engine);
         old.retire();
         self.pending.clear();
@@ -315,13 +315,13 @@ impl<E: Engine> Persister<E> {
     }
 }
 
-impl<E: Engine> Step for Persister<E> {
-    type Request = Request<E>;
+impl Step for Persister {
+    type Request = Request;
     const NAME: &'static str = "state persister";
     // No answer waits for it.
     const LINGER: Duration = Duration::from_millis(10);
 
-    fn step(&mut self, requests: Vec<Request<E>>) {
+    fn step(&mut self, requests: Vec<Request>) {
         let mut coalesced = Coalesced::default();
         for request in requests {
             match request {

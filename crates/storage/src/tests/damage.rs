@@ -32,7 +32,7 @@ async fn a_flipped_byte_in_any_row_is_refused_and_named() {
         for byte in [0, 3, 7, 40] {
             let disk = closed().await;
             let raft = matches!(space, Space::Log | Space::Marks);
-            let engine = if raft { disk.raft() } else { disk.state().unwrap().unwrap() };
+            let engine = if raft { disk.raft() } else { disk.state().unwrap() };
             engine.rot(space, row, byte);
             let fault = refused(&disk);
             assert_eq!(fault.kind, FaultKind::Corrupt, "{fault}");
@@ -45,7 +45,7 @@ async fn a_flipped_byte_in_any_row_is_refused_and_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rotten_audit_row_is_found_by_reading_it_and_by_judging_the_chain() {
     let disk = closed().await;
-    disk.state().unwrap().unwrap().rot(Space::Audit, 2, 20);
+    disk.state().unwrap().rot(Space::Audit, 2, 20);
     let store = Storage::open_disk(&disk, Driver::Thread).unwrap();
     assert_eq!(store.audit.verify().unwrap_err().kind, FaultKind::Corrupt);
     assert!(store.audit.rows(bailiwick_policy::ids::Revision(1), 10).is_err());
@@ -67,7 +67,7 @@ async fn a_missing_mark_is_damage_and_not_a_beginning() {
     let disk = closed().await;
     let mut batch = Batch::default();
     batch.delete(Space::Watermark, keys::watermark::KEY);
-    disk.state().unwrap().unwrap().write(batch, true).unwrap();
+    disk.state().unwrap().write(batch, true).unwrap();
     assert_eq!(refused(&disk).kind, FaultKind::Missing);
 }
 
@@ -78,7 +78,7 @@ async fn a_lost_object_is_found_by_the_content_hash() {
     let mut batch = Batch::default();
     let store = bailiwick_policy::ids::ObjectId::Store(id("acme"), id("s3"));
     batch.delete(Space::Objects, keys::object::key(&store));
-    disk.state().unwrap().unwrap().write(batch, true).unwrap();
+    disk.state().unwrap().write(batch, true).unwrap();
     assert!(refused(&disk).to_string().contains("content hash"));
 }
 
@@ -115,7 +115,7 @@ async fn a_state_older_than_the_purged_log_is_refused() {
         keys::audit::key(bailiwick_policy::ids::Revision(0)),
         keys::END,
     );
-    disk.state().unwrap().unwrap().write(state, true).unwrap();
+    disk.state().unwrap().write(state, true).unwrap();
     assert!(refused(&disk).to_string().contains("was purged"));
 }
 

@@ -24,7 +24,7 @@ fn planned(state: &State, number: u64) -> Payload {
 }
 
 /// A store with an organisation, which was upgraded by entry 2.
-async fn upgraded() -> (MemoryDisk, Opened<MemoryEngine>) {
+async fn upgraded() -> (MemoryDisk, Opened) {
     let (disk, mut store) = memory();
     commit_range(&mut store, 0..2).await;
     commit(&mut store, vec![upgrade(2)]).await;

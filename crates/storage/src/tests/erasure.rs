@@ -26,7 +26,7 @@ const ERASURE: Revision = Revision(10);
 /// A store with the entries that it has committed. Each batch advances a redaction by one slice.
 struct History {
     disk: MemoryDisk,
-    store: Opened<MemoryEngine>,
+    store: Opened,
     entries: Vec<Entry>,
 }
 
@@ -118,7 +118,7 @@ impl History {
     }
 
     fn engine(&self) -> Arc<MemoryEngine> {
-        self.disk.state().unwrap().unwrap()
+        self.disk.state().unwrap()
     }
 
     fn unfinished(&self) -> Vec<redaction::Job> {

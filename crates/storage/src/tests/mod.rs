@@ -31,7 +31,7 @@ use crate::{content_hash, encode_envelope};
 const NOW: u64 = 1_780_000_000_000;
 
 /// Wants the implementation for this configuration.
-fn log<E: Engine>(store: &mut Opened<E>) -> &mut (impl RaftLogStorage<TypeConfig> + use<E>) {
+fn log(store: &mut Opened) -> &mut (impl RaftLogStorage<TypeConfig> + use<>) {
     &mut store.log
 }
 
@@ -87,7 +87,7 @@ fn carrying(index: u64, request_id: RequestId, actor: Actor, command: Command) -
 }
 
 /// What Raft does with committed entries: append, wait for the sync, remember the commit, apply.
-async fn commit<E: Engine>(store: &mut Opened<E>, entries: Vec<Entry>) {
+async fn commit(store: &mut Opened, entries: Vec<Entry>) {
     let last = entries.last().unwrap().log_id;
     RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, entries.clone())
         .await
@@ -96,22 +96,19 @@ async fn commit<E: Engine>(store: &mut Opened<E>, entries: Vec<Entry>) {
     apply(store, entries).await.unwrap();
 }
 
-async fn apply<E: Engine>(
-    store: &mut Opened<E>,
-    entries: Vec<Entry>,
-) -> Result<(), std::io::Error> {
+async fn apply(store: &mut Opened, entries: Vec<Entry>) -> Result<(), std::io::Error> {
     let items = futures::stream::iter(entries.into_iter().map(|entry| Ok((entry, None))));
     RaftStateMachine::<TypeConfig>::apply(&mut store.machine, items).await
 }
 
-async fn commit_range<E: Engine>(store: &mut Opened<E>, range: std::ops::Range<u64>) {
+async fn commit_range(store: &mut Opened, range: std::ops::Range<u64>) {
     for index in range {
         commit(store, vec![entry(index)]).await;
     }
 }
 
 /// What Raft does at a start: everything committed that the state lacks is applied again.
-async fn recover<E: Engine>(store: &mut Opened<E>) {
+async fn recover(store: &mut Opened) {
     let Opened { log, machine, .. } = store;
     openraft::StorageHelper::<TypeConfig, _, _>::new(log, machine)
         .with_id(1)
@@ -133,12 +130,12 @@ fn print(view: &View) -> (u64, [u8; 32], [u8; 32], u64, usize, Option<u64>) {
     )
 }
 
-fn memory() -> (MemoryDisk, Opened<MemoryEngine>) {
+fn memory() -> (MemoryDisk, Opened) {
     let disk = MemoryDisk::new().unwrap();
     let store = Storage::open_disk(&disk, Driver::Thread).unwrap();
     (disk, store)
 }
 
-fn view<E: Engine>(store: &Opened<E>) -> Arc<View> {
+fn view(store: &Opened) -> Arc<View> {
     store.views.load()
 }

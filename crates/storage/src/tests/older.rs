@@ -70,7 +70,7 @@ async fn old_disk() -> MemoryDisk {
         batch.put(Space::Objects, key, golden(name, &keys::object::value(&object)));
     }
     batch.delete(Space::Watermark, keys::content::KEY.to_vec());
-    disk.state().unwrap().unwrap().write(batch, true).unwrap();
+    disk.state().unwrap().write(batch, true).unwrap();
     forget_rules(&disk);
     disk
 }

@@ -26,7 +26,7 @@ fn zoned(index: u64) -> Entry {
     carrying(index, request(index), Actor::Credential(operator()), command)
 }
 
-fn listed(store: &Opened<MemoryEngine>) -> Vec<u64> {
+fn listed(store: &Opened) -> Vec<u64> {
     let subject = AuditSubject::Relations(ObjectId::Zone(id("acme"), id("north")));
     let page = AuditPage { from: Revision(0), order: Order::Up, max: 100 };
     store.audit.page_about(&subject, page).unwrap().iter().map(|row| row.revision.0).collect()
@@ -48,7 +48,7 @@ async fn partly_indexed(indexed: u64) -> MemoryDisk {
         0 => batch.delete(Space::AuditIndex, audit_relations::MARK),
         _ => audit_relations::put_mark(Revision(indexed), &mut batch),
     }
-    disk.state().unwrap().unwrap().write(batch, true).unwrap();
+    disk.state().unwrap().write(batch, true).unwrap();
     disk
 }
 

@@ -102,7 +102,7 @@ async fn the_audit_reads_the_same_on_its_way_to_the_disk_and_there() {
     commit_range(&mut store, 0..12).await;
     let org = AuditSubject::Org(id("acme"));
     let page = AuditPage { from: Revision(u64::MAX), order: Order::Down, max: 4 };
-    let read = |store: &Opened<MemoryEngine>| {
+    let read = |store: &Opened| {
         (store.audit.rows(Revision(1), 100).unwrap(), store.audit.page_about(&org, page).unwrap())
     };
     let early = read(&store);

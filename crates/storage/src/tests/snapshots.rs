@@ -14,7 +14,7 @@ use crate::types::Snapshot;
 /// How long anything here may take on a busy machine.
 const BOUND: std::time::Duration = std::time::Duration::from_secs(20);
 
-pub(super) async fn build<E: Engine>(store: &mut Opened<E>) -> Snapshot {
+pub(super) async fn build(store: &mut Opened) -> Snapshot {
     let mut builder =
         RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut store.machine).await;
     RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await.unwrap()
@@ -34,15 +34,15 @@ pub(super) fn send(
     receiving.finish()
 }
 
-pub(super) async fn install<E: Engine>(
-    store: &mut Opened<E>,
+pub(super) async fn install(
+    store: &mut Opened,
     snapshot: &Snapshot,
     file: SnapshotFile,
 ) -> Result<(), std::io::Error> {
     RaftStateMachine::<TypeConfig>::install_snapshot(&mut store.machine, &snapshot.meta, file).await
 }
 
-async fn round_trip<E: Engine>(mut from: Opened<E>, mut to: Opened<E>) -> Opened<E> {
+async fn round_trip(mut from: Opened, mut to: Opened) -> Opened {
     commit_range(&mut from, 0..30).await;
     let snapshot = build(&mut from).await;
     assert_eq!(snapshot.meta.last_log_id, Some(log_id(1, 1, 29)));
@@ -103,7 +103,7 @@ async fn a_node_that_got_a_part_of_the_audit_knows_from_where_on() {
     assert!((2..300).contains(&floor.0), "{floor}");
     assert_eq!(again.audit.verify().unwrap().rows, 304 - floor.0);
     assert_eq!(again.audit.rows(floor, 10).unwrap(), from.audit.rows(floor, 10).unwrap());
-    let at = |store: &Opened<MemoryEngine>, revision: u64| {
+    let at = |store: &Opened, revision: u64| {
         store.audit.state_at(Revision(revision)).unwrap().map(|state| content_hash(&state))
     };
     // To undo its oldest row gives the state before that.

@@ -13,15 +13,8 @@ use crate::worker::Driver;
 
 struct Memory(Driver);
 
-impl StoreBuilder<TypeConfig, LogStore<MemoryEngine>, StateMachine<MemoryEngine>, Storage>
-    for Memory
-{
-    async fn build(
-        &self,
-    ) -> Result<
-        (Storage, LogStore<MemoryEngine>, StateMachine<MemoryEngine>),
-        StorageError<TypeConfig>,
-    > {
+impl StoreBuilder<TypeConfig, LogStore, StateMachine, Storage> for Memory {
+    async fn build(&self) -> Result<(Storage, LogStore, StateMachine), StorageError<TypeConfig>> {
         let Opened { log, machine, storage, .. } =
             Storage::open_disk(&MemoryDisk::new().unwrap(), self.0).unwrap();
         Ok((storage, log, machine))
@@ -47,13 +40,8 @@ mod rocks {
     struct Rocks;
     type Guard = (Storage, tempfile::TempDir);
 
-    impl StoreBuilder<TypeConfig, LogStore<RocksEngine>, StateMachine<RocksEngine>, Guard> for Rocks {
-        async fn build(
-            &self,
-        ) -> Result<
-            (Guard, LogStore<RocksEngine>, StateMachine<RocksEngine>),
-            StorageError<TypeConfig>,
-        > {
+    impl StoreBuilder<TypeConfig, LogStore, StateMachine, Guard> for Rocks {
+        async fn build(&self) -> Result<(Guard, LogStore, StateMachine), StorageError<TypeConfig>> {
             let folder = tempfile::tempdir().unwrap();
             let expected = IdentityExpectation { cluster: "c1".into(), node: 1 };
             let Opened { log, machine, storage, .. } =

@@ -11,7 +11,7 @@ use bailiwick_policy::mutation::Submission;
 use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::{ClusterEvent, Plan, plan_submission};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Delta;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
 use bailiwick_storage::codec::{EncodedStep, StepError, encode_effects};
@@ -262,5 +262,10 @@ fn plan_or_plant(state: &State, submission: Submission<'_>, now: Tick) -> Result
     if Planted::StricterRule.is_active() && submission.reason.is_some_and(|it| &**it == "planted") {
         return Err(Rejection::new(RejectionCode::Forbidden, "rejected by a planted rule"));
     }
-    plan_submission(state, submission, now)
+    let mut plan = plan_submission(state, submission, now)?;
+    if Planted::ScheduleStaysPending.is_active() {
+        // A run changes the schedule's record, and keeps its other effects.
+        plan.changes.retain(|change| !matches!(change.before, Some(Stored::Record(_))));
+    }
+    Ok(plan)
 }

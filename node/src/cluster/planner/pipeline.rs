@@ -12,6 +12,7 @@ use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_policy::effects::EntryId;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::ApiError;
+use bailiwick_storage::Planted;
 use futures::future::LocalBoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
@@ -211,6 +212,13 @@ impl<L: Log> Pipeline<L> {
         // A caller that gave up may have made other changes since.
         if pending.reply.is_closed() {
             return;
+        }
+        if Planted::RetryFromTip.is_active()
+            && let Request::Command { envelope, .. } = &pending.request
+            && let Some(recorded) = batch.tip().requests.get(&envelope.request_id)
+        {
+            let outcome = recorded.outcome.clone();
+            return pending.answer(Proposed::Applied { outcome, cost_bytes: 0 });
         }
         let answer = match &pending.request {
             Request::Command { envelope, redactor, .. } => {

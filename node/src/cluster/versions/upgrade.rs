@@ -11,7 +11,7 @@ use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_rpc::api::{ApiError, UpgradeReply, UpgradeRequest};
 use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
-use bailiwick_storage::{PeerNode, Views};
+use bailiwick_storage::{PeerNode, Planted, Views};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -230,7 +230,11 @@ impl Upgrader {
     }
 
     async fn plan(&self, request: &UpgradeRequest) -> Attempt {
-        plan(report(&self.consensus, &self.views).await, request.up_to).map_err(Failure::Refused)
+        let mut report = report(&self.consensus, &self.views).await;
+        if Planted::UnconfirmedUpgrade.is_active() {
+            report.nodes.retain(|node| node.error.is_none());
+        }
+        plan(report, request.up_to).map_err(Failure::Refused)
     }
 
     fn term_as_leader(&self) -> Option<u64> {

@@ -11,7 +11,7 @@ use crate::support::settings;
 async fn whatever_goes_wrong_every_answer_is_as_promised() {
     let seed: u64 = std::env::var("SEED").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
     let story = Story::begin_with(
-        "chaos::whatever_goes_wrong_every_answer_is_as_promised",
+        "slow::chaos::whatever_goes_wrong_every_answer_is_as_promised",
         format!("SEED={seed}"),
     );
     if let Some(why) = unsupported() {

@@ -26,7 +26,7 @@ async fn sites_that_are_far_apart_keep_their_leader() {
         std::env::var("QUIET_S").ok().and_then(|text| text.parse().ok()).unwrap_or(15),
     );
     let story = Story::begin_with(
-        "apart::sites_that_are_far_apart_keep_their_leader",
+        "slow::apart::sites_that_are_far_apart_keep_their_leader",
         format!("QUIET_S={}", quiet.as_secs()),
     );
     let namespaces = match Namespaces::create() {
@@ -88,7 +88,7 @@ async fn sites_that_are_far_apart_keep_their_leader() {
 /// Where a message takes long, TCP needs some seconds for a large one.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_change_holds_up_no_others() {
-    let story = Story::begin("apart::a_large_change_holds_up_no_others");
+    let story = Story::begin("slow::apart::a_large_change_holds_up_no_others");
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces.apart(3 * ROUND_TRIP),
         Err(why) => return story.skipped(&why),

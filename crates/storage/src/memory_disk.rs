@@ -1,0 +1,159 @@
+//! A data directory whose databases are in memory, for tests and the simulation.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use parking_lot::Mutex;
+
+use crate::engine::{Database, Engine, MemoryEngine, SyncHook};
+use crate::fault::{Fault, FaultKind};
+use crate::identity::{Identity, IdentityExpectation};
+use crate::log;
+use crate::open::{Opened, Parts, Storage, open_parts};
+use crate::state::generations::Home;
+use crate::state::persist;
+use crate::worker::Driver;
+
+/// Engines in memory, and a temporary directory for snapshots. Clones are the same disk.
+#[derive(Clone)]
+pub struct MemoryDisk {
+    raft: Arc<MemoryEngine>,
+    home: Arc<MemoryHome>,
+    folder: Arc<TemporaryFolder>,
+    identity: Identity,
+}
+
+impl Storage {
+    /// Opens a new, empty store in memory, which runs on threads.
+    pub fn open_memory() -> Result<Opened, Fault> {
+        Self::open_disk(&MemoryDisk::new()?, Driver::Thread)
+    }
+
+    /// Opens an in-memory disk, for tests that cut the power and restart.
+    pub fn open_disk(disk: &MemoryDisk, driver: Driver) -> Result<Opened, Fault> {
+        open_parts(Parts {
+            engine: disk.raft.clone(),
+            home: disk.home.clone(),
+            folder: disk.folder.0.clone(),
+            identity: disk.identity.clone(),
+            driver,
+            temporary: Some(disk.folder.clone()),
+        })
+    }
+}
+
+impl MemoryDisk {
+    /// Creates an empty disk that syncs at once.
+    pub fn new() -> Result<Self, Fault> {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        let n = NEXT.fetch_add(1, Ordering::Relaxed);
+        let name = format!("bailiwick-memory-{}-{n}", std::process::id());
+        let owner = IdentityExpectation { cluster: "memory".to_owned(), node: 1 };
+        Self::create(std::env::temp_dir().join(name), &owner, || Ok(()))
+    }
+
+    /// Creates an empty disk whose files are in `folder`, which is deleted with the disk.
+    pub fn create(
+        folder: PathBuf,
+        owner: &IdentityExpectation,
+        on_sync: SyncHook,
+    ) -> Result<Self, Fault> {
+        let (raft, state) = (MemoryEngine::new(on_sync), MemoryEngine::new(on_sync));
+        log::found(&raft)?;
+        persist::found(&state)?;
+        std::fs::create_dir_all(&folder)
+            .map_err(|error| Fault::io(folder.display().to_string(), &error))?;
+        Ok(Self {
+            raft: Arc::new(raft),
+            home: MemoryHome::new(state),
+            folder: Arc::new(TemporaryFolder(folder)),
+            identity: Identity::new(owner),
+        })
+    }
+
+    /// What is left of the disk if the power fails now, and all unsynced batches are lost.
+    pub fn after_power_loss(&self) -> Result<Self, Fault> {
+        self.after_crash(|_, _| 0)
+    }
+
+    /// What is left of the disk after a crash now. Given a database and its number of unsynced
+    /// batches, `survivors` returns how many of them are kept.
+    pub fn after_crash(&self, survivors: impl Fn(Database, usize) -> usize) -> Result<Self, Fault> {
+        let raft = self.raft.after_crash(|unsynced| survivors(Database::Raft, unsynced));
+        let state = self.state()?.after_crash(|unsynced| survivors(Database::State, unsynced));
+        Ok(Self { raft: Arc::new(raft), home: MemoryHome::new(state), ..self.clone() })
+    }
+
+    /// The directory that holds the files.
+    pub fn folder(&self) -> &Path {
+        &self.folder.0
+    }
+
+    /// The engine of the log.
+    pub fn raft(&self) -> Arc<MemoryEngine> {
+        self.raft.clone()
+    }
+
+    /// The engine of the state's current generation.
+    pub fn state(&self) -> Result<Arc<MemoryEngine>, Fault> {
+        self.home.engine()
+    }
+
+    /// Lets the next installed snapshot take over, and then fails.
+    #[cfg(test)]
+    pub(crate) fn fail_after_next_install(&self, fault: Fault) {
+        *self.home.fail_next.lock() = Some(fault);
+    }
+}
+
+/// The generations of the state.
+struct MemoryHome {
+    current: Mutex<Arc<MemoryEngine>>,
+    unpublished: Mutex<Option<Arc<MemoryEngine>>>,
+    fail_next: Mutex<Option<Fault>>,
+}
+
+impl MemoryHome {
+    fn new(engine: MemoryEngine) -> Arc<Self> {
+        let current = Mutex::new(Arc::new(engine));
+        Arc::new(Self { current, unpublished: Mutex::default(), fail_next: Mutex::default() })
+    }
+
+    fn engine(&self) -> Result<Arc<MemoryEngine>, Fault> {
+        let engine = self.current.lock().clone();
+        if engine.is_retired() {
+            let cause = "the current state generation is missing";
+            return Err(Fault::new(FaultKind::Missing, "memory", cause));
+        }
+        Ok(engine)
+    }
+}
+
+impl Home for MemoryHome {
+    fn current(&self) -> Result<Option<Arc<dyn Engine>>, Fault> {
+        Ok(Some(self.engine()?))
+    }
+
+    fn create(&self) -> Result<(u64, Arc<dyn Engine>), Fault> {
+        let engine = Arc::new(MemoryEngine::new(self.current.lock().on_sync));
+        *self.unpublished.lock() = Some(engine.clone());
+        Ok((0, engine))
+    }
+
+    fn publish(&self, _generation: u64) -> Result<(), Fault> {
+        if let Some(engine) = self.unpublished.lock().take() {
+            *self.current.lock() = engine;
+        }
+        self.fail_next.lock().take().map_or(Ok(()), Err)
+    }
+}
+
+/// A directory that is deleted when this is dropped.
+pub(crate) struct TemporaryFolder(PathBuf);
+
+impl Drop for TemporaryFolder {
+    fn drop(&mut self) {
+        drop(std::fs::remove_dir_all(&self.0));
+    }
+}

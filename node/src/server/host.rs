@@ -1,0 +1,58 @@
+//! What a node takes from the machine that it runs on. The simulation provides another host.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_rpc::net::{Net, Tcp};
+use bailiwick_storage::{Fault, IdentityExpectation, Opened, Storage, UsageRead, UsageStore};
+use futures::StreamExt;
+use futures::stream::{BoxStream, poll_fn};
+use tokio::runtime::Builder;
+use tokio::signal::unix::{SignalKind, signal};
+
+/// The network, the databases and the signals of a node.
+pub trait Host: Send + Sync + 'static {
+    /// A multi-threaded runtime, with the drivers that the network and the signals need.
+    fn runtime(&self) -> Builder;
+
+    fn net(&self) -> Arc<dyn Net>;
+
+    /// Opens the Raft log and the state in a data directory. Blocks.
+    fn open_storage(&self, data: &Path, owner: &IdentityExpectation) -> Result<Opened, Fault>;
+
+    /// Opens the grant usage data in a data directory. Blocks.
+    fn open_usage(&self, data: &Path) -> (UsageStore, UsageRead);
+
+    /// Installs a signal handler, and returns the signals that it receives.
+    fn signal(&self, kind: SignalKind) -> io::Result<BoxStream<'static, ()>>;
+}
+
+/// The operating system, with TCP and RocksDB.
+pub(crate) struct System;
+
+impl Host for System {
+    fn runtime(&self) -> Builder {
+        let mut builder = Builder::new_multi_thread();
+        builder.enable_all();
+        builder
+    }
+
+    fn net(&self) -> Arc<dyn Net> {
+        Arc::new(Tcp)
+    }
+
+    fn open_storage(&self, data: &Path, owner: &IdentityExpectation) -> Result<Opened, Fault> {
+        Storage::open(data, owner)
+    }
+
+    fn open_usage(&self, data: &Path) -> (UsageStore, UsageRead) {
+        UsageStore::open(data, wall_clock())
+    }
+
+    fn signal(&self, kind: SignalKind) -> io::Result<BoxStream<'static, ()>> {
+        let mut signal = signal(kind)?;
+        Ok(poll_fn(move |context| signal.poll_recv(context)).boxed())
+    }
+}

@@ -1,0 +1,59 @@
+//! Fixed seeds and the scenarios of the deterministic simulation.
+
+use std::process::Command;
+
+/// The seeds that have found a bug. A change to the nodes or to the simulation gives a seed another
+/// run, so each bug also has a scenario or a unit test.
+const SEEDS: [u64; 1] = [1];
+
+/// Runs the simulation, and returns whether it passed and what it printed.
+fn simulate(arguments: &[&str], planted: &str) -> (bool, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_simulate"));
+    command.args(arguments).env("BAILIWICK_PLANT", planted).env_remove("RUST_LOG");
+    let output = command.output().expect("the simulation starts");
+    let printed = [output.stdout, output.stderr].concat();
+    (output.status.success(), String::from_utf8_lossy(&printed).into_owned())
+}
+
+fn passes(arguments: &[&str]) -> String {
+    let (has_passed, printed) = simulate(arguments, "");
+    assert!(has_passed, "{printed}");
+    printed
+}
+
+#[test]
+fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
+    let hash = |arguments| passes(arguments).split_whitespace().last().map(str::to_owned);
+    let first = hash(&["--seed=0"]);
+    assert_eq!(first, hash(&["--seed=0", "--trace"]));
+    assert_ne!(
+        hash(&["--seed=0", "--scenario=schedules"]),
+        hash(&["--seed=1", "--scenario=schedules"])
+    );
+}
+
+#[test]
+fn fixed_seeds_keep_the_invariants() {
+    for seed in SEEDS {
+        passes(&[&format!("--seed={seed}")]);
+    }
+}
+
+#[test]
+fn scenarios_pass() {
+    let help = passes(&["--help"]);
+    let names = help.lines().filter_map(|line| line.trim().strip_prefix("- ")?.split_once(':'));
+    let passed = names.map(|(name, _)| passes(&["--seed=1", "--scenario", name]));
+    assert!(passed.count() >= 8, "{help}");
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn a_failure_prints_its_timeline_and_the_command_that_replays_it() {
+    let arguments = ["--scenario=majority-lost", "--seed=1"];
+    let (has_passed, printed) = simulate(&arguments, "skip-read-quorum");
+    let replay = "BAILIWICK_PLANT=skip-read-quorum scripts/simulate --debug \
+                  --scenario=majority-lost --seed=1 --trace";
+    assert!(!has_passed && printed.contains("== Pause(") && printed.contains(replay), "{printed}");
+    assert_eq!(simulate(&arguments, "skip-read-quorum"), (false, printed));
+}

@@ -1,0 +1,74 @@
+//! Scripted runs, for behaviour that the invariants do not describe and for rare sequences of
+//! faults. The seed still chooses all delays, and the invariants still apply.
+
+mod openraft;
+mod outages;
+mod schedules;
+
+use bailiwick_client::Change;
+use clap::ValueEnum;
+
+use crate::workload::{Workload, allocation};
+use crate::world::{Settings, World};
+
+/// A scripted run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub enum Scenario {
+    /// Checks end at the staleness bound, and the outcome of a change is never guessed
+    MajorityLost,
+    /// A leader whose disk hangs transfers leadership, raises an alarm, and can be stopped
+    HungDisk,
+    /// Syncs of 500 ms elect a leader, and fail no check
+    SlowDisks,
+    /// A restarted node that its peers cannot reach is not ready
+    UnreachableNode,
+    /// Schedules run once across a leader change, unless their author has lost the right
+    Schedules,
+    /// A follower acknowledges a snapshot of entries that it has not synced, and loses power
+    CoveredSnapshot,
+    /// A leadership transfer fails, and only the old leader can be elected
+    FailedTransfer,
+    /// The leader can send, but receives nothing
+    DeafLeader,
+}
+
+impl Scenario {
+    pub fn settings(self) -> Settings {
+        let config = match self {
+            Self::CoveredSnapshot => "raft = { snapshot_log_bytes = 1, log_keep_entries = 0 }",
+            _ => "",
+        };
+        Settings { nodes: 3, version: 3, config: config.to_owned() }
+    }
+
+    pub async fn run(self, world: &'static World, workload: &'static Workload) {
+        match self {
+            Self::MajorityLost => outages::majority_lost(world, workload).await,
+            Self::HungDisk => outages::hung_disk(world, workload).await,
+            Self::SlowDisks => outages::slow_disks(world, workload).await,
+            Self::UnreachableNode => outages::unreachable_node(world).await,
+            Self::Schedules => schedules::across_a_leader_change(world, workload).await,
+            Self::CoveredSnapshot => openraft::covered_snapshot(world, workload).await,
+            Self::FailedTransfer => openraft::failed_transfer(world, workload).await,
+            Self::DeafLeader => openraft::deaf_leader(world, workload).await,
+        }
+    }
+}
+
+/// The machines of the leader and of its two followers.
+fn roles(world: &World) -> [usize; 3] {
+    let leader = world.leader().expect("a leader");
+    [leader, leader % 3 + 1, (leader + 1) % 3 + 1]
+}
+
+/// Makes a change through one machine, which must succeed.
+async fn change(world: &World, workload: &Workload, machine: usize) {
+    let answer = workload.submit(world.direct(machine), Change::new(allocation())).await;
+    assert!(answer.revision().is_some(), "a change through machine {machine}: {answer:?}");
+}
+
+/// Succeeds if the node on a machine has an alarm that contains `text`.
+async fn has_alarm(world: &World, machine: usize, text: &str) -> Result<(), String> {
+    let alarms = world.status(machine).await?.alarms;
+    if alarms.iter().any(|it| it.contains(text)) { Ok(()) } else { Err(format!("{alarms:?}")) }
+}
