@@ -264,10 +264,14 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        self.exchange_in_election(&request, &option, |client, ctx, bytes| async move {
-            client.pre_vote(ctx, bytes).await
-        })
-        .await
+        let call =
+            |client: PeerClient, ctx, bytes| async move { client.pre_vote(ctx, bytes).await };
+        let mut response: VoteResponse<TypeConfig> =
+            self.exchange_in_election(&request, &option, call).await?;
+        // If a refusal carries the committed form of this node's own vote, the pinned openraft
+        // release takes it for news from a leader: it ends the round and resets the election timer.
+        response.vote.committed &= response.vote_granted;
+        Ok(response)
     }
 
     async fn full_snapshot(

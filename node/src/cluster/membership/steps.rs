@@ -11,10 +11,11 @@ use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::plan::ClusterEvent;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, MemberChange};
-use bailiwick_storage::{LogId, PeerNode};
+use bailiwick_storage::{LogId, PeerNode, Vote};
 use openraft::ChangeMembers;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::raft::Precondition;
+use openraft::raft::VoteRequest;
 use tokio::time::{Instant, timeout_at};
 use tracing::{info, warn};
 
@@ -195,8 +196,7 @@ impl Membership {
         }
     }
 
-    /// Starts moving leadership to another voter if this node leads, without waiting for the
-    /// result.
+    /// Moves leadership to another voter if this node leads.
     pub async fn step_down(&self, reason: &str) {
         let Some((state, _)) = self.state() else { return };
         let to = match plan(&state, &MemberChange::Transfer { to: None }) {
@@ -210,8 +210,8 @@ impl Membership {
             }
         };
         warn!(node = self.config.node, to, reason, "transferring leadership");
-        if let Err(error) = self.consensus.raft.trigger().transfer_leader(to).await {
-            warn!(%error, "cannot transfer leadership");
+        if self.transfer_leadership(to).await.is_err() {
+            warn!(to, "leadership transfer failed");
         }
     }
 
@@ -230,6 +230,7 @@ impl Membership {
     /// election in the meantime.
     pub(super) async fn transfer_leadership(&self, to: u64) -> Result<u64, ChangeResult> {
         let (raft, own_id) = (&self.consensus.raft, self.config.node);
+        let term = self.consensus.metrics().current_term;
         raft.trigger()
             .transfer_leader(to)
             .await
@@ -241,9 +242,29 @@ impl Membership {
                 "another leader",
             )
             .await;
+        if moved.is_err() {
+            self.abandon_transfer(term, to).await;
+        }
         let leader = moved
             .map_err(|_| retry(false, format!("leadership did not move to node {to}")))?
             .current_leader;
         leader.ok_or_else(|| retry(false, "no leader is known"))
+    }
+
+    /// Makes this node a follower, unless the term has changed since a transfer to `to` began.
+    ///
+    /// In the pinned openraft release, a transfer never expires: the leader neither serves nor
+    /// campaigns until another node wins. It therefore grants the vote that `to` was to ask for.
+    /// That is only a promise, and `to` still needs a complete log to be told of it.
+    async fn abandon_transfer(&self, term: u64, to: u64) {
+        let raft = &self.consensus.raft;
+        let read = raft.with_raft_state(|state| (*state.vote_ref(), state.log_ids.last().copied()));
+        if let Ok((vote, last_log_id)) = read.await
+            && vote.leader_id.term == term
+            && let Err(error) =
+                raft.vote(VoteRequest::new(Vote::new(term + 1, to), last_log_id)).await
+        {
+            warn!(%error, "cannot abandon the leadership transfer");
+        }
     }
 }

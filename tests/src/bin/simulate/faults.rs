@@ -33,6 +33,8 @@ pub enum Fault {
     NetworkDelay(usize, Duration),
     SlowDisk(Vec<usize>, Duration),
     HungDisk(usize),
+    /// Only the syncs of the log and the state hang.
+    HungDatabase(usize),
     /// Only this many MiB are free.
     FullDisk(Vec<usize>, u64),
     /// The wall clock jumps by this many milliseconds, and back when the fault ends.
@@ -72,7 +74,7 @@ impl Fault {
             }
             12 => Self::NetworkDelay(one, millis(&[10, 40, 150, 400])),
             13 | 14 => Self::SlowDisk(some, millis(&[20, 50, 250, 500])),
-            15 => Self::HungDisk(one),
+            15 => pick(&[Self::HungDisk, Self::HungDatabase])(one),
             16 => Self::FullDisk(some, pick(&[0, 0, 10, 40, 100])),
             17 => Self::ClockJump(
                 wrong_clock,
@@ -141,6 +143,7 @@ impl Fault {
             }
             Self::SlowDisk(all, by) => change(all, &|it| it.sync_delay = delay_of(by)),
             Self::HungDisk(machine) => change(&[*machine], &|it| it.is_disk_hung = is_on),
+            Self::HungDatabase(machine) => change(&[*machine], &|it| it.is_database_hung = is_on),
             Self::FullDisk(all, mib) => {
                 change(all, &|it| it.free_bytes = is_on.then_some(mib << 20))
             }

@@ -175,7 +175,8 @@ fn check_recency(history: &History, read: &Read) {
         At::Linearizable => read.revision >= acknowledged_before(history, read.sent),
         At::Local => read.revision >= as_reported,
         At::MaxStaleness(ms) => {
-            read.revision >= as_reported && read.staleness <= Duration::from_millis(*ms)
+            let oldest = read.sent.saturating_sub(Duration::from_millis(*ms));
+            read.revision >= as_reported.max(acknowledged_before(history, oldest))
         }
         At::AtLeast(receipt) => {
             read.revision >= as_reported.max(receipt.parts().expect("a receipt").2)

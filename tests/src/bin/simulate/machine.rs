@@ -38,6 +38,8 @@ pub struct MachineFaults {
     /// Added to every sync.
     pub sync_delay: Duration,
     pub is_disk_hung: bool,
+    /// Whether the syncs of the databases hang, while those of other files do not.
+    pub is_database_hung: bool,
     /// The free disk space, if it is low. At zero, every sync fails.
     pub free_bytes: Option<u64>,
     /// Added to everything that the machine sends or receives.
@@ -131,6 +133,12 @@ impl Process {
         self.has_disk_failed.load(SeqCst)
     }
 
+    /// Waits for the disk to sync a database.
+    pub fn sync_database(&self) -> Result<(), Fault> {
+        self.hang_while(|faults| faults.is_database_hung);
+        self.sync()
+    }
+
     /// Waits for the disk to sync.
     pub fn sync(&self) -> Result<(), Fault> {
         if !self.is_node() {
@@ -138,14 +146,18 @@ impl Process {
         }
         let delay = self.machine.faults().sync_delay;
         std::thread::sleep(delay + rand::random_range(SYNC_TIME));
-        while self.machine.faults().is_disk_hung {
-            self.has_disk_failed.store(true, SeqCst);
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        self.hang_while(|faults| faults.is_disk_hung);
         if self.machine.faults().free_bytes == Some(0) {
             self.has_disk_failed.store(true, SeqCst);
             return Err(Fault::new(FaultKind::Full, "disk", "no space left on device"));
         }
         Ok(())
+    }
+
+    fn hang_while(&self, is_hung: impl Fn(&MachineFaults) -> bool) {
+        while is_hung(&self.machine.faults()) {
+            self.has_disk_failed.store(true, SeqCst);
+            std::thread::sleep(Duration::from_millis(50));
+        }
     }
 }

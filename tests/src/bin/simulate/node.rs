@@ -201,7 +201,8 @@ impl Host for Run {
 fn empty_disk(config: &Config) -> MemoryDisk {
     let folder = format!("data-{}-{:08x}", config.node, rand::random::<u32>());
     let owner = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
-    MemoryDisk::create(folder.into(), &owner, || Process::current().sync()).expect("a new disk")
+    MemoryDisk::create(folder.into(), &owner, || Process::current().sync_database())
+        .expect("a new disk")
 }
 
 fn read_files(folder: &Path) -> BTreeMap<OsString, Vec<u8>> {

@@ -20,7 +20,7 @@ pub async fn covered_snapshot(world: &'static World, workload: &Workload) {
     for _ in 0..4 {
         // The follower accepts entries and their commit, but never syncs them. The leader then
         // purges them, and sends a snapshot instead.
-        let hang = Fault::HungDisk(follower);
+        let hang = Fault::HungDatabase(follower);
         hang.begin(world).await;
         change(world, workload, leader).await;
         sleep(Duration::from_secs(12)).await;
