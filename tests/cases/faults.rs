@@ -3,7 +3,6 @@
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
-use std::time::{Duration, Instant};
 
 use bailiwick_node::config::{Config, Overrides};
 use bailiwick_policy::command::{Command, Verb};

@@ -2,7 +2,6 @@
 //! application's key, an invitation and a standard user may ask a node.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use bailiwick_policy::catalogue;
 use bailiwick_policy::command::*;

@@ -1,8 +1,6 @@
 //! Proposals on three nodes: submitted through one node, approved through another, with the same
 //! result on all.
 
-use std::time::Duration;
-
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::object::UserType;

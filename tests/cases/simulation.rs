@@ -57,3 +57,40 @@ fn a_failure_prints_its_timeline_and_the_command_that_replays_it() {
     assert!(!has_passed && printed.contains("== Pause(") && printed.contains(replay), "{printed}");
     assert_eq!(simulate(&arguments, "skip-read-quorum"), (false, printed));
 }
+
+/// Only `scripts/test --all` runs these. The release build has no planted bugs.
+#[cfg(debug_assertions)]
+mod slow {
+    use bailiwick_storage::Planted;
+
+    use super::simulate;
+
+    const SEEDS_MAX: u64 = 40;
+
+    #[test]
+    fn random_seeds_catch_every_planted_bug() {
+        for bug in [
+            Planted::SkipLogSync,
+            Planted::DropRequestIds,
+            Planted::SnapshotAhead,
+            Planted::WrongObject,
+            Planted::SkipVoteSync,
+            Planted::ApplyVoidEntry,
+            Planted::RetryFromTip,
+            Planted::SkipReadQuorum,
+            Planted::LateFreshness,
+            Planted::ScheduleStaysPending,
+            Planted::UnconfirmedUpgrade,
+            Planted::PurgeBeforeFlush,
+            Planted::ApplyBeforeSync,
+        ] {
+            let failure = (1..=SEEDS_MAX).find_map(|seed| {
+                let (_, printed) = simulate(&[&format!("--seed={seed}")], bug.name());
+                let (_, rest) = printed.split_once("FAILED on ")?;
+                Some(format!("seed {seed}, {:.160}", rest.lines().next()?))
+            });
+            let name = bug.name();
+            println!("{name}: {}", failure.unwrap_or_else(|| panic!("no seed catches {name}")));
+        }
+    }
+}

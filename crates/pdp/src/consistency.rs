@@ -40,10 +40,10 @@ pub trait StateSource: Send + Sync + 'static {
         self.freshness().staleness().ok_or(StaleRefusal::AgeUnknown)
     }
 
-    /// Whether new changes are known to reach this copy. Confirming that it is current takes only
-    /// outgoing connections, while changes arrive on incoming ones.
-    fn is_reachable(&self) -> bool {
-        true
+    /// Whether the leader answers, but has never sent anything by itself. Confirming that a copy is
+    /// current takes only outgoing connections, while changes arrive on incoming ones.
+    fn is_unreachable(&self) -> bool {
+        false
     }
 
     /// Why this copy must not be used at all, if it is known to be wrong.
@@ -247,9 +247,9 @@ impl Reader {
         self.is_fresh_within(self.bound)
     }
 
-    /// Whether new changes are known to reach this node.
-    pub fn is_reachable(&self) -> bool {
-        self.source.is_reachable()
+    /// Whether this node has reached the leader, but the leader has not reached this node.
+    pub fn is_unreachable(&self) -> bool {
+        self.source.is_unreachable()
     }
 
     /// Succeeds if checks are answered within the staleness bound.

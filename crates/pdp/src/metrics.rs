@@ -135,7 +135,7 @@ impl Pdp {
             (
                 "ready",
                 "1 if this node is ready to answer checks within the staleness bound, otherwise 0",
-                u64::from(self.reader().readiness().is_ok()),
+                u64::from(self.reader().readiness().is_ok() && !self.reader().is_unreachable()),
             ),
             (
                 "serving_stale",

@@ -208,7 +208,7 @@ mod tests {
     const NOW: Tick = Tick(1_700_000_000_000);
 
     fn written(engine: &MemoryEngine) -> UsageRead {
-        UsageStore::load(Arc::new(engine.after_power_loss()), Tick(NOW.0 + 1)).unwrap().1
+        UsageStore::load(Arc::new(engine.after_crash(|_| 0)), Tick(NOW.0 + 1)).unwrap().1
     }
 
     #[test]
@@ -273,7 +273,7 @@ mod tests {
             .unwrap();
         for (nth, what) in [(0, "the window"), (1, "a mark")] {
             engine.rot(Space::Usage, nth, 9);
-            let fault = UsageStore::load(Arc::new(engine.after_power_loss()), NOW).err().unwrap();
+            let fault = UsageStore::load(Arc::new(engine.after_crash(|_| 0)), NOW).err().unwrap();
             assert_eq!(fault.kind, FaultKind::Corrupt, "{what}");
             engine.rot(Space::Usage, nth, 9);
         }

@@ -105,8 +105,8 @@ impl StateSource for Replica {
         self.age().ok_or(StaleRefusal::AgeUnknown)
     }
 
-    fn is_reachable(&self) -> bool {
-        self.has_joined.load(Ordering::Relaxed)
+    fn is_unreachable(&self) -> bool {
+        self.is_confirmed() && !self.has_joined.load(Ordering::Relaxed)
     }
 
     fn corruption(&self) -> Option<Arc<String>> {
@@ -126,7 +126,7 @@ impl StateSource for Replica {
         if !self.is_confirmed() {
             self.last_known.leader_replied();
         }
-        if !self.is_reachable() && self.consensus.is_leader() {
+        if !self.has_joined.load(Ordering::Relaxed) && self.consensus.is_leader() {
             self.note_joined();
         }
         let mut progress = self.views.subscribe();

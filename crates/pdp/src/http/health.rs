@@ -90,13 +90,10 @@ fn readiness(reader: &Reader, requirement: Requirement) -> Result<String, String
     if reader.is_shutting_down() {
         return Err("this node is shutting down".to_owned());
     }
-    let Err(reason) = reader.readiness() else {
-        return if reader.is_reachable() {
-            Ok("ready".to_owned())
-        } else {
-            Err(UNREACHABLE.into())
-        };
-    };
+    if reader.is_unreachable() {
+        return Err(UNREACHABLE.to_owned());
+    }
+    let Err(reason) = reader.readiness() else { return Ok("ready".to_owned()) };
     match (requirement, reader.read_stale()) {
         (Requirement::Answers, Ok(read)) => Ok(format!(
             "stale: answering from a policy that is up to {} ms old",

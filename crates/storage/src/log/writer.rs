@@ -251,8 +251,9 @@ impl Step for Writer {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::MemoryDisk;
     use crate::engine::Op;
-    use crate::open::{MemoryDisk, Storage};
+    use crate::open::Storage;
     use crate::sample;
     use crate::worker::Driver;
 

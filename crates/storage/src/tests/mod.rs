@@ -19,8 +19,9 @@ use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_policy::object::Secret;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt, RaftStateMachine};
 
+use crate::MemoryDisk;
 use crate::engine::{Engine, MemoryEngine};
-use crate::open::{MemoryDisk, Opened, Storage};
+use crate::open::{Opened, Storage};
 use crate::sample::{id, log_id};
 use crate::types::{Entry, EntryPayload, TypeConfig};
 use crate::views::View;

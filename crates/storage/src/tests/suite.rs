@@ -4,9 +4,9 @@
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
 
-use crate::engine::MemoryEngine;
+use crate::MemoryDisk;
 use crate::log::LogStore;
-use crate::open::{MemoryDisk, Opened, Storage};
+use crate::open::{Opened, Storage};
 use crate::state::StateMachine;
 use crate::types::TypeConfig;
 use crate::worker::Driver;
@@ -34,7 +34,6 @@ async fn openrafts_suite_passes_in_memory_inline() {
 #[cfg(feature = "rocksdb")]
 mod rocks {
     use super::*;
-    use crate::engine::RocksEngine;
     use crate::identity::IdentityExpectation;
 
     struct Rocks;

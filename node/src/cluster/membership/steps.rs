@@ -14,8 +14,7 @@ use bailiwick_rpc::api::{ApiError, MemberChange};
 use bailiwick_storage::{LogId, PeerNode, Vote};
 use openraft::ChangeMembers;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
-use openraft::raft::Precondition;
-use openraft::raft::VoteRequest;
+use openraft::raft::{Precondition, VoteRequest};
 use tokio::time::{Instant, timeout_at};
 use tracing::{info, warn};
 
@@ -251,20 +250,22 @@ impl Membership {
         leader.ok_or_else(|| retry(false, "no leader is known"))
     }
 
-    /// Makes this node a follower, unless the term has changed since a transfer to `to` began.
+    /// Makes this node a follower if it still leads in the term in which a transfer to `to` began.
     ///
     /// In the pinned openraft release, a transfer never expires: the leader neither serves nor
     /// campaigns until another node wins. It therefore grants the vote that `to` was to ask for.
-    /// That is only a promise, and `to` still needs a complete log to be told of it.
+    /// Raft counts that vote only if `to` does ask, and then compares the logs again.
     async fn abandon_transfer(&self, term: u64, to: u64) {
         let raft = &self.consensus.raft;
         let read = raft.with_raft_state(|state| (*state.vote_ref(), state.log_ids.last().copied()));
-        if let Ok((vote, last_log_id)) = read.await
-            && vote.leader_id.term == term
-            && let Err(error) =
-                raft.vote(VoteRequest::new(Vote::new(term + 1, to), last_log_id)).await
-        {
-            warn!(%error, "cannot abandon the leadership transfer");
+        let Ok((vote, last_log_id)) = read.await else { return };
+        if vote != Vote::new_committed(term, self.config.node) {
+            return;
+        }
+        let request = VoteRequest::new(Vote::new(term + 1, to), last_log_id);
+        let response = raft.vote(VoteRequest { leadership_transfer: true, ..request }).await;
+        if !response.as_ref().is_ok_and(|response| response.vote_granted) {
+            warn!(?response, "cannot abandon the leadership transfer");
         }
     }
 }

@@ -29,10 +29,12 @@ pub struct History {
     pub reads: Vec<Read>,
     /// The due time of each requested schedule, by its reason.
     pub schedules: BTreeMap<String, Tick>,
+    /// The reasons of the schedules whose creation was acknowledged.
+    pub acknowledged_schedules: Vec<String>,
     /// The names of the users whose erasure was acknowledged.
     pub erased_names: Vec<String>,
-    /// When each upgrade request was in progress.
-    pub upgrades: Vec<Range<Duration>>,
+    /// When each cluster version was first requested.
+    pub upgrades: BTreeMap<ClusterVersion, Duration>,
     /// How often each kind of fault was injected.
     pub faults: BTreeMap<String, usize>,
 }

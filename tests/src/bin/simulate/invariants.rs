@@ -81,19 +81,12 @@ fn check_states(history: &History) {
         ensure(Invariant::Membership, new.members.is_disjoint(&removed), step);
         ensure(Invariant::Membership, old.version <= new.version, step);
         if old.version < new.version && old.revision > Revision(0) {
-            // A stopped node could come back with an older build.
-            let has_confirmed = |node, during: &std::ops::Range<Duration>| {
-                history.uptimes[node]
-                    .iter()
-                    .any(|up| up.start < during.end && during.start < up.end)
-            };
-            let mut members = old.members.intersection(&new.members);
+            // A stopped node could come back with an older build. A node goes on with a request
+            // whose client has given up, so any request for this version may have raised it.
+            let requested = history.upgrades[&new.version];
             let raised = history.applied_at(new.revision).expect("it was seen");
-            let is_confirmed = members.all(|node| {
-                history
-                    .upgrades
-                    .iter()
-                    .any(|it| has_confirmed(node, &(it.start..it.end.min(raised))))
+            let is_confirmed = old.members.intersection(&new.members).all(|node| {
+                history.uptimes[node].iter().any(|up| up.start < raised && requested < up.end)
             });
             let reason = format_args!("a member was down during the upgrade to {new:?}");
             ensure(Invariant::Membership, is_confirmed, reason);
@@ -196,6 +189,9 @@ fn check_schedules(history: &History, rows: &[AuditRow]) {
         let is_due = row.at >= due && seen + CLOCK_TOLERANCE >= Duration::from_millis(due.0);
         let reason = format_args!("{name} is due at {due:?}, but ran at {:?} ({seen:?})", row.at);
         ensure(Invariant::Time, is_due, reason);
+    }
+    for name in &history.acknowledged_schedules {
+        ensure(Invariant::Time, ran.contains(&**name), format_args!("{name} never ran"));
     }
 }
 

@@ -69,6 +69,10 @@ impl Options {
 
 fn main() -> ExitCode {
     let options = Options::parse();
+    if !cfg!(debug_assertions) && std::env::var("BAILIWICK_PLANT").is_ok_and(|it| !it.is_empty()) {
+        eprintln!("the release build has no planted bugs: add --debug, or unset BAILIWICK_PLANT");
+        return ExitCode::from(2);
+    }
     let seed = options.seed.unwrap_or_else(|| rand::random::<u32>().into());
     if options.seeds.is_some() || options.minutes.is_some() {
         return batch::run(seed, &options);

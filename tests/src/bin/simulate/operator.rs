@@ -30,11 +30,11 @@ pub fn can_upgrade(view: &View) -> bool {
 
 /// Makes one attempt to raise the cluster version by one.
 pub async fn upgrade(world: &World) {
-    let up_to = world.newest_view().map(|view| ClusterVersion(view.state.cluster_version.0 + 1));
-    // A node goes on with a request whose client has given up.
-    world.history.borrow_mut().upgrades.push(now()..Duration::MAX);
-    let result =
-        world.operator.upgrade(UpgradeRequest { up_to, ..UpgradeRequest::default() }).await;
+    let Some(view) = world.newest_view() else { return };
+    let version = ClusterVersion(view.state.cluster_version.0 + 1);
+    world.history.borrow_mut().upgrades.entry(version).or_insert_with(now);
+    let request = UpgradeRequest { up_to: Some(version), ..UpgradeRequest::default() };
+    let result = world.operator.upgrade(request).await;
     let result = result.map(|reply| reply.to).map_err(|error| error.to_string());
     trace::event(format_args!("upgrade: {result:?}"));
 }

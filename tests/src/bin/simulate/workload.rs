@@ -177,7 +177,13 @@ impl Workload {
         let client = if random() { &self.world.operator } else { self.world.direct(machine) };
         match random_range(0..100) {
             0 => self.erase_user(client).await,
-            1..6 => _ = self.schedule(client, random_range(500..8_000)).await,
+            1..6 => {
+                if let (name, Answer::Changed(_)) =
+                    self.schedule(client, random_range(500..8_000)).await
+                {
+                    self.world.history.borrow_mut().acknowledged_schedules.push(name);
+                }
+            }
             6..12 => self.propose_and_approve().await,
             12..16 => _ = self.submit(client, Change::new(seed::zones("unknown", &["z"]))).await,
             16..30 => {
@@ -193,15 +199,16 @@ impl Workload {
         }
     }
 
-    /// Schedules the creation of a zone.
-    pub async fn schedule(&self, client: &Client, due_in_ms: u64) -> Answer {
+    /// Schedules the creation of a zone, and returns its name with the answer.
+    pub async fn schedule(&self, client: &Client, due_in_ms: u64) -> (String, Answer) {
         let due = Tick(true_time().as_millis() as u64 + due_in_ms);
         let name = format!("schedule-{:08x}", random::<u32>());
         self.world.history.borrow_mut().schedules.insert(name.clone(), due);
         let command = Box::new(seed::zones(ORG, &[&name]));
         let create = ScheduleCommand::Create(NewSchedule { due, time_zone: None, command });
-        let change = Change { reason: Some(name), ..Change::new(create.into_command(&code(ORG))) };
-        self.submit(client, change).await
+        let change =
+            Change { reason: Some(name.clone()), ..Change::new(create.into_command(&code(ORG))) };
+        (name, self.submit(client, change).await)
     }
 
     /// Some proposals expire first, which moves the replicated clock.

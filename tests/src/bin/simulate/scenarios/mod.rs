@@ -36,6 +36,9 @@ impl Scenario {
     pub fn settings(self) -> Settings {
         let config = match self {
             Self::CoveredSnapshot => "raft = { snapshot_log_bytes = 1, log_keep_entries = 0 }",
+            Self::UnreachableNode => "serve_stale_ms = 60000",
+            // The leader's lease outlasts the wait for the transfer.
+            Self::FailedTransfer => "raft = { election_ms_min = 3800, election_ms_max = 4000 }",
             _ => "",
         };
         Settings { nodes: 3, version: 3, config: config.to_owned() }
@@ -46,7 +49,7 @@ impl Scenario {
             Self::MajorityLost => outages::majority_lost(world, workload).await,
             Self::HungDisk => outages::hung_disk(world, workload).await,
             Self::SlowDisks => outages::slow_disks(world, workload).await,
-            Self::UnreachableNode => outages::unreachable_node(world).await,
+            Self::UnreachableNode => outages::unreachable_node(world, workload).await,
             Self::Schedules => schedules::across_a_leader_change(world, workload).await,
             Self::CoveredSnapshot => openraft::covered_snapshot(world, workload).await,
             Self::FailedTransfer => openraft::failed_transfer(world, workload).await,

@@ -40,7 +40,7 @@ pub async fn failed_transfer(world: &'static World, workload: &Workload) {
     sleep(Duration::from_secs(2)).await;
     world.crash(successor, Crash::Kill);
     spawn_local(change_members(world, MemberChange::Transfer { to: Some(successor as u64) }));
-    sleep(Duration::from_secs(10)).await;
+    sleep(Duration::from_secs(20)).await;
     change(world, workload, leader).await;
     stale_name.end(world).await;
     world.start_node(successor);

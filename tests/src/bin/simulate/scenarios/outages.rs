@@ -110,30 +110,35 @@ pub async fn slow_disks(world: &'static World, workload: &Workload) {
     world.converge().await;
 }
 
-pub async fn unreachable_node(world: &'static World) {
+pub async fn unreachable_node(world: &'static World, workload: &Workload) {
     let [leader, follower, _] = roles(world);
     let is_ready = async |machine| {
-        let response = readiness(machine).await;
+        let response = get(machine, "/readyz").await;
         if response.starts_with("HTTP/1.1 200") { Ok(()) } else { Err(response) }
     };
     let stale_name = Fault::StaleName(follower);
     stale_name.begin(world).await;
     Fault::Shutdown(follower).inject(world, Duration::ZERO).await;
-    sleep(Duration::from_secs(10)).await;
-    let response = is_ready(follower).await.expect_err("no peer can reach the node");
-    assert!(response.contains("the leader has not contacted this node"), "{response}");
+    // The node is fresh at first. After it has missed a change, it serves stale answers.
+    for _ in 0..2 {
+        sleep(Duration::from_secs(10)).await;
+        let response = is_ready(follower).await.expect_err("no peer can reach the node");
+        assert!(response.contains("the leader has not contacted this node"), "{response}");
+        assert!(get(follower, "/metrics").await.contains("\nbailiwick_ready 0"));
+        change(world, workload, leader).await;
+    }
     is_ready(leader).await.expect("the leader is ready");
 
     stale_name.end(world).await;
     eventually("the node is ready", async || is_ready(follower).await).await;
 }
 
-/// The response of a machine's `/readyz`.
-async fn readiness(machine: usize) -> String {
+/// The response of a machine's plain HTTP listener.
+async fn get(machine: usize, path: &str) -> String {
     let address = format!("machine-{machine}:7430");
     let mut connection = Network.connect(&address).await.expect("a connection");
-    let request = b"GET /readyz HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\r\n";
-    connection.write_all(request).await.expect("a request");
+    let request = format!("GET {path} HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\r\n");
+    connection.write_all(request.as_bytes()).await.expect("a request");
     let mut response = String::new();
     connection.read_to_string(&mut response).await.expect("a response");
     response

@@ -19,7 +19,7 @@ const SCHEDULES: u64 = 8;
 
 pub async fn across_a_leader_change(world: &'static World, workload: &Workload) {
     let operator = &world.operator;
-    let refused = workload.schedule(&workload.owners[1], 4_000).await.revision();
+    let refused = workload.schedule(&workload.owners[1], 4_000).await.1.revision();
     let rows = vec![UserRow { user_type: Some(UserType::Standard), ..UserRow::new(code("bob")) }];
     let demote = Command::PutUsers { org: code(ORG), mode: PutMode::Edit, rows };
     workload.submit(operator, Change::new(demote)).await;
