@@ -38,7 +38,9 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
     );
 
     story.phase("establish");
-    let cluster = Cluster::start(default_settings()).await;
+    // Checks go on only if the failover ends within this bound.
+    let staleness_bound_ms = promised(Duration::from_secs(5)).min(BOUND).as_millis() as u64;
+    let cluster = Cluster::start(Settings { staleness_bound_ms, ..default_settings() }).await;
     let stores = seed::codes(WRITERS * STORES_EACH + 1);
     let base = seed::retailer(&cluster.node(1).caller, ORG, stores.len()).await;
     cluster.reached(base).await;

@@ -4,7 +4,10 @@ use std::process::Command;
 
 /// The seeds that have found a bug. A change to the nodes or to the simulation gives a seed another
 /// run, so each bug also has a scenario or a unit test.
-const SEEDS: [u64; 1] = [1];
+const SEEDS: [u64; 1] = [
+    // With two voters, one slow clock set the entry time back.
+    1104,
+];
 
 /// Runs the simulation, and returns whether it passed and what it printed.
 fn simulate(arguments: &[&str], planted: &str) -> (bool, String) {

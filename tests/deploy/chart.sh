@@ -35,9 +35,16 @@ roll() {
     local ordinal
     for ((ordinal = ${#pods[@]} - 1; ordinal >= 0; ordinal--)); do
         delete_pod "${pods[ordinal]}"
-        create_pod "${pods[ordinal]}"
+        names_are_cached=1 create_pod "${pods[ordinal]}"
+        # While a DNS cache has the old address, the pod reaches its peers, but they cannot reach it.
+        wait_for "${pods[ordinal]} to miss the leader" reports_no_contact "${pods[ordinal]}"
+        publish_names
         wait_for "${pods[ordinal]} to be ready" is_ready "${pods[ordinal]}"
     done
+}
+
+reports_no_contact() {
+    grep -q 'has not contacted' <<<"$(curl --noproxy '*' -sS -m 10 "http://${address[$1]}:$plain_port/readyz")"
 }
 
 has_metric() { grep -qxE "$2(\.0)?" <<<"$(curl --noproxy '*' -fsS "http://${address[$1]}:$plain_port/metrics")"; }

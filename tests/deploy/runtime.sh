@@ -66,6 +66,11 @@ connect() {
     ip -n "$name" -4 address flush dev eth0
     ip -n "$name" address add "${address[$name]}/24" dev eth0
     echo "${address[$name]} $name $*" >"$work/hosts/$name"
+    [ -n "${names_are_cached:-}" ] || publish_names
+}
+
+# Updates the names, which `connect` does at once unless `names_are_cached` is set.
+publish_names() {
     cat "$work"/hosts/* >"$work/dns/next"
     mv "$work/dns/next" "$work/dns/hosts"
 }

@@ -50,16 +50,17 @@ impl MemoryDisk {
         let n = NEXT.fetch_add(1, Ordering::Relaxed);
         let name = format!("bailiwick-memory-{}-{n}", std::process::id());
         let owner = IdentityExpectation { cluster: "memory".to_owned(), node: 1 };
-        Self::create(std::env::temp_dir().join(name), &owner, || Ok(()))
+        Self::create(std::env::temp_dir().join(name), &owner, || Ok(()), || Ok(()))
     }
 
     /// Creates an empty disk whose files are in `folder`, which is deleted with the disk.
     pub fn create(
         folder: PathBuf,
         owner: &IdentityExpectation,
-        on_sync: SyncHook,
+        on_log_sync: SyncHook,
+        on_state_sync: SyncHook,
     ) -> Result<Self, Fault> {
-        let (raft, state) = (MemoryEngine::new(on_sync), MemoryEngine::new(on_sync));
+        let (raft, state) = (MemoryEngine::new(on_log_sync), MemoryEngine::new(on_state_sync));
         log::found(&raft)?;
         persist::found(&state)?;
         std::fs::create_dir_all(&folder)

@@ -37,7 +37,7 @@ pub enum Planted {
     ScheduleStaysPending,
     /// An upgrade ignores the members that do not respond.
     UnconfirmedUpgrade,
-    /// The log is purged before the state is flushed.
+    /// A snapshot is taken, and the log is purged, before the state is flushed.
     PurgeBeforeFlush,
     /// Entries are applied before they are on this node's disk.
     ApplyBeforeSync,

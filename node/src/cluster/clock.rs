@@ -40,17 +40,17 @@ const AHEAD_ALARM_MS: u64 = 60_000;
 
 /// The time that a majority of every voter set has reached, or `None` if too few voters replied.
 ///
-/// Missing replies can leave several candidates: if two of three clocks disagree, either may be
-/// wrong. Time does not go backwards, so the result is then the earliest candidate that is not
-/// before `last`, the last timestamp, allowing for `last` having been slightly ahead.
+/// Missing replies, or an even number of voters, can leave several candidates: if two clocks
+/// disagree, either may be wrong. Time does not go backwards, so the result is then the earliest
+/// candidate that is not before `last`, the last timestamp, which may have been slightly ahead.
 fn majority_time(voters: &[BTreeSet<u64>], clocks: &[(u64, Tick)], last: Tick) -> Option<Tick> {
     let by_majority = |set: &BTreeSet<u64>| {
         let mut reported: Vec<Tick> =
             clocks.iter().filter(|(id, _)| set.contains(id)).map(|(_, clock)| *clock).collect();
         reported.sort_unstable_by(|a, b| b.cmp(a));
         let earliest = set.len() / 2;
-        // The position of the majority's time if all missing clocks were ahead of the others.
-        let latest = earliest.saturating_sub(set.len() - reported.len());
+        // The position of the later median if all missing clocks were ahead of the others.
+        let latest = ((set.len() - 1) / 2).saturating_sub(set.len() - reported.len());
         let candidates = reported.get(latest..=earliest)?;
         candidates
             .iter()
@@ -246,6 +246,13 @@ mod tests {
 
     fn clocks(all: &[(u64, u64)]) -> Vec<(u64, Tick)> {
         all.iter().map(|(id, clock)| (*id, Tick(*clock))).collect()
+    }
+
+    #[test]
+    fn one_wrong_clock_of_two_has_no_effect() {
+        let two = sets(&[&[1, 2]]);
+        let at = |other| majority_time(&two, &clocks(&[(1, 50_000), (2, other)]), Tick(48_000));
+        assert_eq!([at(1_000), at(90_000)], [Some(Tick(50_000)); 2]);
     }
 
     #[test]

@@ -40,6 +40,7 @@ pub(crate) async fn build(shared: &Arc<Shared>, view: Arc<View>) -> Result<Snaps
             biased;
             fault = shared.health.failed() => return Err(fault),
             () = shared.marks.flushed_to(index) => {}
+            () = async {}, if Planted::PurgeBeforeFlush.is_active() => {}
         }
     }
     let task = shared.clone();

@@ -5,8 +5,10 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use bailiwick_rpc::api::MemberChange;
+use bailiwick_storage::engine::Database;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use rand::{random_range, random_ratio, rng};
+use tokio::task::spawn_local;
 use tokio::time::sleep;
 
 use crate::machine::MachineFaults;
@@ -20,6 +22,8 @@ use crate::{operator, trace};
 pub enum Fault {
     Kill(Vec<usize>),
     PowerLoss(Vec<usize>),
+    /// An election is started, and the power is cut as soon as this node has voted.
+    PowerLossAfterVote(usize),
     Shutdown(usize),
     Pause(usize),
     /// Single threads get no CPU for up to 600 ms.
@@ -33,8 +37,8 @@ pub enum Fault {
     NetworkDelay(usize, Duration),
     SlowDisk(Vec<usize>, Duration),
     HungDisk(usize),
-    /// Only the syncs of the log and the state hang.
-    HungDatabase(usize),
+    /// Only the syncs of one database hang, until the power is cut and restored.
+    HungDatabase(usize, Database),
     /// Only this many MiB are free.
     FullDisk(Vec<usize>, u64),
     /// The wall clock jumps by this many milliseconds, and back when the fault ends.
@@ -56,7 +60,14 @@ impl Fault {
             _ => vec![one],
         };
         let millis = |choices: &[u64]| Duration::from_millis(pick(choices));
-        match random_range(0..21) {
+        // An upgrade is most at risk while a node is down.
+        let is_one_down = all.iter().filter(|it| world.run(**it).is_none()).count() == 1;
+        if world.newest_view().is_some_and(|view| operator::can_upgrade(&view))
+            && random_ratio(1, if is_one_down { 3 } else { 30 })
+        {
+            return Self::Upgrade;
+        }
+        match random_range(0..23) {
             0 | 1 => Self::Kill(some),
             2..=4 => Self::PowerLoss(some),
             5 => Self::Shutdown(one),
@@ -74,16 +85,15 @@ impl Fault {
             }
             12 => Self::NetworkDelay(one, millis(&[10, 40, 150, 400])),
             13 | 14 => Self::SlowDisk(some, millis(&[20, 50, 250, 500])),
-            15 => pick(&[Self::HungDisk, Self::HungDatabase])(one),
+            15 => Self::HungDisk(one),
             16 => Self::FullDisk(some, pick(&[0, 0, 10, 40, 100])),
             17 => Self::ClockJump(
                 wrong_clock,
                 pick(&[172_800_000, 40_000, 3_000, -3_000, -3_600_000]),
             ),
-            18 if world.newest_view().is_some_and(|view| operator::can_upgrade(&view)) => {
-                Self::Upgrade
-            }
+            18 => Self::PowerLossAfterVote(any()),
             19 => Self::StaleName(one),
+            20 | 21 => Self::HungDatabase(any(), pick(&[Database::Raft, Database::State])),
             _ => Self::Transfer(any()),
         }
     }
@@ -124,7 +134,12 @@ impl Fault {
                 all.iter().for_each(|it| world.start_node(*it))
             }
             Self::Shutdown(machine) if is_on => world.stop(*machine).await,
-            Self::Shutdown(machine) => world.start_node(*machine),
+            Self::PowerLossAfterVote(machine) if is_on => {
+                cut_power_after_vote(world, *machine).await
+            }
+            Self::Shutdown(machine) | Self::PowerLossAfterVote(machine) => {
+                world.start_node(*machine)
+            }
             Self::Pause(machine) => {
                 if let Some(run) = world.run(*machine) {
                     run.process.set_paused(is_on);
@@ -143,7 +158,13 @@ impl Fault {
             }
             Self::SlowDisk(all, by) => change(all, &|it| it.sync_delay = delay_of(by)),
             Self::HungDisk(machine) => change(&[*machine], &|it| it.is_disk_hung = is_on),
-            Self::HungDatabase(machine) => change(&[*machine], &|it| it.is_database_hung = is_on),
+            Self::HungDatabase(machine, database) => {
+                change(&[*machine], &|it| it.hung_database = is_on.then_some(*database));
+                if !is_on {
+                    world.crash(*machine, Crash::PowerLoss);
+                    world.start_node(*machine);
+                }
+            }
             Self::FullDisk(all, mib) => {
                 change(all, &|it| it.free_bytes = is_on.then_some(mib << 20))
             }
@@ -155,15 +176,25 @@ impl Fault {
             }
             Self::Transfer(machine) if is_on => {
                 let to = world.node(*machine).map(|node| node.config.node);
-                tokio::task::spawn_local(operator::change_members(
-                    world,
-                    MemberChange::Transfer { to },
-                ));
+                spawn_local(operator::change_members(world, MemberChange::Transfer { to }));
             }
-            Self::Upgrade if is_on => drop(tokio::task::spawn_local(operator::upgrade(world))),
+            Self::Upgrade if is_on => drop(spawn_local(operator::upgrade(world))),
             Self::Transfer(_) | Self::Upgrade => {}
         }
     }
+}
+
+async fn cut_power_after_vote(world: &'static World, machine: usize) {
+    let vote = || world.run(machine)?.storage()?.promised();
+    let before = vote();
+    spawn_local(operator::change_members(world, MemberChange::Transfer { to: None }));
+    for _ in 0..200 {
+        if vote() != before {
+            break;
+        }
+        sleep(Duration::from_millis(1)).await;
+    }
+    world.crash(machine, Crash::PowerLoss);
 }
 
 fn pick<T: Copy>(choices: &[T]) -> T {

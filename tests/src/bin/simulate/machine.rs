@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::sync::{Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
+use bailiwick_storage::engine::Database;
 use bailiwick_storage::{Fault, FaultKind};
 
 use crate::scheduler::{self, now};
@@ -38,8 +39,8 @@ pub struct MachineFaults {
     /// Added to every sync.
     pub sync_delay: Duration,
     pub is_disk_hung: bool,
-    /// Whether the syncs of the databases hang, while those of other files do not.
-    pub is_database_hung: bool,
+    /// The database whose syncs hang, while those of other files do not.
+    pub hung_database: Option<Database>,
     /// The free disk space, if it is low. At zero, every sync fails.
     pub free_bytes: Option<u64>,
     /// Added to everything that the machine sends or receives.
@@ -134,8 +135,8 @@ impl Process {
     }
 
     /// Waits for the disk to sync a database.
-    pub fn sync_database(&self) -> Result<(), Fault> {
-        self.hang_while(|faults| faults.is_database_hung);
+    pub fn sync_database(&self, database: Database) -> Result<(), Fault> {
+        self.hang_while(|faults| faults.hung_database == Some(database));
         self.sync()
     }
 

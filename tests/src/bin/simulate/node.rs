@@ -150,7 +150,8 @@ impl Run {
 }
 
 impl OpenStorage {
-    fn promised(&self) -> Option<LeaderId> {
+    /// The candidate that the node has voted for.
+    pub fn promised(&self) -> Option<LeaderId> {
         let mut log = self.log.lock().unwrap();
         let vote = RaftLogReader::<TypeConfig>::read_vote(&mut *log).now_or_never();
         vote.expect("the vote is in memory").expect("a vote").map(|vote| vote.leader_id)
@@ -201,8 +202,9 @@ impl Host for Run {
 fn empty_disk(config: &Config) -> MemoryDisk {
     let folder = format!("data-{}-{:08x}", config.node, rand::random::<u32>());
     let owner = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
-    MemoryDisk::create(folder.into(), &owner, || Process::current().sync_database())
-        .expect("a new disk")
+    let on_log_sync = || Process::current().sync_database(Database::Raft);
+    let on_state_sync = || Process::current().sync_database(Database::State);
+    MemoryDisk::create(folder.into(), &owner, on_log_sync, on_state_sync).expect("a new disk")
 }
 
 fn read_files(folder: &Path) -> BTreeMap<OsString, Vec<u8>> {

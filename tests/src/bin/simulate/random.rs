@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use bailiwick_client::Change;
+use bailiwick_storage::engine::Database;
 use futures::FutureExt;
 use futures::future::{join_all, select_all};
 use rand::seq::IndexedRandom;
@@ -90,8 +91,11 @@ async fn round(world: &'static World, workload: &Workload) {
             20..120 => 3_000,
             _ => 300,
         };
-        let duration = Duration::from_millis(random_range(0..longest));
-        Fault::draw(world, wrong_clock).inject(world, duration).await;
+        let fault = Fault::draw(world, wrong_clock);
+        // A purge follows its snapshot by a second or more.
+        let shortest =
+            if matches!(fault, Fault::HungDatabase(_, Database::State)) { 2_000 } else { 0 };
+        fault.inject(world, Duration::from_millis(shortest + random_range(0..longest))).await;
     });
     join_all(faults).await;
     ensure_writes_resume(world, workload).await;

@@ -25,6 +25,8 @@ use crate::trace;
 const CLUSTER: &str = "simulation";
 /// How long anything may take that must eventually happen on a healthy cluster.
 const EVENTUALLY: Duration = Duration::from_secs(60);
+/// How long a node that has failed stays down.
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 /// How often a condition or a process is looked at.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -233,8 +235,9 @@ impl World {
         }
     }
 
-    /// Cleans up after a process that exits by itself, and checks that it had a reason.
-    async fn reap(&self, machine: usize, run: Arc<Run>) {
+    /// Checks that a process that exits by itself had a reason. If that was its disk, restarts it
+    /// as a service manager would.
+    async fn reap(&'static self, machine: usize, run: Arc<Run>) {
         while !run.process.is_killed() {
             if let Some(exit) = run.process.exit() {
                 trace::event(format_args!("the node on machine {machine} exits: {exit:?}"));
@@ -242,7 +245,12 @@ impl World {
                 let is_expected = exit.is_ok() || has_lost_data || run.process.has_disk_failed();
                 let reason = format_args!("the node on machine {machine} has failed: {exit:?}");
                 ensure(Invariant::Recovery, is_expected, reason);
-                return self.crash(machine, Crash::Kill);
+                self.crash(machine, Crash::Kill);
+                if exit.is_err() && run.process.has_disk_failed() {
+                    sleep(RESTART_DELAY).await;
+                    self.start_node(machine);
+                }
+                return;
             }
             sleep(POLL_INTERVAL).await;
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bailiwick_client::Change;
 use bailiwick_rpc::api::MemberChange;
+use bailiwick_storage::engine::Database;
 use tokio::task::spawn_local;
 use tokio::time::{sleep, timeout};
 
@@ -20,13 +21,11 @@ pub async fn covered_snapshot(world: &'static World, workload: &Workload) {
     for _ in 0..4 {
         // The follower accepts entries and their commit, but never syncs them. The leader then
         // purges them, and sends a snapshot instead.
-        let hang = Fault::HungDatabase(follower);
+        let hang = Fault::HungDatabase(follower, Database::Raft);
         hang.begin(world).await;
         change(world, workload, leader).await;
         sleep(Duration::from_secs(12)).await;
-        world.crash(follower, Crash::PowerLoss);
         hang.end(world).await;
-        world.start_node(follower);
         world.converge().await;
     }
 }
