@@ -1,5 +1,6 @@
 //! Clusters with the default timing whose disks are slow to sync.
 
+use bailiwick_rpc::api::At;
 use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::*;
 
@@ -16,6 +17,51 @@ async fn restart_with_syncs_of(cluster: &Cluster, ms: u64) {
     }
     for node in cluster.nodes() {
         cluster.start_node(node.id).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn syncs_of_500_ms_elect_a_leader_and_fail_no_check() {
+    let story = Story::begin("slow_disks::syncs_of_500_ms_elect_a_leader_and_fail_no_check");
+    let cluster = Cluster::start(default_settings()).await;
+    let revision = seed::retailer(&cluster.node(1).caller, ORG, 2).await;
+    cluster.reached(revision).await;
+
+    story.phase("the cluster starts on slow disks");
+    restart_with_syncs_of(&cluster, 500).await;
+    cluster.fresh().await;
+    let leader = cluster.leader().await;
+    let followers = cluster.others(leader);
+    let checks: Vec<CheckLoop> =
+        followers.iter().map(|node| CheckLoop::start(&cluster, node.id, ORG, 1)).collect();
+
+    story.phase("the leader stays, and serves read indexes, while the disks are always busy");
+    let term = cluster.node(leader).caller.status(false).await.expect("a status").term;
+    let write = async |prefix: &str| {
+        for nth in 0..3 {
+            cluster.node(leader).caller.change(&seed::org(&format!("{prefix}{nth}"))).await;
+        }
+    };
+    let read = async {
+        loop {
+            let check = check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", At::Linearizable);
+            let reply = cluster.node(leader).caller.check(check).await.expect("an answer");
+            assert_eq!(reply.decision, "permit", "{reply:?}");
+            pause().await;
+        }
+    };
+    tokio::select! {
+        _written = async { tokio::join!(write("east"), write("west")) } => {}
+        () = read => {}
+    }
+    assert_eq!(cluster.node(leader).caller.status(false).await.expect("a status").term, term);
+
+    story.phase("the leader is killed");
+    cluster.node(leader).process.kill();
+    let (_, revision) = cluster.node(cluster.leader().await).caller.change(&seed::org("new")).await;
+    cluster.reached_by(&[followers[0].id, followers[1].id], revision).await;
+    for check in checks {
+        assert!(check.end().await > 0);
     }
 }
 
