@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 
 use arc_swap::ArcSwapOption;
 use bailiwick_policy::ids::Tick;
-use rustix::time::{ClockId, clock_gettime};
+use nix::time::ClockId;
 
 /// Reads this machine's wall clock.
 pub fn wall_clock() -> Tick {
@@ -34,8 +34,8 @@ pub struct Timestamp {
 impl Timestamp {
     /// The current time.
     pub fn now() -> Self {
-        let boot = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default();
-        Self { boot, wall: since_epoch() }
+        let boot = ClockId::CLOCK_BOOTTIME.now().expect("Linux has a boot clock");
+        Self { boot: boot.into(), wall: since_epoch() }
     }
 
     /// The time that has elapsed. Setting the wall clock does not affect it.

@@ -107,13 +107,13 @@ fn room(free: u64, total: u64, margin: u64) -> Room {
 
 /// The room on the device that holds a path.
 pub fn disk_free(path: &Path) -> Result<DiskSpace, Fault> {
-    let device = rustix::fs::statvfs(path)
+    let device = nix::sys::statvfs::statvfs(path)
         .map_err(|error| Fault::io(path.display().to_string(), &error.into()))?;
     Ok(DiskSpace {
-        free_bytes: device.f_frsize.saturating_mul(device.f_bavail),
-        total_bytes: device.f_frsize.saturating_mul(device.f_blocks),
-        free_files: device.f_favail,
-        total_files: device.f_files,
+        free_bytes: device.fragment_size().saturating_mul(device.blocks_available()),
+        total_bytes: device.fragment_size().saturating_mul(device.blocks()),
+        free_files: device.files_available(),
+        total_files: device.files(),
     })
 }
 

@@ -225,14 +225,7 @@ impl Terminal {
     /// The terminal's modes for input, as text to compare. Valid only while a process has the
     /// terminal open: the system resets the modes afterwards.
     pub fn modes(&self) -> String {
-        let modes = self.master.get_termios().expect("a terminal has modes");
-        // An input speed of 0 means the output speed, and rustix writes back the explicit value.
-        let mut control = modes.control_flags.bits();
-        if (control & libc::CIBAUD) >> libc::IBSHIFT == control & libc::CBAUD {
-            control &= !libc::CIBAUD;
-        }
-        let (input, output, local) = (modes.input_flags, modes.output_flags, modes.local_flags);
-        format!("{input:?} {output:?} {local:?} {control:#x} {:?}", modes.control_chars)
+        format!("{:?}", self.master.get_termios().expect("a terminal has modes"))
     }
 
     /// The changes that a full-screen program has made to the terminal and not undone.

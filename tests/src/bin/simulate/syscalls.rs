@@ -281,12 +281,10 @@ extern "C" fn fsync(file: c_int) -> c_int {
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn statvfs64(path: *const c_char, status: *mut libc::statvfs64) -> c_int {
+unsafe extern "C" fn statvfs(path: *const c_char, status: *mut libc::statvfs) -> c_int {
     let Some(thread) = current() else {
-        let original = original!(
-            c"statvfs64",
-            unsafe extern "C" fn(*const c_char, *mut libc::statvfs64) -> c_int
-        );
+        let original =
+            original!(c"statvfs", unsafe extern "C" fn(*const c_char, *mut libc::statvfs) -> c_int);
         return unsafe { original(path, status) };
     };
     let free = thread.process.machine.faults().free_bytes.unwrap_or(DISK_BYTES);
