@@ -143,8 +143,18 @@ impl<'a> Session<'a> {
             own.with_flag("--profile", "own")
         };
         let console = cli.console(SIZE);
-        // A standard user does not see the organisation's name.
-        console.expect(if name == OPERATOR { "Harbour & Field" } else { "● connected" });
+        if name == OPERATOR {
+            console.expect("Harbour & Field");
+            return console;
+        }
+        // Forms take their defaults from the user's abilities. Until a node has reported those, the
+        // palette offers an operator's actions too.
+        console.expect("● connected");
+        console.press(":");
+        console.type_text("platform operator credential");
+        console.expect("No matches");
+        console.press("esc");
+        console.expect_gone("Command palette");
         console
     }
 
