@@ -223,8 +223,12 @@ async fn run(
         }
     };
 
-    stop_clients.cancel();
     service.begin_shutdown();
+    if result.is_err() {
+        // If the task that first notices Raft's end is aborted, openraft panics in all later calls.
+        cluster.stop_raft().await;
+    }
+    stop_clients.cancel();
     drop(duties);
     client_listeners.join().await;
     if result.is_ok() {
