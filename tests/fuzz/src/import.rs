@@ -2,10 +2,10 @@
 
 use bailiwick_admin::backend::{CallError, Reader};
 use bailiwick_admin::import::{self, ImportKind, Layout, ParsedFile};
-use bailiwick_policy::attachment::Attachment;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::RowFault;
 use futures::executor::block_on;
 

@@ -46,7 +46,7 @@ impl Making {
             .state
             .orgs
             .get(ORG)
-            .map(Document::from_org)
+            .map(|org| Document::from_org(org))
             .ok_or_else(|| "the org is gone".to_owned())
     }
 }
