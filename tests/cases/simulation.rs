@@ -3,10 +3,13 @@
 use std::process::Command;
 
 /// The seeds that have found a bug. A change to the nodes or to the simulation gives a seed another
-/// run, so each bug also has a scenario or a unit test.
-const SEEDS: [u64; 1] = [
+/// run, so a bug also has a scenario or a unit test where one can reproduce it.
+const SEEDS: [u64; 3] = [
     // With two voters, one slow clock set the entry time back.
     1104,
+    // Changes stayed restricted for five seconds after a follower's disk had space again.
+    10114, // A node whose log had failed panicked while it exited.
+    10764,
 ];
 
 /// Runs the simulation, and returns whether it passed and what it printed.

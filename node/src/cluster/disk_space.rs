@@ -17,6 +17,8 @@ pub const TOPIC: &str = "room";
 
 /// How often the leader asks the voters.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// How often it asks while one of them restricts changes.
+const LOW_SPACE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a voter has to reply. A silent voter does not restrict changes.
 const REPLY_WAIT: Duration = Duration::from_secs(1);
 
@@ -61,6 +63,9 @@ impl DiskSpaceMonitor {
                 for (node, reply) in self.consensus.ask_voters(TOPIC, REPLY_WAIT).await {
                     others.extend(wire::decode(&reply).ok().map(|space| (node, space)));
                 }
+            }
+            if others.iter().any(|(_, space): &(u64, Option<LowSpace>)| space.is_some()) {
+                ticks.reset_after(LOW_SPACE_POLL_INTERVAL);
             }
             self.others.store(others.into());
         }

@@ -18,6 +18,8 @@ pub enum Scenario {
     MajorityLost,
     /// A leader whose disk hangs transfers leadership, raises an alarm, and can be stopped
     HungDisk,
+    /// Changes resume soon after a follower's disk has space again
+    FreedDisk,
     /// Syncs of 500 ms elect a leader, and fail no check
     SlowDisks,
     /// A restarted node that its peers cannot reach is not ready
@@ -48,6 +50,7 @@ impl Scenario {
         match self {
             Self::MajorityLost => outages::majority_lost(world, workload).await,
             Self::HungDisk => outages::hung_disk(world, workload).await,
+            Self::FreedDisk => outages::freed_disk(world, workload).await,
             Self::SlowDisks => outages::slow_disks(world, workload).await,
             Self::UnreachableNode => outages::unreachable_node(world, workload).await,
             Self::Schedules => schedules::across_a_leader_change(world, workload).await,

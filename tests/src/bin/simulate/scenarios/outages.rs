@@ -15,7 +15,7 @@ use crate::history::Answer;
 use crate::network::Network;
 use crate::node::Crash;
 use crate::scheduler::now;
-use crate::workload::{ORG, Workload};
+use crate::workload::{ORG, Workload, allocation};
 use crate::world::{World, eventually};
 
 const STALENESS_BOUND: Duration = Duration::from_secs(5);
@@ -142,4 +142,21 @@ async fn get(machine: usize, path: &str) -> String {
     let mut response = String::new();
     connection.read_to_string(&mut response).await.expect("a response");
     response
+}
+
+pub async fn freed_disk(world: &'static World, workload: &Workload) {
+    let [leader, follower, _] = roles(world);
+    let full = Fault::FullDisk(vec![follower], 10);
+    full.begin(world).await;
+    let submit = || workload.submit(world.direct(leader), Change::new(allocation()));
+    for attempt in 0.. {
+        if submit().await.revision().is_none() {
+            break;
+        }
+        assert!(attempt < 100, "a follower's full disk restricts no change");
+        sleep(Duration::from_millis(100)).await;
+    }
+    full.end(world).await;
+    sleep(Duration::from_millis(1_500)).await;
+    change(world, workload, leader).await;
 }
