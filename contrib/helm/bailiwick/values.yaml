@@ -13,7 +13,7 @@ cluster: bailiwick
 
 image:
   # Push the image that scripts/package builds to your registry, and name it here.
-  repository: bailiwick
+  repository: localhost/bailiwick
   # Default: the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
@@ -111,6 +111,10 @@ readinessProbe:
   periodSeconds: 2
   timeoutSeconds: 2
   failureThreshold: 2
+# With OnDelete, a pod gets new values only when you delete it.
+updateStrategy: RollingUpdate
+# Start a rolling update although a pod is not ready. The cluster may lose its quorum meanwhile.
+allowUnreadyPods: false
 # How long a restarted pod must be ready before a rolling update stops the next one.
 minReadySeconds: 10
 # Must cover `settings.shutdown_delay_ms`, the transfer of leadership and closing the storage.

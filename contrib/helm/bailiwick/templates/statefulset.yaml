@@ -1,6 +1,24 @@
 {{- $delay := int (dig "shutdown_delay_ms" 1000 .Values.settings) }}
 {{- if lt (mul .Values.terminationGracePeriodSeconds 1000) (add $delay 10000) }}
 {{- fail "terminationGracePeriodSeconds must be at least 10 seconds longer than settings.shutdown_delay_ms" }}
+{{- end }}
+{{- /*
+With `Parallel`, a rolling update starts at the highest pod without looking at the others. If one of
+them is down, the cluster loses its quorum.
+*/}}
+{{- if not (or .Values.maintenance.enabled .Values.allowUnreadyPods (eq .Values.updateStrategy "OnDelete")) }}
+{{- $name := include "bailiwick.fullname" . }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- range $ordinal := until (int (max 0 (sub (min (dig "spec" "replicas" 0 $running) .Values.replicaCount) 1))) }}
+{{- $pod := printf "%s-%d" $name $ordinal }}
+{{- $isReady := false }}
+{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $pod) }}
+{{- $isReady = or $isReady (and (eq .type "Ready") (eq .status "True")) }}
+{{- end }}
+{{- if not $isReady }}
+{{- fail (printf "pod %s is not ready, so restarting another could stop the cluster: repair it first, or set updateStrategy=OnDelete and restart the pods yourself, or set allowUnreadyPods=true" $pod) }}
+{{- end }}
+{{- end }}
 {{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -15,7 +33,7 @@ spec:
   # A pod is ready only with a quorum, so an ordered start would wait for the first pod forever.
   podManagementPolicy: Parallel
   updateStrategy:
-    type: RollingUpdate
+    type: {{ .Values.updateStrategy }}
   minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
     matchLabels:
@@ -25,7 +43,7 @@ spec:
       labels:
         {{- toYaml (merge (fromYaml (include "bailiwick.nodeSelectorLabels" .)) .Values.podLabels) | nindent 8 }}
       annotations:
-        # A node reads its configuration only at startup.
+        # Most settings take effect only at startup.
         checksum/config: {{ include "bailiwick.nodeToml" . | sha256sum | quote }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
