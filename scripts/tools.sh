@@ -56,6 +56,16 @@ need_test_tools() {
     need_caddy || missing_gateway Caddy
     need_gateways || missing_gateway "Envoy or Traefik"
     need_prometheus
+    need_mailpit
+}
+
+# Installs Mailpit, an SMTP server for tests, from conda-forge.
+need_mailpit() {
+    local version=1.30.1
+    local prefix="$CARGO_TARGET_DIR/tools/mailpit-$version"
+    [ -x "$prefix/bin/mailpit" ] || conda_install "$prefix" "mailpit=$version" ||
+        fail "cannot install Mailpit from conda-forge"
+    export PATH="$prefix/bin:$PATH"
 }
 
 # Installs Prometheus and promtool, without the node exporter that the package recommends.

@@ -32,17 +32,21 @@ function createProvider(issuer: string): Provider {
   return new Provider(issuer, {
     jwks: { keys: [{ ...privateKey.export({ format: "jwk" }), kid: "k1" }] },
     cookies: { keys: [randomUUID()] },
+    clientDefaults: {
+      application_type: "native",
+      redirect_uris: ["http://127.0.0.1/callback"],
+      grant_types: [
+        "authorization_code",
+        "refresh_token",
+        "urn:ietf:params:oauth:grant-type:device_code",
+      ],
+    },
     clients: [
+      { client_id: "bailiwick-cli", token_endpoint_auth_method: "none" },
       {
-        client_id: "bailiwick-cli",
-        application_type: "native",
-        token_endpoint_auth_method: "none",
-        redirect_uris: ["http://127.0.0.1/callback"],
-        grant_types: [
-          "authorization_code",
-          "refresh_token",
-          "urn:ietf:params:oauth:grant-type:device_code",
-        ],
+        client_id: "with-secret",
+        client_secret: "s3cret+/&",
+        token_endpoint_auth_method: "client_secret_post",
       },
     ],
     claims: { email: ["email", "email_verified"], profile: ["name"] },
@@ -91,6 +95,22 @@ const server = createServer({ key: readFileSync("idp.key"), cert: readFileSync("
 await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
 const issuer = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
 const provider = createProvider(issuer);
+// Like Keycloak, require PKCE for device codes. Like Okta, issue an ID token for a refresh only if the
+// request has the scope `openid`.
+provider.use(async (context, next) => {
+  await next();
+  const sent = context.oidc?.body ?? {};
+  const isDeviceToken = String(sent.grant_type).endsWith("device_code");
+  if (
+    (context.oidc?.route === "device_authorization" && sent.code_challenge_method !== "S256") ||
+    (isDeviceToken && !sent.code_verifier)
+  ) {
+    context.status = 400;
+    context.body = { error: "invalid_request", error_description: "PKCE is required" };
+  } else if (sent.grant_type === "refresh_token" && !String(sent.scope).includes("openid")) {
+    context.body = { ...(context.body as object), id_token: undefined };
+  }
+});
 const serve = provider.callback();
 server.on("request", (request, response) =>
   request.url?.startsWith("/interaction/") ? interact(request, response) : serve(request, response),

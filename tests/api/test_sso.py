@@ -178,6 +178,20 @@ class SingleSignOn(unittest.TestCase):
         self.assertIn(self.whoami()["credential"], self.as_user("credential", "list").stdout)
         self.assertIn("sso login", operator("audit", "list", "--actor", f"user:{self.name}"))
 
+    def test_a_client_secret_is_given_once(self) -> None:
+        trust("confidential", "with-secret")
+        self.addCleanup(operator, "issuer", "remove", "confidential")
+        self.account(lifetime_s=SHORT_LIFETIME_S)
+        options = ["--issuer", "confidential", "--browser"]
+        self.assert_fails(self.login(*options), "--client-secret-file")
+        Path("secret").write_text("s3cret+/&\r\n", encoding="utf-16")
+        self.assert_succeeds(self.login(*options, "--client-secret-file", "secret"))
+        Path("secret").unlink()
+        self.wait_for_expiry()
+        self.assertEqual(self.whoami()["user"], self.name)
+        self.assert_succeeds(self.as_user("logout"))
+        self.assert_succeeds(self.login("--device-code", again=True))
+
     def test_a_browser_is_opened_if_there_is_one(self) -> None:
         opened = Path("opened")
         with patch.dict(os.environ, BROWSER=f"sh -c 'echo \"$0\" > {opened}'"):

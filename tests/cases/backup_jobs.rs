@@ -4,9 +4,8 @@ use bailiwick_rpc::api::{ApiError, BackupRequest};
 use bailiwick_tests::harness::script::Shell;
 use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::*;
-use bailiwick_tests::tidy;
 
-use crate::support::settings;
+use crate::support::{settings, unit_script};
 
 const BACKUP: &str = "bailiwick --token-file token cluster backup";
 const METRIC: &str = "bailiwick_backup_last_success_timestamp_seconds ";
@@ -38,25 +37,6 @@ async fn last_successes(cluster: &Cluster) -> Vec<f64> {
     values
 }
 
-/// The environment and the command of the shipped unit, as a script for the current directory.
-fn unit_script() -> String {
-    let path = tidy::root().join("contrib/systemd/bailiwick-backup.service");
-    let unit = std::fs::read_to_string(path).expect("the unit");
-    let translate = |line: &str| match line.split_once('=')? {
-        ("LoadCredential", value) => {
-            let (name, file) = value.split_once(':')?;
-            Some(format!("install -D {file} credentials/{name}"))
-        }
-        ("Environment", assignment) => Some(format!("export {assignment}")),
-        ("EnvironmentFile", file) => Some(format!("set -a; . {file}; set +a")),
-        ("ExecStart", command) => Some(command.to_owned()),
-        _ => None,
-    };
-    let script = unit.lines().filter_map(translate).collect::<Vec<_>>().join("\n");
-    let places = [("/etc/", "etc/"), ("/usr/bin/", "bin/"), ("%d", "credentials"), ("%S", "var")];
-    places.iter().fold(script, |script, (from, to)| script.replace(from, to))
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
     let story = Story::begin("backup_jobs::encrypted_backups_rotate_restore_and_interoperate");
@@ -74,7 +54,10 @@ async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
     );
 
     story.phase("the unit's command keeps the newest two files");
-    let script = format!("unset BAILIWICK_NODES BAILIWICK_CA\n{} --json", unit_script());
+    let script = format!(
+        "unset BAILIWICK_NODES BAILIWICK_CA\n{} --json",
+        unit_script("bailiwick-backup.service")
+    );
     let runs = [(); 3].map(|()| shell.expect(0, &script).json());
     let [oldest, older, newest] = runs.each_ref().map(|run| run["file"].as_str().expect("a file"));
     assert_eq!(runs[2]["deleted"], serde_json::json!([oldest]));

@@ -194,4 +194,6 @@ async fn limited_credentials_do_one_task_and_expire() {
         if whoami.stdout.contains("expires") { Ok(()) } else { Err(whoami.to_string()) }
     })
     .await;
+    let entry = run_with(&cluster, &rescue, "audit list --limit 1");
+    assert!(entry.stdout.contains("node:1"), "{entry}");
 }

@@ -2,6 +2,7 @@
 
 use bailiwick_node::config::RaftTiming;
 use bailiwick_rpc::api::At;
+use bailiwick_tests::harness::script::Shell;
 use bailiwick_tests::harness::*;
 use bailiwick_tests::tidy;
 
@@ -37,4 +38,35 @@ pub async fn answers(
         let reply = reply.unwrap_or_else(|why| panic!("node {}: {why}", node.id));
         assert_eq!(reply.reason, reason, "{subject} {method} {path} on node {}", node.id);
     }
+}
+
+/// The environment and the command of a shipped systemd unit, as a script for the current directory.
+pub fn unit_script(name: &str) -> String {
+    let unit = std::fs::read_to_string(tidy::root().join("contrib/systemd").join(name));
+    let translate = |line: &str| match line.split_once('=')? {
+        ("LoadCredential", value) => {
+            let (name, path) = value.split_once(':')?;
+            Some(format!(
+                "if [ -d {path} ]; then for file in {path}/*; do \
+                 install -D $file credentials/{name}_$(basename $file); done; \
+                 else install -D {path} credentials/{name}; fi"
+            ))
+        }
+        ("Environment", assignment) => Some(format!("export {assignment}")),
+        ("EnvironmentFile", file) => Some(format!("set -a; . {file}; set +a")),
+        ("ExecStart", command) => Some(command.to_owned()),
+        _ => None,
+    };
+    let script = Vec::from_iter(unit.expect("the unit").lines().filter_map(translate)).join("\n");
+    let places = [("/etc/", "etc/"), ("/usr/bin/", "bin/"), ("%d", "credentials"), ("%S", "var")];
+    places.iter().fold(script, |script, (from, to)| script.replace(from, to))
+}
+
+/// Waits until a script prints `expected`.
+pub async fn until_printed(shell: &Shell, script: &str, expected: &str) {
+    until(script, BOUND, async || match shell.output(&format!("({script}) 2>&1 || true")) {
+        printed if printed == expected => Ok(()),
+        printed => Err(printed),
+    })
+    .await;
 }

@@ -61,4 +61,6 @@ pub trait Api: Send + Sync + 'static {
     fn new_request_id(&self) -> RequestId;
     /// The file with the certificates of the cluster's authorities.
     fn ca(&self) -> PathBuf;
+    /// The addresses at which the client reaches the nodes.
+    fn nodes(&self) -> Vec<String>;
 }

@@ -127,4 +127,8 @@ impl Api for Remote {
     fn ca(&self) -> PathBuf {
         self.client.config().ca.clone()
     }
+
+    fn nodes(&self) -> Vec<String> {
+        self.client.config().nodes.clone()
+    }
 }

@@ -378,4 +378,8 @@ impl Api for Fake {
     fn ca(&self) -> std::path::PathBuf {
         self.jobs.path().join("ca.pem")
     }
+
+    fn nodes(&self) -> Vec<String> {
+        Vec::new()
+    }
 }

@@ -120,7 +120,7 @@ pub async fn read(
     layout.labels.check(kind)?;
     let mut file = parse::parse(kind, bytes, layout);
     batch::sort_parents_first(&mut file.rows, &mut file.lines);
-    openapi::keep_existing_settings(reader, org, &mut file).await?;
+    openapi::keep_existing_settings(reader, org, &mut file, &layout.openapi).await?;
     labels::fall_back(reader, &mut file, layout).await?;
     locales::normalize(reader, org, &mut file).await?;
     users::resolve(reader, org, &mut file, layout).await?;

@@ -146,7 +146,7 @@ impl Profiles {
     /// folder, `~/` from the user's home.
     pub fn read(path: &Path, lookup: Lookup<'_>) -> Result<Self, ProfileError> {
         let bad = |cause: String| ProfileError::File { path: path.to_owned(), cause };
-        let text = match std::fs::read_to_string(path) {
+        let text = match bailiwick_text::read(path) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
                 return Ok(Self::default());
@@ -154,11 +154,11 @@ impl Profiles {
             Err(error) => return Err(bad(error.to_string())),
         };
         let mut profiles: Self = toml::from_str(&text).map_err(|error| {
-            let line = 1 + text
-                .get(..error.span().map_or(0, |place| place.start))
-                .unwrap_or_default()
-                .matches('\n')
-                .count();
+            let offset = error.span().map_or(0, |place| place.start);
+            if let Some(cause) = bailiwick_text::explain_error(&text, offset) {
+                return bad(cause);
+            }
+            let line = bailiwick_text::line_at(&text, offset);
             let remedy = if error.message().ends_with("expected `profile` or `console`") {
                 ": define each profile in a `[profile.NAME]` section"
             } else {
@@ -206,9 +206,9 @@ impl Profile {
                 key: key.clone(),
             })),
             (None, None, Some(file)) => {
-                let text = std::fs::read_to_string(file)
+                let text = bailiwick_text::read(file)
                     .map_err(|error| format!("`{}`: {error}", file.display()))?;
-                let token = Token::parse(&text)
+                let token = Token::parse(bailiwick_text::trim(&text))
                     .map_err(|error| format!("`{}`: {error}", file.display()))?;
                 Ok(Credential::Token(token))
             }

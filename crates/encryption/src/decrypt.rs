@@ -1,7 +1,6 @@
 //! Detects an encrypted stream, and decrypts it with identity files.
 
-use std::fs::File;
-use std::io::{self, BufReader, Cursor, Read};
+use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 
 use age::armor::ArmoredReader;
@@ -74,8 +73,8 @@ pub fn reader<'a>(
 
 fn load_identities(file: &Path) -> Result<Vec<Box<dyn Identity + Send + Sync>>, DecryptError> {
     let invalid = |reason: String| DecryptError::InvalidIdentity { file: file.to_owned(), reason };
-    let identities = File::open(file)
-        .and_then(|file| IdentityFile::from_buffer(BufReader::new(file)))
+    let identities = bailiwick_text::read_keys(file)
+        .and_then(|text| IdentityFile::from_buffer(text.as_bytes()))
         .map_err(|error| invalid(error.to_string()))?
         .into_identities()
         .map_err(|error| invalid(error.to_string()))?;

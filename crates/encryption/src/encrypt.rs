@@ -38,7 +38,7 @@ impl Recipients {
             recipients.add(key.trim(), format!("recipient {number} of --encrypt-to"))?;
         }
         for file in files {
-            let text = std::fs::read_to_string(file)
+            let text = bailiwick_text::read_keys(file)
                 .map_err(|source| RecipientError::Unreadable { file: file.clone(), source })?;
             let mut lines = (1..)
                 .zip(text.lines().map(str::trim))

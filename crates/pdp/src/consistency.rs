@@ -135,19 +135,25 @@ pub enum NotReady {
 pub struct Reader {
     source: Arc<dyn StateSource>,
     bound: Duration,
-    stale: Option<Arc<StaleAnswers>>,
+    stale: Arc<StaleAnswers>,
     shutdown: CancellationToken,
 }
 
 impl Reader {
     /// Creates a reader whose reads fail if the view is staler than `bound`.
     pub fn new(source: Arc<dyn StateSource>, bound: Duration) -> Self {
-        Self { source, bound, stale: None, shutdown: CancellationToken::new() }
+        Self { source, bound, stale: Arc::default(), shutdown: CancellationToken::new() }
     }
 
-    /// Lets [`Self::read_stale`] return views up to the given age. `None` disables it.
-    pub fn with_stale_answers(self, age_max: Option<Duration>) -> Self {
-        Self { stale: age_max.map(|age_max| Arc::new(StaleAnswers::new(age_max))), ..self }
+    /// Lets [`Self::read_stale`] of this reader and its clones return views up to the given age.
+    /// `None` disables it.
+    pub fn set_stale_answers(&self, age_max: Option<Duration>) {
+        self.stale.set_age_max(age_max);
+    }
+
+    /// Waits until [`Self::stale_after_ms`] has a value.
+    pub async fn stale_answers_enabled(&self) {
+        self.stale.enabled.cancelled().await;
     }
 
     /// Cuts short all current and future waits of this reader and its clones.
@@ -184,21 +190,21 @@ impl Reader {
     /// The last known policy, with the time limits applied that have come due since. Its staleness
     /// always exceeds the bound, which is how replies are marked as stale.
     pub fn read_stale(&self) -> Result<ReadView, StaleRefusal> {
-        let stale = self.stale.as_ref().ok_or(StaleRefusal::Disabled)?;
+        let age_max = self.stale.age_max().ok_or(StaleRefusal::Disabled)?;
         if self.source.corruption().is_some() {
             return Err(StaleRefusal::Diverged);
         }
         let beyond_bound = self.bound.saturating_add(Duration::from_millis(1));
         let staleness = self.source.last_known_age()?.max(beyond_bound);
-        if staleness > stale.age_max {
+        if staleness > age_max {
             return Err(StaleRefusal::TooOld);
         }
-        Ok(ReadView { view: stale.view_at(self.source.view(), self.now())?, staleness })
+        Ok(ReadView { view: self.stale.view_at(self.source.view(), self.now())?, staleness })
     }
 
     /// The view that answers checks, if the node is serving stale answers now.
     pub(crate) fn stale_view(&self) -> Option<ReadView> {
-        if self.stale.is_none() || self.is_fresh() {
+        if self.stale.age_max().is_none() || self.is_fresh() {
             return None;
         }
         self.read_stale().ok()
@@ -211,15 +217,13 @@ impl Reader {
 
     /// Frees the memory of the view that served stale answers.
     pub fn release_stale_view(&self) {
-        if let Some(stale) = &self.stale {
-            stale.release();
-        }
+        self.stale.release();
     }
 
     /// The staleness in milliseconds above which a decision is a stale answer. `None` if this
-    /// reader serves no stale answers.
+    /// reader has never been allowed to serve any.
     pub fn stale_after_ms(&self) -> Option<u64> {
-        self.stale.as_ref().map(|_| millis_rounded_up(self.bound))
+        self.stale.was_ever_enabled().then(|| millis_rounded_up(self.bound))
     }
 
     /// Whether a decision with this staleness is a stale answer.

@@ -21,7 +21,7 @@ use bailiwick_rpc::token::Token;
 
 use crate::admission::{ConnectionSlot, Limit, Tenant};
 use crate::authn::{Authenticated, jwt};
-use crate::check::normalize_action;
+use crate::check::{loggable_path, normalize_action};
 use crate::{Error, Pdp};
 
 /// The subject for a call to an open endpoint whose caller is unknown or may do nothing else.
@@ -233,7 +233,18 @@ impl Pdp {
         self.admission().admit_connection(tenant, connection).map_err(Error::from)?;
         self.admission().admit_checks(tenant, 1)?;
 
-        let subject = self.subject_of(&authenticated, call, deadline).await?;
+        let subject =
+            self.subject_of(&authenticated, call, deadline).await.inspect_err(|refusal| {
+                if refusal.outcome == Outcome::Unauthenticated {
+                    let path = loggable_path(call.path);
+                    self.decision_log().caller_refused(
+                        &authenticated,
+                        call.method,
+                        &path,
+                        refusal.reason,
+                    );
+                }
+            })?;
         let request = CheckRequest {
             subject: subject.clone().unwrap_or_else(|| ANONYMOUS.to_string()),
             action: call.method.to_owned(),
@@ -280,13 +291,21 @@ impl Pdp {
         &self,
         identity: &CallerIdentity,
     ) -> Result<Authenticated, Refusal> {
-        if *identity == CallerIdentity::default() {
+        if identity.is_anonymous() {
             return Err(Refusal::gateway(
                 "the gateway presented no credential: send its key in `X-Bailiwick-Key`, or use a \
                  client certificate",
             ));
         }
-        let authenticated = self.authenticate(identity)?;
+        let authenticated = self.authenticate(identity).map_err(|error| match error {
+            // The usual advice is for people.
+            Error::Unauthenticated(_) if identity.token_hash.is_some() => Refusal::gateway(
+                "the gateway's key is not a valid credential: it was revoked, has expired, or \
+                 belongs to another cluster. Create another with `bailiwick credential create \
+                 enforcement-point`",
+            ),
+            other => other.into(),
+        })?;
         match &authenticated.principal {
             Principal::EnforcementPoint { .. } => Ok(authenticated),
             _other => Err(Refusal::gateway(format!(
@@ -298,7 +317,7 @@ impl Pdp {
     }
 
     fn authenticate_self_check(&self, call: &Call<'_>) -> Result<Authenticated, Refusal> {
-        if call.gateway != CallerIdentity::default() {
+        if !call.gateway.is_anonymous() {
             return Err(Refusal::gateway(
                 "this route is for callers that check their own access: a gateway must use \
                  another route, such as `/authorize/request`",
@@ -311,8 +330,9 @@ impl Pdp {
             )
         })?;
         let invalid = |refusal: Refusal| refusal.of_client(auth_log::Reason::InvalidToken);
+        let source = call.gateway.source.clone();
         let authenticated = self
-            .authenticate(&key_identity(key).map_err(invalid)?)
+            .authenticate(&CallerIdentity { source, ..key_identity(key).map_err(invalid)? })
             .map_err(|error| Refusal::from_error(error, |why| invalid(Refusal::credential(why))))?;
         match own_subject(&authenticated) {
             Ok(_) => Ok(authenticated),

@@ -61,6 +61,8 @@ impl Pdp {
         key_sets: KeySets,
         decision_log: DecisionLog,
     ) -> Self {
+        let metrics = Metrics::default();
+        metrics.http_listener.auth_log.set_observer(decision_log.clone());
         Self(Arc::new(Inner {
             reader,
             admission,
@@ -69,7 +71,7 @@ impl Pdp {
             deny_feed: DenyFeed::default(),
             seen_certificates: SeenCertificates::default(),
             usage: UsageRecorder::default(),
-            metrics: Metrics::default(),
+            metrics,
         }))
     }
 
@@ -86,6 +88,11 @@ impl Pdp {
     /// The calls that this process denied recently.
     pub fn deny_feed(&self) -> &DenyFeed {
         &self.0.deny_feed
+    }
+
+    /// The log of decisions, failed authentication and changes.
+    pub fn decision_log(&self) -> &DecisionLog {
+        &self.0.decision_log
     }
 
     /// The certificates with which callers have authenticated.

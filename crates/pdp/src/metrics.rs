@@ -174,7 +174,7 @@ impl Pdp {
             ),
             (
                 "decision_log_dropped",
-                "Sampled decisions that could not be written to the decision log",
+                "Lines that could not be written to the decision log",
                 self.0.decision_log.dropped(),
             ),
         ];

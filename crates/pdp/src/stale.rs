@@ -4,6 +4,7 @@
 //! that have come due to a private copy of its view, with the plan that a leader would use.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bailiwick_policy::command::{Actor, Command, Envelope};
@@ -11,6 +12,9 @@ use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_policy::plan::plan;
 use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+
+use crate::freshness::millis_rounded_up;
 
 /// Why a node that is not fresh does not answer from its last known policy either.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -32,9 +36,13 @@ pub enum StaleRefusal {
 }
 
 /// The operator's choice to serve stale answers, and the view that serves them.
+#[derive(Default)]
 pub(crate) struct StaleAnswers {
-    /// The greatest acceptable staleness.
-    pub age_max: Duration,
+    /// The greatest acceptable staleness in milliseconds, or 0 if stale answers are disabled.
+    age_max_ms: AtomicU64,
+    was_ever_enabled: AtomicBool,
+    /// Is cancelled when stale answers are first enabled.
+    pub enabled: CancellationToken,
     advanced: Mutex<Option<Advanced>>,
 }
 
@@ -45,8 +53,23 @@ struct Advanced {
 }
 
 impl StaleAnswers {
-    pub fn new(age_max: Duration) -> Self {
-        Self { age_max, advanced: Mutex::default() }
+    pub fn set_age_max(&self, age_max: Option<Duration>) {
+        if age_max.is_some() {
+            self.was_ever_enabled.store(true, Ordering::SeqCst);
+            self.enabled.cancel();
+        }
+        self.age_max_ms.store(age_max.map_or(0, millis_rounded_up), Ordering::SeqCst);
+    }
+
+    /// The greatest acceptable staleness, or `None` if stale answers are disabled.
+    pub fn age_max(&self) -> Option<Duration> {
+        Some(Duration::from_millis(self.age_max_ms.load(Ordering::SeqCst)))
+            .filter(|age| !age.is_zero())
+    }
+
+    /// Whether an answer may be stale. It may have been decided before they were disabled again.
+    pub fn was_ever_enabled(&self) -> bool {
+        self.was_ever_enabled.load(Ordering::SeqCst)
     }
 
     /// Returns `latest` with every time limit up to `now` applied. The revision stays the same. If
@@ -153,8 +176,9 @@ mod tests {
     fn reader(age_s: u64, age_max_s: Option<u64>, is_diverged: bool) -> Reader {
         let age = Duration::from_secs(age_s);
         let source = Restarted { age, is_diverged, freshness: Freshness::default() };
-        Reader::new(Arc::new(source), Duration::from_secs(5))
-            .with_stale_answers(age_max_s.map(Duration::from_secs))
+        let reader = Reader::new(Arc::new(source), Duration::from_secs(5));
+        reader.set_stale_answers(age_max_s.map(Duration::from_secs));
+        reader
     }
 
     #[test]

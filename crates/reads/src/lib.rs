@@ -18,6 +18,7 @@ mod history;
 mod holders;
 mod host;
 pub mod matrix;
+mod notices;
 pub mod outcome;
 mod overview;
 mod page;

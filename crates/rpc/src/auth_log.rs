@@ -6,6 +6,8 @@
 mod handshake;
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -16,6 +18,7 @@ pub(crate) use handshake::remember_rejected;
 
 use crate::accept::network;
 use crate::client_certificate::CertificateFacts;
+use crate::identity::Source;
 use crate::preface::{ClientHello, Refusal, RefusalCode};
 
 /// The period to which the limits on lines apply.
@@ -81,11 +84,18 @@ impl Reason {
     }
 }
 
+/// Is told of every failed attempt, without the limits of the node's log.
+pub trait Observer: Debug + Send + Sync + 'static {
+    /// Reports one attempt. Must not block.
+    fn failed(&self, listener: &str, reason: Reason, source: &Source);
+}
+
 /// The failed authentication attempts on one listener.
 #[derive(Debug, Default)]
 pub struct AuthLog {
     listener: &'static str,
     state: Mutex<State>,
+    observer: OnceLock<Box<dyn Observer>>,
 }
 
 #[derive(Debug, Default)]
@@ -98,7 +108,12 @@ struct State {
 impl AuthLog {
     /// Creates the log of the listener with this name.
     pub fn new(listener: &'static str) -> Self {
-        Self { listener, state: Mutex::default() }
+        Self { listener, ..Self::default() }
+    }
+
+    /// Sets the observer, unless the log has one.
+    pub fn set_observer(&self, observer: impl Observer) {
+        self.observer.get_or_init(|| Box::new(observer));
     }
 
     /// The listener's name in logs and metrics.
@@ -111,18 +126,21 @@ impl AuthLog {
         self.state.lock().totals.get(&reason).copied().unwrap_or(0)
     }
 
-    /// Counts a failure of the client at `from`, and logs it unless a limit has been reached.
+    /// Counts a failure of the client at `source`, and logs it unless a limit has been reached.
     pub fn record(
         &self,
         reason: Reason,
-        from: &str,
+        source: &Source,
         certificate: Option<&CertificateFacts>,
         detail: &str,
     ) {
-        let source = network(from);
+        if let Some(observer) = self.observer.get() {
+            observer.failed(self.listener, reason, source);
+        }
+        let from = source.address.as_deref().unwrap_or_default();
         let mut state = self.state.lock();
         *state.totals.entry(reason).or_default() += 1;
-        if !state.window.admit(source, reason) {
+        if !state.window.admit(network(from), reason) {
             return;
         }
         drop(state);
@@ -159,7 +177,7 @@ impl AuthLog {
             return;
         };
         let certificate = own.and_then(|der| CertificateFacts::parse(der));
-        self.record(reason, from, certificate.as_ref(), &refusal.message);
+        self.record(reason, &Source::at(from), certificate.as_ref(), &refusal.message);
     }
 
     /// Logs how many lines were suppressed, and resets the limits. Must be called every [`WINDOW`].
@@ -228,7 +246,7 @@ mod tests {
         let log = AuthLog::new("client");
         for host in 0..10_000 {
             let from = format!("10.0.{}.{}:4000", host / 256, host % 256);
-            log.record(Reason::InvalidToken, &from, None, "unknown");
+            log.record(Reason::InvalidToken, &Source::at(&from), None, "unknown");
         }
         let sizes = || {
             let window = &log.state.lock().window;
@@ -236,7 +254,7 @@ mod tests {
         };
         assert_eq!(sizes(), (100, 100, 9_900));
         log.end_window();
-        log.record(Reason::InvalidToken, "10.0.0.1:4000", None, "unknown");
+        log.record(Reason::InvalidToken, &Source::at("10.0.0.1:4000"), None, "unknown");
         assert_eq!(sizes(), (1, 1, 0));
         assert_eq!([Reason::InvalidToken, Reason::PeerRefused].map(|r| log.total(r)), [10_001, 0]);
     }

@@ -161,7 +161,7 @@ impl Authority {
     pub fn load(folder: &Path) -> Result<Self, CertError> {
         let read = |name: &str| {
             let path = folder.join(name);
-            fs::read_to_string(&path).map_err(|source| CertError::File { path, source })
+            bailiwick_text::read_keys(&path).map_err(|source| CertError::File { path, source })
         };
         Self::from_pem(&read("ca.pem")?, &read("ca.key")?)
     }

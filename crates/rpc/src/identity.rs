@@ -38,6 +38,28 @@ pub struct CallerIdentity {
     pub certificate: Option<Arc<CertificateFacts>>,
     /// SHA-256 of its access token.
     pub token_hash: Option<[u8; 32]>,
+    /// Where its request comes from.
+    pub source: Source,
+}
+
+/// Where a request comes from, for logs. All but the address is the client's own claim.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub struct Source {
+    /// The remote address of the connection, as `HOST:PORT`.
+    pub address: Option<Arc<str>>,
+    /// The header `X-Forwarded-For`.
+    pub forwarded_for: Option<Arc<str>>,
+    /// The header `X-Request-ID`.
+    pub request_id: Option<Arc<str>>,
+    /// The header `traceparent`.
+    pub traceparent: Option<Arc<str>>,
+}
+
+impl Source {
+    /// The source of a request that has no headers.
+    pub fn at(address: &str) -> Self {
+        Self { address: Some(address.into()), ..Self::default() }
+    }
 }
 
 impl fmt::Debug for CallerIdentity {
@@ -60,8 +82,13 @@ impl CallerIdentity {
         Self {
             certificate_fingerprint: own.map(|der| fingerprint(der)),
             certificate: own.and_then(|der| CertificateFacts::parse(der)).map(Arc::new),
-            token_hash: None,
+            ..Self::default()
         }
+    }
+
+    /// Whether the caller has presented neither a certificate nor a token.
+    pub fn is_anonymous(&self) -> bool {
+        self.certificate_fingerprint.is_none() && self.token_hash.is_none()
     }
 
     /// From what TLS has verified and the preface has brought.

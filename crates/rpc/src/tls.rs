@@ -446,8 +446,8 @@ pub(crate) fn roots_of(
 /// The certificates of a PEM file, at least one.
 pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let bad = |cause: String| TlsError::File { path: path.to_owned(), cause };
-    let found: Result<Vec<_>, _> =
-        CertificateDer::pem_file_iter(path).map_err(|e| bad(e.to_string()))?.collect();
+    let text = bailiwick_text::read_keys(path).map_err(|e| bad(e.to_string()))?;
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let found = found.map_err(|e| bad(e.to_string()))?;
     if found.is_empty() {
         return Err(bad(
@@ -461,8 +461,9 @@ fn read_pair(
     files: &KeyFiles,
 ) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), TlsError> {
     let chain = read_certificates(&files.certificate)?;
-    let key = PrivateKeyDer::from_pem_file(&files.key)
-        .map_err(|e| TlsError::File { path: files.key.clone(), cause: e.to_string() })?;
+    let bad = |cause: String| TlsError::File { path: files.key.clone(), cause };
+    let text = bailiwick_text::read_keys(&files.key).map_err(|e| bad(e.to_string()))?;
+    let key = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|e| bad(e.to_string()))?;
     Ok((chain, key))
 }
 

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::ids::Revision;
@@ -41,6 +42,8 @@ pub(crate) struct PendingRows {
     rows: Mutex<BTreeMap<Revision, Arc<Chained>>>,
     /// Erasures that are applied, but whose rows are not all rewritten yet.
     pub(crate) redactions: Redactions,
+    /// Whether rows have been deleted whose space is not reclaimed yet.
+    is_pruned: AtomicBool,
 }
 
 impl PendingRows {
@@ -56,6 +59,10 @@ impl PendingRows {
         for chained in rows {
             pending.remove(&chained.row.revision);
         }
+    }
+
+    pub(crate) fn set_pruned(&self) {
+        self.is_pruned.store(true, Ordering::Relaxed);
     }
 
     pub(crate) fn clear(&self) {
@@ -128,15 +135,16 @@ impl AuditReader {
             .pending
             .matching(|row| subjects.is_empty() || subjects.iter().any(|subject| subject.has(row)));
         let engine = self.present.load();
+        let floor = self.floor_head(&*engine)?.0;
         let (low, high) = match page.order {
-            Order::Up => (page.from, head),
-            Order::Down => (Revision(0), page.from.min(head)),
+            Order::Up => (page.from.max(floor), head),
+            Order::Down => (floor, page.from.min(head)),
         };
         let mut revisions: Vec<Revision> =
             pending.keys().copied().filter(|at| (low..=high).contains(at)).collect();
         if subjects.is_empty() {
             // Each revision has a row.
-            let all = low.max(self.floor_head(&*engine)?.0).0.max(1)..=high.0;
+            let all = low.0.max(1)..=high.0;
             match page.order {
                 Order::Up => revisions.extend(all.take(page.max).map(Revision)),
                 Order::Down => revisions.extend(all.rev().take(page.max).map(Revision)),
@@ -193,38 +201,55 @@ impl AuditReader {
 
     /// The first revision whose row is kept here. Below it, the answer is `compacted`.
     pub fn floor(&self) -> Result<Revision, Fault> {
-        Ok(self.floor_head(&*self.present.load())?.0)
+        Ok(self.start()?.0)
     }
 
     /// The head of the chain after the row of a revision; none if that row isn't kept here, or is
     /// still to come.
     pub fn head_at(&self, revision: Revision) -> Result<Option<[u8; 32]>, Fault> {
+        Ok(self.stored(revision)?.map(|chained| chained.head))
+    }
+
+    /// The row of a revision, without the redactions that are still unwritten.
+    pub(crate) fn stored(&self, revision: Revision) -> Result<Option<Arc<Chained>>, Fault> {
         if let Some(chained) = self.pending.rows().get(&revision) {
-            return Ok(Some(chained.head));
+            return Ok(Some(chained.clone()));
         }
         let key = keys::audit::key(revision);
         let value = self.present.load().get(Space::Audit, &key)?;
-        value.map(|value| Ok(keys::audit::decode(&key, &value)?.head)).transpose()
+        value.map(|value| keys::audit::decode(&key, &value).map(Arc::new)).transpose()
+    }
+
+    /// The approximate size of the rows and their index on disk, in bytes.
+    pub fn size(&self) -> Result<u64, Fault> {
+        let engine = self.present.load();
+        Ok(engine.size(Space::Audit)? + engine.size(Space::AuditIndex)?)
+    }
+
+    /// Frees the disk space of the rows that were deleted since the last call.
+    pub fn reclaim(&self) -> Result<(), Fault> {
+        if !self.pending.is_pruned.swap(false, Ordering::Relaxed) {
+            return Ok(());
+        }
+        self.present.load().reclaim(Space::Audit, &keys::audit::key(self.floor()?))
     }
 
     /// The erasure that last changed the row of a revision, if that row is redacted.
     pub fn redacted_by(&self, revision: Revision) -> Result<Option<Revision>, Fault> {
         let jobs = self.pending.redactions.jobs();
-        let pending = self.pending.rows().get(&revision).map(|chained| chained.value.clone());
-        let key = keys::audit::key(revision);
-        let stored = self.present.load().get(Space::Audit, &key)?;
-        let Some(value) = pending.or(stored) else { return Ok(None) };
-        let chained = keys::audit::decode(&key, &value)?;
+        let Some(chained) = self.stored(revision)? else { return Ok(None) };
         let unwritten = redaction::redact(&jobs, &chained).map(|(erasure, _)| erasure);
         Ok(unwritten.or(chained.redaction.map(|it| it.erasure)).map(|erasure| erasure.revision))
     }
 
-    /// The rows that hold the earlier names, addresses and IDs of a redactor's user.
+    /// The rows that hold the earlier names, addresses and IDs of a redactor's user. Those that
+    /// `state` has pruned are left out, although a slow node may still have them.
     pub fn sources_of(
         &self,
         redactor: &Redactor,
+        state: &State,
     ) -> Result<impl Iterator<Item = Result<AuditRow, Fault>> + use<>, Fault> {
-        let page = AuditPage { from: Revision(0), order: Order::Up, max: usize::MAX };
+        let page = AuditPage { from: state.oldest_retained(), order: Order::Up, max: usize::MAX };
         self.about(&redactor.sources().map(AuditSubject::Object), page)
     }
 
@@ -232,15 +257,15 @@ impl AuditReader {
     pub fn verify(&self) -> Result<ChainVerdict, Fault> {
         loop {
             let (epoch, view) = (self.views.epoch(), self.views.load());
-            let (from, head) = self.floor_head(&*self.present.load())?;
+            let (from, head) = self.start()?;
             let mut verifier = Verifier::new(from, head);
             let verdict = self
-                .values((from, head), view.revision, &mut |revision, value| {
+                .values((from, head), view.revision, view.revision, &mut |revision, value| {
                     verifier.link(&keys::audit::key(revision), value)
                 })
                 .and_then(|()| verifier.finish(&view.state.history));
-            // An erasure or a snapshot may have replaced rows while they were read.
-            if verdict.is_ok() || self.views.epoch() == epoch {
+            // An erasure, a snapshot or a pruning may have changed rows while they were read.
+            if verdict.is_ok() || (self.views.epoch() == epoch && self.floor()? <= from) {
                 return verdict;
             }
         }
@@ -281,19 +306,20 @@ impl AuditReader {
     }
 
     /// Every row from a floor up to a revision, oldest first, as a snapshot carries it. Fails if an
-    /// erasure after that revision has rewritten one of them.
+    /// erasure after `as_of` has rewritten one of them.
     pub(crate) fn values(
         &self,
         (from, mut previous): (Revision, Head),
         upto: Revision,
+        as_of: Revision,
         visit: EachRow<'_>,
     ) -> Result<(), Fault> {
         let mut jobs = self.pending.redactions.jobs();
-        jobs.retain(|job| job.erasure.revision <= upto);
+        jobs.retain(|job| job.erasure.revision <= as_of);
         let pending = self.pending.matching(|row| row.revision >= from && row.revision <= upto);
         let engine = self.present.load();
         let mut visit_redacted = |revision: Revision, value: &[u8]| {
-            let redacted = redaction::redact_value(&jobs, &previous, revision, value, upto)?;
+            let redacted = redaction::redact_value(&jobs, &previous, revision, value, as_of)?;
             previous = keys::audit::head(value)?;
             visit(revision, redacted.as_deref().unwrap_or(value))
         };
@@ -318,7 +344,7 @@ impl AuditReader {
     }
 
     /// The floor at which the newest rows up to a revision take at most so many bytes, and the head
-    /// before it.
+    /// before it. The newest row is included whatever its size.
     pub(crate) fn newest(&self, upto: Revision, bytes_max: u64) -> Result<(Revision, Head), Fault> {
         let engine = self.present.load();
         let floor = self.floor_head(&*engine)?;
@@ -331,8 +357,9 @@ impl AuditReader {
             &high,
             Order::Down,
             &mut |key, value| {
+                let is_newest = bytes == 0;
                 bytes += value.len() as u64;
-                if bytes > bytes_max {
+                if bytes > bytes_max && !is_newest {
                     // This row is the last that is left out: its head is what the next one follows.
                     let left_out = keys::audit::decode(key, value)?;
                     cut =
@@ -343,6 +370,16 @@ impl AuditReader {
             },
         )?;
         Ok(cut.unwrap_or(floor))
+    }
+
+    /// The floor, and the head before it.
+    pub(crate) fn start(&self) -> Result<(Revision, Head), Fault> {
+        self.floor_head(&*self.present.load())
+    }
+
+    /// Whether this node has applied a revision.
+    pub(crate) fn has_reached(&self, revision: Revision) -> bool {
+        self.views.load().revision >= revision
     }
 
     fn floor_head(&self, engine: &dyn Engine) -> Result<(Revision, Head), Fault> {

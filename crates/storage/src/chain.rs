@@ -1,6 +1,7 @@
 //! Verifies the hash chain of the audit log, one row at a time.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bailiwick_policy::ids::{OrgCode, Revision};
 use sha2::{Digest, Sha256};
@@ -75,6 +76,19 @@ impl Verifier {
         self.verdict.head = chained.head;
         self.verdict.rows += 1;
         self.next = Revision(revision.0.saturating_add(1));
+        Ok(())
+    }
+
+    /// Settles the claims on erasures that come after the rows, which `read` supplies.
+    pub(crate) fn settle_with(
+        &mut self,
+        read: impl Fn(Revision) -> Result<Option<Arc<Chained>>, Fault>,
+    ) -> Result<(), Fault> {
+        for revision in Vec::from_iter(self.claims.keys().copied()) {
+            if let Some(erasure) = read(revision)? {
+                self.settle_claims(&erasure)?;
+            }
+        }
         Ok(())
     }
 

@@ -36,6 +36,7 @@ pub fn content_hash(state: &State) -> [u8; 32] {
             Stored::Tombstone(_)
             | Stored::Record(_)
             | Stored::Erasure(_)
+            | Stored::AuditRetention(_)
             | Stored::Clock(_)
             | Stored::Proposal(_) => continue,
             Stored::Org(_)

@@ -25,6 +25,7 @@ mod health;
 mod keys;
 mod log;
 mod memory_disk;
+mod older_rows;
 mod open;
 mod planted_bugs;
 mod progress;

@@ -14,11 +14,12 @@
 
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::Duration;
 
 use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::Revision;
 use bailiwick_policy::index::Index;
 
 use crate::audit::{AuditReader, PendingRows};
@@ -31,8 +32,7 @@ use crate::keys::watermark::Watermark;
 use crate::log::{self, LogShared, LogStore};
 use crate::memory_disk::TemporaryFolder;
 use crate::progress::Marks;
-use crate::redaction;
-use crate::snapshot::{SnapshotFile, SnapshotStore};
+use crate::snapshot::{self, SnapshotFile, SnapshotStore};
 use crate::state::generations::{CurrentEngine, Home};
 use crate::state::load::{Loaded, load};
 use crate::state::persist::{self, Persister};
@@ -40,6 +40,7 @@ use crate::state::{Shared, StateMachine};
 use crate::types::{LogId, StoredMembership};
 use crate::views::{View, Views};
 use crate::worker::{Driver, Worker};
+use crate::{older_rows, redaction};
 
 /// Everything that opening a data folder gives.
 pub struct Opened {
@@ -65,6 +66,7 @@ pub struct Storage {
     views: Views,
     snapshots: Arc<SnapshotStore>,
     pending: Arc<PendingRows>,
+    shared: Weak<Shared>,
     compact: Box<dyn Fn() -> Result<bool, Fault> + Send + Sync>,
     close: Box<dyn Fn() + Send + Sync>,
     _temporary: Option<Arc<TemporaryFolder>>,
@@ -176,6 +178,22 @@ impl Storage {
     /// if some were too large for that. Blocks on the disk.
     pub fn compact(&self) -> Result<bool, Fault> {
         (self.compact)()
+    }
+
+    /// Writes the state and the whole audit log to a file, which lasts as long as its handle.
+    pub async fn backup(&self) -> Result<SnapshotFile, Fault> {
+        snapshot::backup(&self.shared()?).await
+    }
+
+    /// Adds the audit log entries that another node's [`AuditReader::encode_older`] returned for
+    /// `as_of`. Returns `false` if they must be fetched again.
+    pub async fn prepend_audit(&self, encoded: Vec<u8>, as_of: Revision) -> Result<bool, Fault> {
+        older_rows::prepend(&*self.shared()?, encoded, as_of).await
+    }
+
+    fn shared(&self) -> Result<Arc<Shared>, Fault> {
+        let stopped = || Fault::new(FaultKind::Stopped, "storage", "the state machine has stopped");
+        self.shared.upgrade().ok_or_else(stopped)
     }
 
     /// The present snapshot.
@@ -335,6 +353,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         views: views.clone(),
         snapshots,
         pending,
+        shared: Arc::downgrade(&shared),
         compact,
         // The persister first: its last flush lets the writer purge.
         close: Box::new(move || {
@@ -346,8 +365,8 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
     tracing::info!(
         node = storage.identity.node,
         revision = loaded.mark.revision.0,
-        applied = ?loaded.mark.applied,
-        log = ?storage.log_ends(),
+        applied = loaded.mark.applied.map(|id| id.index),
+        last_log = storage.log_ends().1.map(|id| id.index),
         "storage opened"
     );
     let machine = StateMachine::new(loaded, index, shared)?;

@@ -168,6 +168,7 @@ impl Rewrite {
         floor: (Revision, Head),
     ) -> Result<bool, Fault> {
         failpoint::at("redact.before");
+        self.next = self.next.max(floor.0);
         let revisions = self.next_revisions(engine)?;
         let (mut batch, mut bytes) = (Batch::default(), 0);
         for revision in &revisions {

@@ -1,8 +1,9 @@
-//! The node's command line: `serve`, `dev`, `certs`, `operator`, `backup`, `force-new-cluster`,
-//! `audit verify`, `completions` and `man`.
+//! The node's command line: `serve`, `check-config`, `dev`, `certs`, `operator`, `backup`,
+//! `force-new-cluster`, `audit verify`, `completions` and `man`.
 
 mod backup;
 mod certs;
+mod check_config;
 pub mod dev;
 mod logging;
 mod operator;
@@ -23,7 +24,7 @@ use crate::error::BoxError;
 use crate::recovery::verify;
 use crate::server;
 use backup::{BackupVerb, Target};
-use logging::Log;
+use logging::{Filter, Log};
 
 /// The exit code for a failure that a restart cannot fix, and that needs an operator. The unit in
 /// `contrib/systemd` relies on this value.
@@ -65,6 +66,20 @@ Examples:
             value_parser = NamesVariable(BoolishValueParser::new(), "`true` or `false`")
         )]
         moved: bool,
+    },
+    /// Check a node's configuration and the files that it names, without starting the node
+    #[command(after_help = "\
+Run it as the node's user and with the node's environment. It changes nothing, and the node may be
+running.
+
+Example:
+  bailiwick-node check-config --config /etc/bailiwick/node.toml")]
+    CheckConfig {
+        /// Configuration file (TOML); optional if variables provide all required settings
+        #[arg(long, env = "BAILIWICK_CONFIG", value_name = "FILE")]
+        config: Option<PathBuf>,
+        #[command(flatten)]
+        overrides: Overrides,
     },
     /// Run a three-node development cluster on loopback, with generated certificates and a demo
     /// organisation
@@ -151,13 +166,22 @@ pub fn main() -> ExitCode {
     completion::serve_request(Cli::command);
     let cli = Cli::parse();
     let mut log = Log::open(&cli.logging);
-    if let Err(error) = log.install(&cli.logging) {
-        log.fatal(&error);
-        return ExitCode::from(2);
-    }
+    let filter = match log.install(&cli.logging) {
+        Ok(filter) => filter,
+        Err(error) => {
+            log.fatal(&error);
+            return ExitCode::from(2);
+        }
+    };
     let is_node = matches!(cli.verb, Verb::Serve { .. });
     let result = match cli.verb {
-        Verb::Serve { config, overrides, moved } => serve(config.as_deref(), &overrides, moved),
+        Verb::Serve { config, overrides, moved } => serve(config, overrides, filter, moved),
+        Verb::CheckConfig { config, overrides } => load(config.as_deref(), &overrides)
+            .and_then(|config| {
+                filter.apply(config.log.as_deref())?;
+                check_config::run(&config)
+            })
+            .map(|()| println!("the configuration is valid")),
         Verb::Dev(options) => dev::run(options),
         Verb::Certs(options) => certs::run(&options),
         Verb::Operator(options) => operator::run(&options).map(|token| println!("{token}")),
@@ -187,16 +211,34 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn serve(file: Option<&Path>, overrides: &Overrides, moved: bool) -> Result<(), BoxError> {
+fn serve(
+    file: Option<PathBuf>,
+    overrides: Overrides,
+    filter: Filter,
+    moved: bool,
+) -> Result<(), BoxError> {
+    let config = load(file.as_deref(), &overrides)?;
+    filter.apply(config.log.as_deref())?;
+    let running = config.clone();
+    let load_config = Box::new(move || {
+        let new = load(file.as_deref(), &overrides)?;
+        filter.apply(running.with_reloadable_of(&new)?.log.as_deref())?;
+        Ok(new)
+    });
+    server::serve(std::sync::Arc::new(server::System { load_config }), config, moved)
+}
+
+/// Reads the configuration of a node.
+fn load(file: Option<&Path>, overrides: &Overrides) -> Result<Config, BoxError> {
     let variables = Variables::of_process();
     for variable in variables.unrecognised(&flag_variables(&Cli::command())) {
         tracing::warn!(variable, "ignoring an unrecognised environment variable");
     }
-    server::serve(
-        std::sync::Arc::new(server::System),
-        Config::resolve_for_serving(file, &variables, overrides)?,
-        moved,
-    )
+    let config = Config::resolve_for_serving(file, &variables, overrides)?;
+    for key in config.shares.obsolete_keys() {
+        tracing::warn!(key, "this setting has no effect and can be removed");
+    }
+    Ok(config)
 }
 
 /// The variables of the flags of a command and its subcommands.

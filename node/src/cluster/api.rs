@@ -9,9 +9,9 @@ use bailiwick_policy::ids::{CredentialId, Revision, Tick};
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{
-    ApiError, BackupReply, BackupRequest, ClusterStatus, MemberChangeReply, MemberChangeRequest,
-    MemberDetails, MemberRef, NodeStatus, SubmitReply, SubmitRequest, UpgradeReply, UpgradeRequest,
-    VersionReport,
+    ApiError, BackupReply, BackupRequest, ClusterStatus, MemberChange, MemberChangeReply,
+    MemberChangeRequest, MemberDetails, MemberRef, NodeStatus, SubmitReply, SubmitRequest,
+    UpgradeReply, UpgradeRequest, VersionReport,
 };
 use bailiwick_rpc::peer::PeerFault;
 use bytes::Bytes;
@@ -163,6 +163,7 @@ pub struct Counters {
     /// When a backup last succeeded, in seconds since the Unix epoch, or 0.
     pub last_backup_seconds: u64,
     pub disk_size_bytes: u64,
+    pub audit: super::AuditExtent,
     /// Until the node's certificate or its CA expires, whichever is first.
     pub certificate_seconds_left: u64,
 }
@@ -244,6 +245,7 @@ impl ClusterApi for Cluster {
             log_sync_us,
             slow_sync_ms: self.disk_watch.slow_sync_ms().unwrap_or(0),
             last_backup_seconds: self.backups.last_success(),
+            audit: *self.audit_extent.lock(),
             data_directory: self.config.data.display().to_string(),
             disk_size_bytes: self.storage.disk_free().map_or(0, |space| space.total_bytes),
             certificate_seconds_left: expiries
@@ -259,6 +261,9 @@ impl ClusterApi for Cluster {
         request: MemberChangeRequest,
     ) -> Result<MemberChangeReply, ApiError> {
         self.ensure_member()?;
+        if let MemberChange::Remove { id } = request.change {
+            self.audit_transfer.ensure_dispensable(id).await?;
+        }
         self.membership.clone().submit(credential.clone(), request).await
     }
 

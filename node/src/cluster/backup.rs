@@ -1,4 +1,4 @@
-//! Backups of a running cluster. A backup is a snapshot of this node's state that contains every
+//! Backups of a running cluster. A backup has this node's state and its whole audit log, with every
 //! change acknowledged before the request. The client requests each chunk separately, so a slow
 //! client blocks nothing. A backup has succeeded once its client confirms that it has stored it.
 
@@ -16,24 +16,25 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_pdp::task::ticker;
 use bailiwick_policy::ids::{CredentialId, Revision};
 use bailiwick_rpc::api::{ApiError, At, BackupReply, BackupRequest};
-use bailiwick_storage::{DiskSpace, SnapshotFile, Storage, Views, snapshot};
+use bailiwick_storage::{DiskSpace, Fault, FaultKind, SnapshotFile, Storage, Views, snapshot};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use serde_bytes::ByteBuf;
 use sha2::{Digest, Sha256};
+use tokio::sync::watch;
 
+use super::audit_transfer::AuditTransfer;
 use super::consensus::Consensus;
-use downloads::{Downloads, Full};
+use downloads::{Downloads, Full, IDLE_TIMEOUT};
 use last_success::LastSuccess;
 
 /// The topic on which a node tells the other members that a backup has succeeded.
 pub const TOPIC: &str = "backup-succeeded";
 /// How long a confirmation waits for the other members.
 const ANNOUNCE_WAIT: Duration = Duration::from_secs(2);
-/// How long a request waits for the snapshot before the client is told to retry.
+/// How long a request waits for the file before the client is told to retry.
 const WRITE_WAIT: Duration = Duration::from_secs(10);
-/// How long to wait for a snapshot before triggering another, since the one in progress may have
-/// started too early. Also how often idle backups are closed.
+/// How often idle backups are closed.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The size of a chunk.
 const CHUNK_BYTES: usize = 4 * 1024 * 1024;
@@ -50,10 +51,25 @@ struct OpenBackup {
 /// The result of a request for a new backup.
 enum Started {
     Open(Box<OpenBackup>),
-    /// The snapshot that covers this log index is still being written.
+    /// The backup that covers this log index is still being written.
     Pending {
         index: u64,
     },
+}
+
+/// A backup that is being written, or that no client has collected yet. A node writes one at a time.
+#[derive(Clone)]
+struct Job {
+    /// The backup covers the log up to here at least.
+    index: u64,
+    result: watch::Receiver<Option<Result<OpenBackup, ApiError>>>,
+    asked_at: Instant,
+}
+
+impl Job {
+    fn is_done(&self) -> bool {
+        self.result.borrow().is_some() || self.result.has_changed().is_err()
+    }
 }
 
 /// Serves backups of this node's state.
@@ -62,6 +78,8 @@ pub struct Backups {
     storage: Arc<Storage>,
     views: Views,
     reader: Reader,
+    audit_transfer: Arc<AuditTransfer>,
+    job: Mutex<Option<Job>>,
     /// The backups that clients are reading.
     downloads: Mutex<Downloads<OpenBackup>>,
     last_success: Arc<LastSuccess>,
@@ -73,11 +91,21 @@ impl Backups {
         storage: Arc<Storage>,
         views: Views,
         reader: Reader,
+        audit_transfer: Arc<AuditTransfer>,
         data: &Path,
     ) -> Self {
         let downloads = Mutex::new(Downloads::new());
         let last_success = Arc::new(LastSuccess::load(data));
-        Self { consensus, storage, views, reader, downloads, last_success }
+        Self {
+            consensus,
+            storage,
+            views,
+            reader,
+            audit_transfer,
+            job: Mutex::default(),
+            downloads,
+            last_success,
+        }
     }
 
     /// Closes the backups that their clients have abandoned. Never returns.
@@ -86,6 +114,7 @@ impl Backups {
         loop {
             ticks.tick().await;
             self.downloads.lock().expire_idle();
+            self.job.lock().take_if(|job| job.is_done() && job.asked_at.elapsed() >= IDLE_TIMEOUT);
         }
     }
 
@@ -151,14 +180,20 @@ impl Backups {
             Some(index) => index,
             None => {
                 self.reader.read(&At::Linearizable).await.map_err(Error::from)?;
+                if let Some((node, _)) = self.audit_transfer.source().await {
+                    return Err(unavailable(format_args!(
+                        "node {} is still fetching older audit log entries: take the backup from \
+                         node {node}, or remove that node if it is lost",
+                        self.consensus.id
+                    )));
+                }
                 self.views.load().applied_index().unwrap_or(0)
             }
         };
-        let Some(file) = self.ensure_snapshot(index).await? else {
+        let Ok(written) = tokio::time::timeout(WRITE_WAIT, self.write(index)).await else {
             return Ok(Started::Pending { index });
         };
-        let backup =
-            tokio::task::spawn_blocking(move || validate(file)).await.map_err(unavailable)??;
+        let backup = written?;
         self.downloads.lock().open(credential, &backup.id, backup.clone()).map_err(|Full| {
             let node = self.consensus.id;
             let message = format!("node {node} is serving too many backups: try again later");
@@ -167,29 +202,36 @@ impl Backups {
         Ok(Started::Open(Box::new(backup)))
     }
 
-    /// Returns a snapshot that covers the log up to `index`, or `None` if none is written in time.
-    async fn ensure_snapshot(&self, index: u64) -> Result<Option<SnapshotFile>, ApiError> {
-        let covers =
-            |file: &SnapshotFile| file.meta().last_log_id.is_some_and(|last| last.index >= index);
-        let deadline = Instant::now() + WRITE_WAIT;
-        loop {
-            let current = self.storage.snapshot();
-            if let Some(file) = current.as_ref().filter(|file| covers(file)) {
-                return Ok(Some(file.clone()));
-            }
-            if Instant::now() >= deadline {
-                return Ok(None);
-            }
-            self.ensure_disk_space(current.map_or(0, |file| file.len()))?;
-            let raft = &self.consensus.raft;
-            raft.trigger().snapshot().await.map_err(unavailable)?;
-            let written = raft
-                .wait(Some(POLL_INTERVAL))
-                .metrics(|m| m.snapshot.is_some_and(|last| last.index >= index), "a snapshot")
-                .await;
-            // After a timeout, the next iteration checks again.
-            drop(written);
+    /// Returns a backup that covers the log up to `index`. It is written even if the caller gives up.
+    async fn write(&self, index: u64) -> Result<OpenBackup, ApiError> {
+        if self.views.load().applied_index().unwrap_or(0) < index {
+            return Err(unavailable("this node is behind: start a new backup"));
         }
+        loop {
+            let mut job = self.join_or_start(index)?;
+            let result = job.result.wait_for(Option::is_some).await.ok().and_then(|it| it.clone());
+            if job.index >= index {
+                self.job.lock().take_if(|known| known.result.same_channel(&job.result));
+                return result.ok_or_else(|| unavailable("the backup was aborted"))?;
+            }
+        }
+    }
+
+    /// The current job, unless it has finished without covering `index`.
+    fn join_or_start(&self, index: u64) -> Result<Job, ApiError> {
+        let mut current = self.job.lock();
+        current.take_if(|job| job.index < index && job.is_done());
+        if let Some(job) = &mut *current {
+            job.asked_at = Instant::now();
+            return Ok(job.clone());
+        }
+        let snapshot_bytes = self.storage.snapshot().map_or(0, |file| file.len());
+        let audit_bytes = self.audit_transfer.audit.size().map_err(unavailable)?;
+        self.ensure_disk_space(snapshot_bytes.max(audit_bytes))?;
+        let index = self.views.load().applied_index().unwrap_or(0);
+        let ((sender, result), storage) = (watch::channel(None), self.storage.clone());
+        tokio::spawn(async move { sender.send_replace(Some(create(&storage).await)) });
+        Ok(current.insert(Job { index, result, asked_at: Instant::now() }).clone())
     }
 
     fn ensure_disk_space(&self, last_bytes: u64) -> Result<(), ApiError> {
@@ -234,7 +276,18 @@ impl Read for HashingReader<'_> {
     }
 }
 
-/// Reads the whole file to validate it again before it is served as a backup.
+async fn create(storage: &Storage) -> Result<OpenBackup, ApiError> {
+    let file = storage.backup().await.map_err(|fault| match fault {
+        Fault { kind: FaultKind::Full, cause, .. } => ApiError::new(
+            ApiError::DISK_FULL,
+            format!("not enough disk space for a backup ({cause}): free some space"),
+        ),
+        other => unavailable(other),
+    })?;
+    tokio::task::spawn_blocking(move || validate(file)).await.map_err(unavailable)?
+}
+
+/// Reads the whole file to validate it before it is served as a backup.
 fn validate(file: SnapshotFile) -> Result<OpenBackup, ApiError> {
     let mut source = HashingReader { file: &file, offset: 0, hash: Sha256::new() };
     let revision = snapshot::revision_of(&file.path().display().to_string(), &mut source)

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::object::Secret;
+use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::At;
 use bailiwick_storage::PeerNode;
@@ -136,7 +137,10 @@ async fn write_first_entry(cluster: &Cluster, operator: &Secret) {
             consensus.propose_internal(command, Actor::System, None, at, FIRST_ENTRY_WAIT).await;
     }
     match proposed {
-        Proposed::Applied { outcome, .. } => info!(?outcome, "cluster formed"),
+        Proposed::Applied { outcome: Outcome::Committed { .. }, .. } => info!("cluster formed"),
+        Proposed::Applied { outcome: Outcome::Rejected(rejection), .. } => {
+            info!(code = rejection.code_name(), "cluster initialisation rejected")
+        }
         Proposed::NotLeader | Proposed::PreviewOutdated => {}
         Proposed::Failed(error) => error!(%error, "cannot initialise the cluster"),
         Proposed::Unknown(reason) => warn!(reason, "outcome of cluster initialisation unknown"),

@@ -12,6 +12,7 @@ use bailiwick_pdp::freshness::{Timestamp, wall_clock};
 use bailiwick_pdp::task::ticker;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::outcome::Outcome;
 use bailiwick_storage::Views;
 use tracing::{debug, info, warn};
 
@@ -227,7 +228,12 @@ impl Clock {
             .propose_internal(Command::Tick { to }, Actor::System, None, to, TICK_WAIT)
             .await
         {
-            Proposed::Applied { outcome, .. } => info!(to = to.0, ?outcome, "tick"),
+            Proposed::Applied { outcome: Outcome::Committed { revision, .. }, .. } => {
+                info!(to = to.0, revision = revision.0, "tick")
+            }
+            Proposed::Applied { outcome: Outcome::Rejected(rejection), .. } => {
+                warn!(code = rejection.code_name(), "tick")
+            }
             // The new leader proposes its own tick.
             Proposed::NotLeader | Proposed::PreviewOutdated => {}
             Proposed::Failed(error) => warn!(%error, "tick"),

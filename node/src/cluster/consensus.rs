@@ -175,7 +175,7 @@ impl Consensus {
             .filter(|id| *id != self.id)
             .filter_map(|id| Some((id, membership.get_node(&id)?)));
         let replies = others.map(async |(id, node)| {
-            Some((id, self.ask(id, node, topic, Bytes::new(), wait).await?))
+            Some((id, self.ask(id, node, topic, Bytes::new(), wait).await.ok()?))
         });
         join_all(replies).await.into_iter().flatten().collect()
     }
@@ -198,8 +198,8 @@ impl Consensus {
             let attempts = async {
                 // The first request to a restarted node finds the connection to its old process.
                 match self.ask(id, &node, topic, request.clone(), wait).await {
-                    None => self.ask(id, &node, topic, request.clone(), wait).await,
-                    reply => reply,
+                    Ok(reply) => Some(reply),
+                    Err(_) => self.ask(id, &node, topic, request.clone(), wait).await.ok(),
                 }
             };
             (id, timeout(wait, attempts).await.ok().flatten())
@@ -220,6 +220,19 @@ impl Consensus {
         wire::decode(&call.await?).map_err(|error| PeerError::Fault(error.into()))
     }
 
+    /// Sends a request to one member.
+    pub async fn ask_member(
+        &self,
+        id: u64,
+        topic: &str,
+        request: Bytes,
+        wait: Duration,
+    ) -> Result<Bytes, BoxError> {
+        let node = self.metrics().membership_config.membership().get_node(&id).cloned();
+        let node = node.ok_or_else(|| format!("node {id} is not a member"))?;
+        self.ask(id, &node, topic, request, wait).await
+    }
+
     async fn ask(
         &self,
         id: u64,
@@ -227,11 +240,11 @@ impl Consensus {
         topic: &str,
         request: Bytes,
         wait: Duration,
-    ) -> Option<Bytes> {
+    ) -> Result<Bytes, BoxError> {
         let ask = |client: PeerClient, ctx| async move {
             client.ask(ctx, topic.to_owned(), request).await
         };
-        self.peers.call((id, &node.peer), Purpose::Ask, wait, ask).await.ok()?.ok()
+        Ok(self.peers.call((id, &node.peer), Purpose::Ask, wait, ask).await??)
     }
 }
 

@@ -21,8 +21,12 @@ pub(super) fn redactor_for(state: &State, actor: &Actor, mutation: &Mutation) ->
 
 /// Adds the user's earlier values to a redactor. Planning cannot do this: the names of a removed
 /// user are only in the audit log.
-pub(super) fn inform(audit: &AuditReader, mut redactor: Redactor) -> Result<Redactor, Fault> {
-    for row in audit.sources_of(&redactor)? {
+pub(super) fn inform(
+    audit: &AuditReader,
+    state: &State,
+    mut redactor: Redactor,
+) -> Result<Redactor, Fault> {
+    for row in audit.sources_of(&redactor, state)? {
         redactor.learn_from(&row?);
     }
     Ok(redactor)

@@ -157,7 +157,7 @@ fn log_transition(cluster: &Cluster) {
     }
     match cluster.reader.read_stale() {
         Ok(read) => warn!(
-            revision = %read.view.revision,
+            revision = read.view.revision.0,
             staleness_ms = read.staleness_ms(),
             "cannot confirm that the state is current: answering checks from the last known policy"
         ),

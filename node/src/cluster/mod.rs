@@ -7,6 +7,8 @@
 mod alarm;
 mod api;
 mod appends;
+mod audit_retention;
+mod audit_transfer;
 mod backup;
 mod bootstrap;
 mod certificates;
@@ -30,6 +32,7 @@ mod planner;
 mod propose;
 mod raft_wire;
 mod replica;
+mod reviews;
 mod scheduler;
 mod snapshots;
 mod status;
@@ -71,6 +74,8 @@ pub(crate) use watchdog::Watchdog;
 
 use crate::config::Config;
 use crate::error::BoxError;
+use audit_retention::AuditExtent;
+use audit_transfer::AuditTransfer;
 use backup::Backups;
 use clock::Clock;
 use consensus::Consensus;
@@ -108,6 +113,8 @@ pub(crate) struct Cluster {
     writer: Writer,
     disk_watch: Arc<DiskWatch>,
     disk_space: Arc<DiskSpaceMonitor>,
+    audit_transfer: Arc<AuditTransfer>,
+    audit_extent: parking_lot::Mutex<AuditExtent>,
     backups: Backups,
     started: Instant,
 }
@@ -158,11 +165,20 @@ impl Cluster {
             last_known: LastKnown::load(&config.data, &views.load()),
             has_joined: Default::default(),
         });
-        let reader = Reader::new(replica.clone(), config.staleness_bound())
-            .with_stale_answers(config.serve_stale());
+        let reader = Reader::new(replica.clone(), config.staleness_bound());
+        reader.set_stale_answers(config.serve_stale());
         let disk_watch = Arc::<DiskWatch>::default();
         let disk_space = Arc::new(DiskSpaceMonitor::new(consensus.clone(), storage.clone()));
+        let audit_transfer = Arc::new(AuditTransfer {
+            consensus: consensus.clone(),
+            storage: storage.clone(),
+            views: views.clone(),
+            audit: audit.clone(),
+            pool: pool.clone(),
+            known_floors: Default::default(),
+        });
         let writer = Writer {
+            audit_transfer: audit_transfer.clone(),
             consensus: consensus.clone(),
             reader: reader.clone(),
             clock: clock.clone(),
@@ -176,6 +192,7 @@ impl Cluster {
             storage.clone(),
             views.clone(),
             reader.clone(),
+            audit_transfer.clone(),
             &config.data,
         );
         let cluster = Self {
@@ -191,6 +208,8 @@ impl Cluster {
             writer,
             disk_watch,
             disk_space,
+            audit_transfer,
+            audit_extent: Default::default(),
             backups,
             started: Instant::now(),
         };
@@ -225,6 +244,9 @@ impl Cluster {
                 snapshots::run(consensus, storage, views, &config.raft).await
             }),
             self.task("backups", async |cluster| cluster.backups.expire_idle().await),
+            self.task("audit transfer", async |cluster| cluster.audit_transfer.run().await),
+            self.task("audit retention", async |cluster| audit_retention::run(&cluster).await),
+            self.task("reviews", async |cluster| reviews::run(&cluster).await),
             self.task("membership", async |cluster| {
                 cluster.membership.finish_interrupted_changes().await
             }),

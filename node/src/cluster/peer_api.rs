@@ -350,6 +350,16 @@ impl Peer for PeerConnection {
                 self.cluster.backups.record_success().await;
                 Ok(Bytes::new())
             }
+            super::audit_transfer::FLOOR_TOPIC => {
+                let floor = self.cluster.audit_transfer.floor().await.map_err(failed)?;
+                wire::encode(&floor).map_err(malformed)
+            }
+            super::audit_transfer::CHUNK_TOPIC => {
+                self.ensure_member()?;
+                let request = wire::decode(&request).map_err(malformed)?;
+                let chunk = self.cluster.audit_transfer.chunk(request).await.map_err(failed)?;
+                wire::encode(&chunk).map_err(malformed)
+            }
             clock::TOPIC => wire::encode(&wall_clock()).map_err(malformed),
             disk_space::TOPIC => wire::encode(&self.cluster.disk_space.local()).map_err(malformed),
             divergence::TOPIC => {
@@ -366,4 +376,8 @@ impl Peer for PeerConnection {
             }
         }
     }
+}
+
+fn failed(error: crate::error::BoxError) -> PeerFault {
+    PeerFault::new(PeerFaultCode::STOPPED, error.to_string())
 }

@@ -47,7 +47,7 @@ async fn run(consensus: &Consensus, org: &OrgCode, schedule: &Schedule, now: Tic
     };
     let rejection = match submit(ScheduleCommand::Run { id }).await? {
         Outcome::Committed { revision, .. } => {
-            info!(%org, %id, %revision, "scheduled change applied");
+            info!(%org, %id, revision = revision.0, "scheduled change applied");
             return Some(());
         }
         Outcome::Rejected(rejection) if is_transient(&rejection) => return None,

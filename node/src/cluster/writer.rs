@@ -17,6 +17,7 @@ use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 use bailiwick_rpc::peer::ForwardRequest;
 use bailiwick_storage::{AuditReader, Room, encode_envelope};
 
+use super::audit_transfer::AuditTransfer;
 use super::clock::Clock;
 use super::consensus::Consensus;
 use super::disk_space::DiskSpaceMonitor;
@@ -44,6 +45,7 @@ pub struct Writer {
     pub disk_watch: Arc<DiskWatch>,
     pub disk_space: Arc<DiskSpaceMonitor>,
     pub audit: AuditReader,
+    pub audit_transfer: Arc<AuditTransfer>,
     pub pool: BackgroundPool,
 }
 
@@ -171,13 +173,15 @@ impl Writer {
         envelope: &mut Envelope,
         mutation: &Mutation,
     ) -> Result<Option<Box<Redactor>>, ApiError> {
-        let Some(redactor) =
-            erasure::redactor_for(&self.reader.latest().state, &envelope.actor, mutation)
-        else {
+        let view = self.reader.latest();
+        let Some(redactor) = erasure::redactor_for(&view.state, &envelope.actor, mutation) else {
             return Ok(None);
         };
+        // Each node learns the user's earlier names from the entries that it has.
+        self.audit_transfer.ensure_complete().await?;
         let audit = self.audit.clone();
-        let informed = self.pool.run_blocking(move || erasure::inform(&audit, redactor)).await?;
+        let informed =
+            self.pool.run_blocking(move || erasure::inform(&audit, &view.state, redactor)).await?;
         let redactor = informed.map_err(|fault| retry_later(&fault.to_string()))?;
         envelope.reason.iter_mut().for_each(|reason| redactor.text(reason));
         Ok(Some(Box::new(redactor)))

@@ -104,9 +104,13 @@ impl Sources<'_> {
         let Some(file) = self.file else { return Ok(()) };
         let place = self.whole();
         let fail = |reason: String| ConfigError { place: place.clone(), reason };
-        self.text = std::fs::read_to_string(file)
-            .map_err(|error| fail(format!("cannot be read: {error}")))?;
-        self.merged = toml::from_str(&self.text).map_err(|error| fail(error.to_string()))?;
+        self.text =
+            bailiwick_text::read(file).map_err(|error| fail(format!("cannot be read: {error}")))?;
+        self.merged = toml::from_str(&self.text).map_err(|error| {
+            let hint =
+                error.span().and_then(|at| bailiwick_text::explain_error(&self.text, at.start));
+            fail(hint.unwrap_or_else(|| error.to_string()))
+        })?;
         ALIASES.iter().try_for_each(|alias| rename(&mut self.merged, alias)).map_err(fail)
     }
 
@@ -228,5 +232,5 @@ fn line_of(text: &str, path: &[&str]) -> Option<usize> {
             .or_else(|| value.get(key.parse::<usize>().ok()?))?;
         (value, offset) = (child.get_ref(), child.span().start);
     }
-    Some(text.get(..offset)?.matches('\n').count() + 1)
+    Some(bailiwick_text::line_at(text, offset))
 }

@@ -25,6 +25,7 @@ use bailiwick_pdp::authn::jwks::is_proxy_url;
 use bailiwick_pdp::http::authzen::is_base_url;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
+use tracing_subscriber::EnvFilter;
 
 pub use flags::{NamesVariable, Overrides};
 pub use keys::Setting;
@@ -135,6 +136,10 @@ pub struct Config {
     /// milliseconds. Maximum: 30000. If unset, the delay is one second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shutdown_delay_ms: Option<u64>,
+    /// Log filter in the syntax of the `tracing` crate, such as `debug`. If unset, the level is
+    /// `info`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub log: Option<String>,
     /// Raft timing, snapshots and log retention.
     #[serde(default)]
     pub raft: RaftTiming,
@@ -151,12 +156,19 @@ pub struct Config {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DecisionLog {
-    /// File to which decisions are appended as JSON lines. If the file is moved for log rotation,
-    /// the node creates a new one within seconds.
+    /// File to which decisions are appended as JSON lines, or `-` for standard output. If the file
+    /// is moved for log rotation, the node creates a new one within a second.
     pub file: PathBuf,
-    /// Sampling rate: one in every N decisions is logged.
+    /// Sampling rate: one in every N decisions is logged. With 1 or 0, all are logged.
     #[serde(default = "one_in")]
     pub one_in: u64,
+    /// Log every denial and failed authentication, and sample only permits.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_denials: bool,
+    /// Log users, paths, places, credentials, source addresses and request IDs. Failed
+    /// authentication and changes are then logged too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub identities: bool,
 }
 
 fn one_in() -> u64 {
@@ -240,6 +252,26 @@ impl Config {
         Duration::from_millis(self.shutdown_delay_ms.unwrap_or(SHUTDOWN_DELAY_MS))
     }
 
+    /// This configuration with those settings of `new` that a running node can change.
+    pub fn with_reloadable_of(&self, new: &Self) -> Result<Self, String> {
+        let Self { log, serve_stale_ms, shares, .. } = new.clone();
+        let merged = Self { log, serve_stale_ms, shares, ..self.clone() };
+        merged.check_stale_answers()?;
+        Ok(merged)
+    }
+
+    fn check_stale_answers(&self) -> Result<(), String> {
+        match self.serve_stale().filter(|age| *age <= self.staleness_bound()) {
+            None => Ok(()),
+            Some(age) => Err(format!(
+                "`serve_stale_ms` must be greater than `staleness_bound_ms` ({}), but is {}: raise \
+                 it, or set it to 0 to serve no stale answers",
+                self.staleness_bound_ms,
+                age.as_millis()
+            )),
+        }
+    }
+
     fn check_listeners(&self) -> Result<(), String> {
         let listeners = [
             ("peer_listen", Some(&self.peer_listen)),
@@ -311,13 +343,9 @@ impl Config {
                 "`shutdown_delay_ms` must be at most {SHUTDOWN_DELAY_MS_MAX}, but is {delay}"
             ));
         }
-        if let Some(age) = self.serve_stale().filter(|age| *age <= self.staleness_bound()) {
-            return Err(format!(
-                "`serve_stale_ms` must be greater than `staleness_bound_ms` ({}), but is {}: raise \
-                 it, or set it to 0 to serve no stale answers",
-                self.staleness_bound_ms,
-                age.as_millis()
-            ));
+        self.check_stale_answers()?;
+        if let Some(Err(error)) = self.log.as_ref().map(EnvFilter::try_new) {
+            return Err(format!("invalid `log` filter: {error}"));
         }
         if self.freshness_interval_ms == 0
             || self.staleness_bound_ms < 2 * self.freshness_interval_ms

@@ -8,8 +8,8 @@ use std::path::Path;
 use bailiwick_encryption::Recipients;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::state::State;
-use bailiwick_storage::{SnapshotFile, TypeConfig, content_hash};
-use openraft::storage::{RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine};
+use bailiwick_storage::{SnapshotFile, content_hash};
+use openraft::storage::RaftLogStorage;
 
 use super::verify::{describe_redactions, open_stopped};
 use super::{Input, at, renew};
@@ -55,9 +55,7 @@ pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result
     super::refuse_diverged(data)?;
     let (identity, mut opened) = open_stopped(data)?;
     renew::catch_up(&mut opened, identity.node).await?;
-    let mut builder =
-        RaftStateMachine::<TypeConfig>::get_snapshot_builder(&mut opened.machine).await;
-    let written = RaftSnapshotBuilder::<TypeConfig>::build_snapshot(&mut builder).await?.snapshot;
+    let written = opened.storage.backup().await?;
     let target = if is_stdout {
         copy(&written, recipients, io::stdout().lock(), file)?;
         "standard output".to_owned()

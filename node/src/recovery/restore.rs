@@ -74,6 +74,9 @@ pub async fn restore(
             return Err(error);
         }
     };
+    let retention = opened.views.load().state.retention().days.map(|days| {
+        format!("\nthe audit log is now kept forever: run `bailiwick audit retention {days}d` to prune it again")
+    });
     let reason = format!("restored from a backup of revision {revision}");
     let voters = config
         .initial_ids()
@@ -99,7 +102,10 @@ pub async fn restore(
     } else {
         format!("start this node, then {} with empty data directories", others.join(" and "))
     };
-    Ok(format!("backup:   {backup}\nrestored: {restored}\nnext: {next}"))
+    Ok(format!(
+        "backup:   {backup}\nrestored: {restored}\nnext: {next}{}",
+        retention.unwrap_or_default()
+    ))
 }
 
 /// This node's ID in the new cluster. Fails unless this node is the one that forms the cluster. On

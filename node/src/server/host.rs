@@ -12,7 +12,10 @@ use futures::stream::{BoxStream, poll_fn};
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// The network, the databases and the signals of a node.
+use crate::config::Config;
+use crate::error::BoxError;
+
+/// The network, the databases, the signals and the configuration of a node.
 pub trait Host: Send + Sync + 'static {
     /// A multi-threaded runtime, with the drivers that the network and the signals need.
     fn runtime(&self) -> Builder;
@@ -27,10 +30,15 @@ pub trait Host: Send + Sync + 'static {
 
     /// Installs a signal handler, and returns the signals that it receives.
     fn signal(&self, kind: SignalKind) -> io::Result<BoxStream<'static, ()>>;
+
+    /// Reads the configuration again, and applies its log filter. Blocks.
+    fn reload_config(&self) -> Result<Config, BoxError>;
 }
 
 /// The operating system, with TCP and RocksDB.
-pub(crate) struct System;
+pub(crate) struct System {
+    pub load_config: Box<dyn Fn() -> Result<Config, BoxError> + Send + Sync>,
+}
 
 impl Host for System {
     fn runtime(&self) -> Builder {
@@ -54,5 +62,9 @@ impl Host for System {
     fn signal(&self, kind: SignalKind) -> io::Result<BoxStream<'static, ()>> {
         let mut signal = signal(kind)?;
         Ok(poll_fn(move |context| signal.poll_recv(context)).boxed())
+    }
+
+    fn reload_config(&self) -> Result<Config, BoxError> {
+        (self.load_config)()
     }
 }

@@ -3,6 +3,7 @@
 
 mod host;
 mod node_id;
+mod reload;
 mod signals;
 mod supervisor;
 
@@ -14,7 +15,7 @@ use std::time::Duration;
 use bailiwick_pdp::admission::{Admission, CONNECTIONS_MAX};
 use bailiwick_pdp::authn::jwks::KeySets;
 use bailiwick_pdp::consistency::Reader;
-use bailiwick_pdp::decision_log::DecisionLog;
+use bailiwick_pdp::decision_log::{self, DecisionLog, Target};
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_pdp::{Pdp, http};
@@ -31,7 +32,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
 use crate::cluster::{Cluster, PeerApi};
-use crate::config::Config;
+use crate::config::{self, Config};
 use crate::error::BoxError;
 use crate::service::{Dependencies, Service};
 use crate::{api, process, recovery};
@@ -52,9 +53,6 @@ const BACKGROUND_ASYNC_THREADS: usize = 2;
 pub fn serve(host: Arc<dyn Host>, config: Config, moved: bool) -> Result<(), BoxError> {
     recovery::ensure_same_owner(&config.data.join("identity"))?;
     process::raise_open_file_limit();
-    for key in config.shares.obsolete_keys() {
-        warn!(key, "this setting has no effect and can be removed");
-    }
     if moved {
         warn!(
             "`--moved` or `BAILIWICK_MOVED` is set, so a copied data directory is accepted: remove \
@@ -88,6 +86,7 @@ async fn run(
 ) -> Result<(), BoxError> {
     // First of all, because SIGHUP terminates a process that has no handler.
     let hangup = host.signal(SignalKind::hangup())?;
+    let reload_requests = host.signal(SignalKind::hangup())?;
     let mut signals = StopSignals::default();
     // The kernel discards an unhandled signal to PID 1, so a container would miss it during
     // recovery.
@@ -122,6 +121,9 @@ async fn run(
     let pdp = decision_point(&config, cluster.reader(), pool)?;
     record_first_operator(&pdp, &config.first_operator);
     let (peer_stats, client_stats) = (Stats::named("peer"), Stats::named("client"));
+    for listener in [&peer_stats, &client_stats] {
+        listener.auth_log.set_observer(pdp.decision_log().clone());
+    }
     let service = Service::new(Dependencies {
         cluster_name: config.cluster.clone(),
         node: config.node,
@@ -149,6 +151,10 @@ async fn run(
         duties.spawn(name, raft, task);
     }
     duties.spawn("watchdog", raft, watchdog.stopped());
+    let active = Config::clone(&config);
+    let reloading =
+        reload::run(host.clone(), reload_requests, active, service.clone(), pdp.clone());
+    duties.spawn("configuration", requests, reloading);
     spawn_service_tasks(&mut duties, requests, &service, &pdp);
 
     let peer_api = Arc::new(PeerApi::new(cluster.clone(), Arc::new(service.clone())));
@@ -239,6 +245,9 @@ async fn run(
     peer_listener.join().await;
     cluster.apply_committed().await;
     service.flush_usage().await;
+    let flush = tokio::task::spawn_blocking(move || pdp.decision_log().flush());
+    // The reader of the decision log may have stopped reading.
+    drop(tokio::time::timeout(Duration::from_secs(1), flush).await);
     cluster.close_storage().await?;
     drop(watchdog);
     result
@@ -301,7 +310,7 @@ impl Data {
             );
             recovery::replace_log(&mut data.opened).await?;
         }
-        info!(node = config.node, revision = %data.opened.views.load().revision, "recovered");
+        info!(node = config.node, revision = data.opened.views.load().revision.0, "recovered");
         Ok(data)
     }
 }
@@ -310,8 +319,15 @@ fn decision_point(config: &Config, reader: Reader, pool: BackgroundPool) -> Resu
     let key_sets = KeySets::load(config.issuer_ca.as_deref(), &config.data)?
         .with_proxy(config.issuer_proxy.clone());
     let decision_log = match &config.decision_log {
-        Some(log) => DecisionLog::start(log.file.clone(), log.one_in, has_free_space)
-            .map_err(|error| format!("`decision_log`: {error}"))?,
+        Some(config::DecisionLog { file, one_in, all_denials, identities }) => {
+            let target = match file.to_str() {
+                Some("-") => Target::Stdout,
+                _ => Target::File { path: file.clone(), has_space: has_free_space },
+            };
+            let (one_in, all_denials, identities) = (*one_in, *all_denials, *identities);
+            DecisionLog::start(target, decision_log::Settings { one_in, all_denials, identities })
+                .map_err(|error| format!("`decision_log`: {error}"))?
+        }
         None => DecisionLog::default(),
     };
     Ok(Pdp::new(reader, Admission::new(config.shares.quotas(), pool), key_sets, decision_log))
@@ -357,7 +373,7 @@ async fn shutdown_requested(mut signals: StopSignals, service: &Service, delay: 
         StopSignal::Terminate => delay,
         StopSignal::Interrupt => Duration::ZERO,
     };
-    info!(?delay, "stopping");
+    info!(delay_ms = delay.as_millis() as u64, "stopping");
     service.begin_shutdown();
     tokio::select! {
         () = tokio::time::sleep(delay) => {}

@@ -12,7 +12,7 @@ use bailiwick_policy::credential::{PlatformRole, Principal};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_reads::{Caller, Callers};
 use bailiwick_rpc::api::At;
-use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::identity::{CallerIdentity, Source};
 use bailiwick_rpc::transport::MessageMemory;
 
 use super::{Inner, Service};
@@ -37,6 +37,8 @@ pub(super) enum Access {
     Audit,
     /// Operators and the backup role.
     Backup,
+    /// Operators, also on a stale node.
+    Diagnostics,
     /// Operators. The text completes "only a platform operator may …".
     Operator(&'static str),
 }
@@ -67,6 +69,7 @@ impl Access {
             (Self::Operator(action), _) => {
                 forbidden(&format!("only a platform operator can {action}"))
             }
+            (Self::Diagnostics, _) => forbidden("only a platform operator can collect a report"),
             (Self::Backup, _) => forbidden(
                 "only a platform operator or a backup credential can take a backup, because it \
                  contains every organisation",
@@ -94,7 +97,7 @@ impl Access {
     /// Monitoring is needed most when the cluster has no leader.
     fn tolerates_staleness(self, principal: &Principal) -> bool {
         match self {
-            Self::Metrics => true,
+            Self::Metrics | Self::Diagnostics => true,
             Self::Status { .. } => *principal == Principal::Operator,
             Self::Any
             | Self::Browse
@@ -143,6 +146,10 @@ pub(super) struct Context {
 impl Context {
     pub fn viewer(&self) -> &Viewer {
         &self.viewer
+    }
+
+    pub fn source(&self) -> &Source {
+        self.authenticated.source()
     }
 
     pub fn tenant(&self) -> Tenant<'_> {
@@ -211,6 +218,8 @@ impl Context {
 pub struct Session {
     pdp: Pdp,
     authenticated: Authenticated,
+    /// Whether the preface tells the client how to recognise a stale answer.
+    knows_stale_answers: bool,
     _quota: Permit,
 }
 
@@ -218,7 +227,8 @@ impl Session {
     pub(super) fn open(pdp: &Pdp, caller: &CallerIdentity) -> Result<Self, Error> {
         let authenticated = pdp.authenticate(caller)?;
         let quota = pdp.admission().acquire_connection(Tenant::from_viewer(&authenticated))?;
-        Ok(Self { pdp: pdp.clone(), authenticated, _quota: quota })
+        let knows_stale_answers = pdp.reader().stale_after_ms().is_some();
+        Ok(Self { pdp: pdp.clone(), authenticated, knows_stale_answers, _quota: quota })
     }
 
     /// The memory that the connection's messages may take.
@@ -226,10 +236,14 @@ impl Session {
         self.pdp.message_memory(&self.authenticated)
     }
 
-    /// Waits until the credential is no longer valid or the client certificate has expired.
+    /// Waits until the credential is no longer valid, the client certificate has expired, or the
+    /// client must reconnect to learn that answers can be stale.
     /// `certificate_expiry` is in seconds since the Unix epoch.
     pub async fn expired(&self, certificate_expiry: Option<u64>) {
         let credential = || Some(self.authenticated.credential.clone());
-        self.pdp.connection_expired(credential, certificate_expiry).await;
+        tokio::select! {
+            () = self.pdp.connection_expired(credential, certificate_expiry) => {}
+            () = self.pdp.reader().stale_answers_enabled(), if !self.knows_stale_answers => {}
+        }
     }
 }

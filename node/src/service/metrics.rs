@@ -124,6 +124,21 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
             "Size of the disk of the data directory",
             counts.disk_size_bytes as f64,
         ),
+        (
+            "audit_size_bytes",
+            "Approximate size of the audit log and its index on this node's disk",
+            counts.audit.bytes as f64,
+        ),
+        (
+            "audit_oldest_revision",
+            "Revision of the oldest audit log entry on this node",
+            counts.audit.oldest.0.0 as f64,
+        ),
+        (
+            "audit_oldest_timestamp_seconds",
+            "Time of the oldest audit log entry on this node",
+            counts.audit.oldest.1.0 as f64 / 1e3,
+        ),
         ("resident_memory_bytes", "Resident memory of the process", status.resident_bytes as f64),
         ("uptime_seconds", "Time since the process started", status.uptime_s as f64),
         (

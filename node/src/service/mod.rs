@@ -14,6 +14,7 @@ mod change_stream;
 mod client_certificates;
 mod credential_expiry;
 mod denials;
+mod diagnostics;
 mod directories;
 mod directory_activity;
 mod erasure;
@@ -101,6 +102,8 @@ struct Inner {
     listeners: Vec<(&'static str, Arc<Stats>)>,
     client_ca: ClientCa,
     public_url: Option<String>,
+    /// The settings in force, as TOML.
+    settings: parking_lot::Mutex<String>,
     writes: metrics::WriteStats,
     denied_writes: write::DeniedWriteLog,
     directory_activity: directory_activity::DirectoryActivity,
@@ -139,6 +142,7 @@ impl Service {
             listeners,
             client_ca,
             public_url,
+            settings: Default::default(),
             writes: metrics::WriteStats::default(),
             denied_writes: write::DeniedWriteLog::default(),
             directory_activity: directory_activity::DirectoryActivity::default(),

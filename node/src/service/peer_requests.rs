@@ -8,17 +8,20 @@ use bailiwick_pdp::Error;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, RequestId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
-
+use bailiwick_policy::sign_in::RESCUE_ACTOR_PREFIX;
+use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, NodeStatus, SubmitReply, SubmitRequest, encode_command};
+use bailiwick_rpc::identity::Source;
 use bailiwick_rpc::peer::{PeerFault, PeerFaultCode};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::write::{Origin, replicate};
+use super::write::{Origin, receive, replicate};
 use super::{
-    Inner, Service, audit, credential_expiry, denials, directories, sign_in, status, traffic, usage,
+    Inner, Service, audit, credential_expiry, denials, diagnostics, directories, sign_in, status,
+    traffic, usage,
 };
 use crate::cluster::{PeerRequests, wire};
 
@@ -66,6 +69,7 @@ impl PeerRequests for Service {
                 directories::SKIPPED_TOPIC => {
                     wire::encode(&self.0.directory_activity.skipped(&wire::decode(request)?))
                 }
+                diagnostics::TOPIC => wire::encode(&diagnostics::local(&self.0).await),
                 traffic::TOPIC => {
                     let org: Option<_> = wire::decode(request)?;
                     wire::encode(&traffic::local(&self.0, org.as_ref()))
@@ -114,8 +118,7 @@ pub(super) async fn ask_members<R: DeserializeOwned>(
     Ok((replies, silent))
 }
 
-/// Creates an operator credential in the name of an existing one, which may have expired. The audit
-/// log says how it was made.
+/// Creates an operator credential. The audit log says how it was made.
 async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<SubmitReply, Error> {
     let invalid = |error: &dyn std::fmt::Display| {
         Error::BadRequest(format!("`{}`: {error}", request.id.escape_debug()))
@@ -123,13 +126,7 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
     let id: CredentialId = request.id.parse().map_err(|error| invalid(&error))?;
     let label = request.id.parse().map_err(|error| invalid(&error))?;
     let view = service.views.policy();
-    let operators = view.state.credentials_of(ObjectId::Cluster);
-    let actor = operators
-        .filter(|credential| !credential.revoked)
-        .min_by_key(|credential| !credential.bounds.hold(view.state.clock))
-        .ok_or_else(|| {
-            Error::BadRequest("this node has no operator credential in its state".to_owned())
-        })?;
+    let (actor, reason) = rescuer(&view.state, service.node)?;
     let secret = Secret::TokenHash(request.token_hash);
     let mut command =
         Command::CreateCredential { id, label, kind: CredentialKind::Operator, secret };
@@ -147,11 +144,28 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
         command: encode_command(&command)?,
         reads: Vec::new(),
         expect: None,
-        reason: Some(format!(
-            "made by `bailiwick-node operator` on node {}, not by the credential named",
-            service.node
-        )),
+        reason: Some(reason),
         job: None,
     };
-    replicate(service, &actor.id, request, Origin::Client).await
+    receive(service, &actor, &Source::default(), request).await
+}
+
+/// The actor and the reason of a rescue. The actor is the node, unless the leader may not know that
+/// kind of actor, or a credential has its ID. It is then an operator, which may have expired.
+fn rescuer(state: &State, node: u64) -> Result<(CredentialId, String), Error> {
+    let reason = format!("made by `bailiwick-node operator` on node {node}");
+    if let Ok(own) = format!("{RESCUE_ACTOR_PREFIX}{node}").parse::<CredentialId>()
+        && state.cluster_version >= ClusterVersion::V3
+        && !state.credentials.contains_key(&own)
+    {
+        return Ok((own, reason));
+    }
+    let operator = state
+        .credentials_of(ObjectId::Cluster)
+        .filter(|credential| !credential.revoked)
+        .min_by_key(|credential| !credential.bounds.hold(state.clock))
+        .ok_or_else(|| {
+            Error::BadRequest("this node has no operator credential in its state".to_owned())
+        })?;
+    Ok((operator.id.clone(), format!("{reason}, not by the credential named")))
 }

@@ -73,6 +73,7 @@ impl Service {
         serve!(AssumedChecksRequest, |request| self.check_assuming(caller, request, deadline));
         serve!(AuditFeedRequest, |request| self.audit_feed(caller, request));
         serve!(CheckRequest, |request| self.check(caller, request, deadline));
+        serve!(DiagnosticsRequest, |_| self.diagnostics(caller));
         serve!(ExplainRequest, |request| self.explain(caller, request.check, deadline));
         serve!(MemberRef, |member| self.member(caller, member));
         serve!(StatusRequest, |request| self.cluster_status(caller, request.hashes));

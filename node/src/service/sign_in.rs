@@ -17,13 +17,14 @@ use bailiwick_policy::sign_in::{NODE_ACTOR_PREFIX, SignInCommand, VerifiedToken}
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::auth_log::Reason;
+use bailiwick_rpc::identity::Source;
 use bailiwick_rpc::token::Token;
 
 use limits::AnonymousSession;
 pub(super) use limits::Limits;
 
 use super::peer_requests::ask_members;
-use super::write::{Origin, replicate};
+use super::write::receive;
 use super::{Inner, Service};
 
 /// The topic by which a node asks the others to apply a revision.
@@ -87,8 +88,14 @@ impl Service {
         let Some(org) = view.state.credential_with(&secret).and_then(|own| own.kind.org()) else {
             return Ok(SignOutReply::default());
         };
-        let warnings =
-            commit(&self.0, org, SignInCommand::End { secret }, ProviderSession::default()).await?;
+        let warnings = commit(
+            &self.0,
+            &Source::at(from),
+            org,
+            SignInCommand::End { secret },
+            ProviderSession::default(),
+        )
+        .await?;
         Ok(SignOutReply { warnings })
     }
 
@@ -110,12 +117,18 @@ impl Service {
         command: impl FnOnce(Secret, VerifiedToken) -> SignInCommand,
     ) -> Result<SignInReply, Error> {
         self.admit_anonymous(from).await?;
-        let result = exchange(&self.0, request, command).await;
+        let source = Source::at(from);
+        let result = exchange(&self.0, &source, request, command).await;
         if let Err(error) = &result
             && !matches!(error.code(), ApiError::UNAVAILABLE | ApiError::OVERLOADED)
             && let Some((_, stats)) = self.0.listeners.iter().find(|(name, _)| *name == "client")
         {
-            stats.auth_log.record(Reason::InvalidToken, from, None, &format!("sign-in: {error}"));
+            stats.auth_log.record(
+                Reason::InvalidToken,
+                &source,
+                None,
+                &format!("sign-in: {error}"),
+            );
         }
         result
     }
@@ -123,6 +136,7 @@ impl Service {
 
 async fn exchange(
     service: &Inner,
+    source: &Source,
     SignInRequest { org, id_token, token }: SignInRequest,
     command: impl FnOnce(Secret, VerifiedToken) -> SignInCommand,
 ) -> Result<SignInReply, Error> {
@@ -144,7 +158,7 @@ async fn exchange(
     };
     let can_record = view.state.cluster_version >= ClusterVersion::V3;
     let session = if can_record { claims.session } else { ProviderSession::default() };
-    commit(service, &org, command(secret.clone(), verified), session).await?;
+    commit(service, source, &org, command(secret.clone(), verified), session).await?;
     let view = service.views.policy();
     let credential = view.state.credential_with(&secret).ok_or_else(unconfirmed)?;
     let until = credential.bounds.not_after.ok_or_else(unconfirmed)?;
@@ -155,6 +169,7 @@ async fn exchange(
 /// Returns its warnings.
 async fn commit(
     service: &Inner,
+    source: &Source,
     org: &OrgCode,
     command: SignInCommand,
     session: ProviderSession,
@@ -191,7 +206,7 @@ async fn commit(
     service.pdp.admission().pace_write(tenant, command.len()).await?;
     let (reads, expect, reason, job) = (Vec::new(), None, None, None);
     let request = SubmitRequest { request_id, command, reads, expect, reason, job };
-    match replicate(service, &actor, request, Origin::Client).await? {
+    match receive(service, &actor, source, request).await? {
         SubmitReply::Committed { receipt, warnings, .. } => {
             ask_members::<bool>(service, TOPIC, &receipt, PEER_WAIT).await?;
             if catch_up(service, receipt).await { Ok(warnings) } else { Err(unconfirmed()) }

@@ -14,6 +14,7 @@ use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::RULES;
 use bailiwick_reads::outcome;
 use bailiwick_rpc::api::*;
+use bailiwick_rpc::identity::Source;
 use parking_lot::Mutex;
 use tracing::warn;
 
@@ -68,7 +69,7 @@ pub(super) async fn submit(
     // A handler is dropped when its caller disconnects, so the write runs on its own task.
     let task = tokio::spawn({
         let cx = cx.clone();
-        async move { replicate(&cx.service, &cx.viewer().credential, request, Origin::Client).await }
+        async move { receive(&cx.service, &cx.viewer().credential, cx.source(), request).await }
     });
     let reply = match task.await {
         Ok(reply) => reply?,
@@ -80,6 +81,19 @@ pub(super) async fn submit(
         cx.service.writes.record(start.elapsed());
     }
     Ok(redact::reply(cx.viewer(), &cx.latest().state, reply))
+}
+
+/// Replicates a change from a client of this node, and records it in the decision log.
+pub(super) async fn receive(
+    service: &Inner,
+    credential: &CredentialId,
+    source: &Source,
+    request: SubmitRequest,
+) -> Result<SubmitReply, Error> {
+    let id = request.request_id;
+    let reply = replicate(service, credential, request, Origin::Client).await;
+    service.pdp.decision_log().change(credential, source, id, reply.as_ref().ok());
+    reply
 }
 
 /// Replicates a change for an authenticated credential. The limit on concurrent writes applies on

@@ -41,7 +41,7 @@ const REQUESTS: &Limits = &[
     ("node/src/api/scim/path.rs", "COMPARISONS_MAX", "Maximum number of comparisons in a SCIM filter."),
     ("node/src/api/scim/query.rs", "SELECTED_MAX", "Maximum number of names in SCIM's `attributes` or `excludedAttributes`."),
     ("node/src/api/scim/query.rs", "PAGE_RESOURCES_MAX", "Maximum number of users or groups in one page of a SCIM list."),
-    ("node/src/api/scim/routes.rs", "PAGE_MEMBERS_MAX", "Number of members after which a page of SCIM groups ends early."),
+    ("node/src/api/scim/routes.rs", "PAGE_MEMBERS_MAX", "Number of members after which a page of SCIM groups omits the members of further groups."),
     ("crates/admin/src/submit.rs", "BATCH_BYTES_MAX", "Maximum size of one batch of `import` or `apply`. Larger changes are split automatically."),
     ("crates/admin/src/import/limits.rs", "FILE_BYTES_MAX", "Maximum size of a CSV file or a workbook."),
     ("crates/admin/src/import/limits.rs", "ROWS_MAX", "Maximum number of rows in a CSV file or a sheet."),

@@ -486,6 +486,7 @@ impl Cluster {
             freshness_interval_ms: 50,
             raft: self.settings.raft.clone(),
             shares: self.settings.shares.clone(),
+            log: None,
             decision_log: None,
             request_threads: None,
             shutdown_delay_ms: None,

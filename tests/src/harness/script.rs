@@ -43,6 +43,11 @@ impl Shell {
         Self { bash: Cli::bare(Path::new("bash"), cluster.folder()), preamble }
     }
 
+    /// Allows each script this long.
+    pub fn within(self, run_max: std::time::Duration) -> Self {
+        Self { bash: self.bash.within(run_max), ..self }
+    }
+
     /// Runs a script, and asserts its exit code.
     pub fn expect(&self, code: i32, script: &str) -> Ran {
         self.bash.expect(code, &["-c", &format!("{}{script}", self.preamble)])

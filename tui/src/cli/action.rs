@@ -9,7 +9,7 @@ use bailiwick_rpc::api::MemberChange;
 use futures::future::LocalBoxFuture;
 
 use super::args::{
-    Apply, Approve, AuditFilter, BackupArgs, Denies, Export, Import, Replace, Sure, Watch,
+    Apply, Approve, AuditFilter, BackupArgs, Denies, Export, Import, Notify, Replace, Sure, Watch,
 };
 use super::audit;
 use super::exit::CliError;
@@ -65,12 +65,14 @@ pub(crate) enum Download<'a> {
     Export(Export),
     Audit { file: &'a Path, filter: &'a AuditFilter },
     Backup(&'a BackupArgs),
+    Report(&'a Path),
 }
 
 /// An unbounded stream of results.
 pub(crate) enum Follow<'a> {
     Changes(&'a Watch),
     Denies(&'a Denies),
+    Notices(&'a Notify),
     Audit(audit::Stream<'a>),
 }
 

@@ -23,6 +23,7 @@ use super::import::{self, Tried};
 use super::invocation::Invocation;
 use super::out::{Out, to_lines};
 use super::render::Report;
+use super::secret::{NewSecret, Purpose};
 use super::{as_of, build, dispatch, members, replace, run, versions};
 use crate::api::{Api, CallError};
 use crate::sentence::{self, Names};
@@ -210,6 +211,10 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
     let Invocation { subcommand, common, .. } = &request.command;
     let context = context(api, request, common)?;
     let (Plan { commands, warnings, .. }, secret) = dispatch::plan_of(&context, subcommand).await?;
+    if let Some(NewSecret { purpose: Purpose::Invitation { mail: Some(_), .. }, .. }) = secret {
+        let message = "the console shows the code and cannot mail it: use --send in a shell";
+        return Err(CliError::Usage(message.to_owned()));
+    }
     let secret = secret.map(|secret| (secret.description(), secret.token));
     let names = look_up_names(api, &commands, &request.at).await;
     Ok(Change { commands, names, warnings, reason: common.reason.clone(), secret })

@@ -14,6 +14,7 @@ mod directories;
 mod files;
 mod issuers;
 mod matrix;
+mod notify;
 mod people;
 mod places;
 mod platform;
@@ -43,6 +44,7 @@ pub use self::directories::*;
 pub use self::files::*;
 pub use self::issuers::*;
 pub use self::matrix::*;
+pub use self::notify::*;
 pub use self::people::*;
 pub use self::places::*;
 pub use self::platform::*;
@@ -334,6 +336,12 @@ Examples:
     /// Stream changes as they take effect, until interrupted
     #[command(after_help = "Example:\n  bailiwick --dev watch --json --from 100")]
     Watch(Watch),
+    /// Tell people about proposals, reviews, expiring access and failed schedules, by email or
+    /// webhook, until interrupted
+    #[command(
+        after_help = "Example:\n  bailiwick notify --smtp smtp://mail.example.com --mail-from access@example.com --state sent"
+    )]
+    Notify(Notify),
     /// Search and export the audit log
     #[command(subcommand, arg_required_else_help = true)]
     Audit(AuditVerb),

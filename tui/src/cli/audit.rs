@@ -3,6 +3,7 @@
 mod feed;
 pub(crate) mod history;
 mod legacy_feed;
+pub(super) mod retention;
 mod stream;
 mod verify;
 
@@ -55,6 +56,10 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a AuditVer
         }),
         AuditVerb::Verify => {
             Action::query(async { Ok(context.api.call(VerifyAuditRequest::new()).await?) })
+        }
+        AuditVerb::Retention { period: None } => Action::query(retention::show(context)),
+        AuditVerb::Retention { period: Some(period) } => {
+            Action::command(async { Ok(retention::command(period.0)) })
         }
         AuditVerb::Export { file, filter } => Action::Download(Download::Audit { file, filter }),
     }

@@ -1,7 +1,7 @@
 //! `cluster backup`: downloads a backup of the whole cluster to a file, a directory or standard
 //! output, and optionally encrypts it on the way.
 
-mod directory;
+pub(super) mod directory;
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use bailiwick_admin::results::cluster::Backup;
 use bailiwick_encryption::Recipients;
-use bailiwick_rpc::api::{BackupReply, BackupRequest};
+use bailiwick_rpc::api::{ApiError, BackupReply, BackupRequest};
 use bailiwick_rpc::call::WhoAmIRequest;
 use sha2::{Digest, Sha256};
 
@@ -19,13 +19,15 @@ use super::exit::{CliError, Exit};
 use super::new_file::NewFile;
 use super::out::Out;
 use super::render::{Render, Report, Text};
-use crate::api::Api;
+use crate::api::{Api, CallError};
 use directory::Series;
 
 /// How often a backup to a file is attempted, since its node may fail during the download.
 const ATTEMPTS: usize = 3;
 /// How long a node may take to write its state to disk.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// How often the cluster is probed until a node has accepted the request.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Takes a backup, and prints its summary.
 pub(crate) async fn backup<A: Api>(
@@ -50,7 +52,7 @@ pub(crate) async fn backup<A: Api>(
         let backup = to_file(api, target, &recipients, out).await?;
         return out.report(&backup);
     }
-    let caller = api.call(WhoAmIRequest::new()).await?;
+    let caller = api.call(WhoAmIRequest::new()).await.map_err(without_quorum)?;
     let series = Series::new(target, &caller.cluster)?;
     let now = caller.now.unwrap_or_else(directory::local_time);
     let mut backup =
@@ -181,7 +183,11 @@ async fn download(
 async fn first_chunk(api: &impl Api, request: &mut BackupRequest) -> Result<BackupReply, CliError> {
     let started = Instant::now();
     loop {
-        let reply = api.backup(request.clone()).await?;
+        let reply = tokio::select! {
+            biased;
+            reply = api.backup(request.clone()) => reply?,
+            error = quorum_lost(api), if request.node.is_none() => return Err(error),
+        };
         (request.node, request.index) = (Some(reply.node), Some(reply.index));
         if !reply.id.is_empty() {
             return Ok(reply);
@@ -195,6 +201,28 @@ async fn first_chunk(api: &impl Api, request: &mut BackupRequest) -> Result<Back
             )));
         }
     }
+}
+
+/// Returns when no node can serve an ordinary request within the deadline. The request for a backup
+/// has a much longer one, because a node needs time to write the file.
+async fn quorum_lost(api: &impl Api) -> CliError {
+    loop {
+        if let Err(error) = api.call(WhoAmIRequest::new()).await {
+            return without_quorum(error);
+        }
+        tokio::time::sleep(PROBE_INTERVAL).await;
+    }
+}
+
+/// Adds the remedy to the error of a cluster that is unavailable.
+fn without_quorum(error: CallError) -> CliError {
+    if error.code() != ApiError::UNAVAILABLE {
+        return error.into();
+    }
+    let message = format!(
+        "{error}; without a quorum, stop a node and run `bailiwick-node backup create` on its data"
+    );
+    CallError::NoNode(message).into()
 }
 
 /// Tells the node that the backup is stored, by requesting the offset of its end.

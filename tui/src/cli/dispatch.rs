@@ -91,6 +91,7 @@ pub(crate) fn action<'a, A: Api>(
 
         Subcommand::Schedules(verb) => schedules::action(context, verb),
 
+        Subcommand::Notify(args) => Action::Follow(Follow::Notices(args)),
         Subcommand::Watch(args) => Action::Follow(Follow::Changes(args)),
         Subcommand::Audit(verb) => audit::action(context, verb),
         Subcommand::Diff(args) => Action::query(diff::diff(context, args)),
@@ -142,6 +143,7 @@ fn cluster_action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ClusterVerb
     match verb {
         ClusterVerb::Status { hashes } => Action::query(cluster::status(context, *hashes)),
         ClusterVerb::Backup(args) => Action::Download(Download::Backup(args)),
+        ClusterVerb::Report { file } => Action::Download(Download::Report(file)),
         ClusterVerb::Add { id, peer, client, sure } => {
             let change = members::add(context, id, peer.as_deref(), client.as_deref());
             Action::Membership(Box::pin(change), *sure)

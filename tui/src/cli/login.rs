@@ -187,7 +187,7 @@ pub(super) fn add(place: &Place) -> Result<String, CliError> {
     free(place)?;
     let failed =
         |error: std::io::Error| CliError::Local(format!("{}: {error}", place.config.display()));
-    let before = match fs::read_to_string(&place.config) {
+    let before = match bailiwick_text::read(&place.config) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
         Err(error) => return Err(failed(error)),

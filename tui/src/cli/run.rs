@@ -58,6 +58,7 @@ pub(crate) async fn subcommand<A: Api>(
         Action::Download(what) => download(context, what, out).await,
         Action::Follow(Follow::Changes(args)) => watch::watch(context, args, out).await,
         Action::Follow(Follow::Denies(args)) => denies::follow(context, args, out).await,
+        Action::Follow(Follow::Notices(args)) => super::notify::notify(context, args, out).await,
         Action::Follow(Follow::Audit(args)) => audit::stream(context, args, out).await,
         Action::Login => Err(nested_login()),
     }
@@ -143,6 +144,7 @@ pub(crate) async fn download<A: Api>(
     match what {
         Download::Export(what) => export::export(context, &what, out.json).await?.print(out),
         Download::Audit { file, filter } => audit::export(context, filter, file, out).await,
+        Download::Report(file) => super::cluster_report::write(context, file, out).await,
         Download::Backup(args) => backup::backup(context, args, out).await,
     }
 }
@@ -173,6 +175,7 @@ async fn submit<A: Api>(
             context.writable()?;
             warn(&plan, out)?;
             erase::confirm(context, &plan.commands, out).await?;
+            audit::retention::confirm(context, &plan.commands, out).await?;
             let options = WriteOptions { reads: &plan.reads, ..options };
             let result = write::execute(context, &plan.commands, options, out).await?;
             out.report(&result)
@@ -203,6 +206,8 @@ async fn submit<A: Api>(
 }
 
 fn warn(plan: &Plan, out: &mut Out<'_>) -> Result<(), CliError> {
+    let notes = super::periods::notes(&plan.commands, super::scheduling::machine_zone().as_deref());
+    notes.iter().try_for_each(|note| out.note(note))?;
     plan.warnings.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))
 }
 
@@ -262,6 +267,7 @@ pub(super) fn can_be_proposed(subcommand: &Subcommand) -> bool {
         | Subcommand::Export(_)
         | Subcommand::Jobs { .. }
         | Subcommand::Watch(_)
+        | Subcommand::Notify(_)
         | Subcommand::Audit(_)
         | Subcommand::Diff(_)
         | Subcommand::Denies(_)

@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use super::context::Context;
 use super::exit::{CliError, Exit};
+use super::invitation::Invitation;
 use super::render::{Render, Text};
 use super::write::{self, WriteResult};
 use super::{build, new_file, proposing};
@@ -30,7 +31,7 @@ pub(crate) struct NewSecret {
 /// What a secret is for, with IDs as they were given on the command line.
 pub(crate) enum Purpose {
     Credential { id: String },
-    Invitation { user: String },
+    Invitation { user: String, mail: Option<Box<Invitation>> },
     ApplicationKey { application: String, key_id: CredentialId },
     DirectoryKey { directory: String, key_id: CredentialId, scim_url: Option<String> },
 }
@@ -59,6 +60,12 @@ enum Handover {
         user: String,
         code: Option<String>,
         code_file: Option<PathBuf>,
+        /// The address to which the code was mailed.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        sent_to: Option<String>,
+        /// Why the code could not be mailed.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        send_error: Option<String>,
     },
     Key {
         application: String,
@@ -80,7 +87,7 @@ impl NewSecret {
     pub fn description(&self) -> String {
         match &self.purpose {
             Purpose::Credential { id } => format!("token for credential {id}"),
-            Purpose::Invitation { user } => {
+            Purpose::Invitation { user, .. } => {
                 let user = user.trim_start_matches("user:");
                 // A quoted `bailiwick …` would be completed with the inviter's own credential.
                 format!("one-time `login` code for user {user}")
@@ -132,7 +139,16 @@ pub(crate) async fn register<A: Api>(
         Purpose::Credential { id } => {
             Handover::Token { credential: id, token: shown, token_file: file }
         }
-        Purpose::Invitation { user } => Handover::Code { user, code: shown, code_file: file },
+        Purpose::Invitation { user, mail } => {
+            let sent = match mail.filter(|_| shown.is_some()) {
+                Some(mail) => Some(mail.send(&token).await),
+                None => None,
+            };
+            let (sent_to, send_error) =
+                (sent.clone().and_then(Result::ok), sent.and_then(Result::err));
+            let code = shown.filter(|_| sent_to.is_none());
+            Handover::Code { user, code, code_file: file, sent_to, send_error }
+        }
         Purpose::ApplicationKey { application, key_id } => {
             Handover::Key { application, key_id, key: shown, key_file: file }
         }
@@ -155,6 +171,12 @@ impl Render for SecretResult {
         | Handover::Code { code: secret, code_file: file, .. }
         | Handover::Key { key: secret, key_file: file, .. }) = &self.handover;
         let description = &self.description;
+        if let Handover::Code { sent_to: Some(address), .. } = &self.handover {
+            text.note(format!("mailed the {description} to {address}"));
+        }
+        if let Handover::Code { send_error: Some(error), .. } = &self.handover {
+            text.note(format!("error: {error}; give the code to the user yourself"));
+        }
         if let Some(secret) = secret {
             text.line(secret);
             text.note(format!(
@@ -175,7 +197,12 @@ impl Render for SecretResult {
     }
 
     fn exit(&self) -> Exit {
-        self.write.exit()
+        match self.handover {
+            Handover::Code { send_error: Some(_), .. } if self.write.exit() == Exit::Done => {
+                Exit::Failed
+            }
+            _ => self.write.exit(),
+        }
     }
 }
 

@@ -169,13 +169,14 @@ pub(super) fn read_token(file: &Path) -> Result<Token, CliError> {
                        set BAILIWICK_TOKEN";
         return Err(CliError::Local(message.to_owned()));
     }
-    let text = std::fs::read_to_string(file)
+    let text = bailiwick_text::read(file)
         .map_err(|error| CliError::Local(format!("{}: {error}", file.display())))?;
     parse_token(&text).map_err(|error| CliError::Local(format!("{}: {error}", file.display())))
 }
 
 /// Parses a token, and recognises the JWT of an identity provider in its place.
 pub(super) fn parse_token(text: &str) -> Result<Token, String> {
+    let text = bailiwick_text::trim(text);
     if text.starts_with("eyJ") && text.split('.').count() == 3 {
         return Err("expected a Bailiwick token, but got a JWT: sign in through the identity \
                     provider with `login --sso` instead"

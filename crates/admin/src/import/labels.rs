@@ -58,7 +58,10 @@ impl ParsedFile {
     /// The batches that import the file, in order. A store and its labels are in the same one.
     pub fn batches(&self, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
         let (Rows::Stores(rows), false) = (&self.rows, self.labels.is_empty()) else {
-            return batch::batches(&self.rows, org);
+            let (mut batches, end) = (batch::batches(&self.rows, org)?, self.rows.len());
+            let removals = super::openapi::removals(&self.pruned, org).into_iter();
+            batches.extend(removals.map(|command| Batch { command, rows: end..end }));
+            return Ok(batches);
         };
         let command = |range: Range<usize>| {
             let labelled = rows.iter().zip(&self.labels).skip(range.start).take(range.len());

@@ -8,6 +8,7 @@
 
 mod convert;
 mod document;
+mod dropped;
 mod existing;
 mod notes;
 mod security;
@@ -25,6 +26,7 @@ use bailiwick_policy::path;
 use serde::{Deserialize, Serialize};
 
 use self::document::Document;
+pub(super) use self::dropped::removals;
 pub(super) use self::existing::keep_existing_settings;
 pub(super) use self::notes::describe;
 pub use self::notes::{Note, NoteCode};
@@ -52,6 +54,9 @@ pub struct Options {
     pub resource_prefix: Option<String>,
     /// Whether to open the operations that need no credentials, and close those that need some.
     pub open_anonymous: bool,
+    /// Whether to remove the endpoints of this API that the document no longer has.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub prune: bool,
 }
 
 /// Parses a base path or a read prefix.
@@ -80,6 +85,7 @@ pub(super) fn parse(bytes: &[u8], layout: &Layout) -> ParsedFile {
         rows: Rows::Endpoints(Vec::new()),
         lines: Vec::new(),
         operations: Vec::new(),
+        pruned: Vec::new(),
         keys: HashSet::new(),
         errors: Vec::new(),
         notes: Notes::default(),

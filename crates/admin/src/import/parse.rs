@@ -1,11 +1,13 @@
 //! Parses a whole file into rows, collecting every error and note (AG-40).
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use bailiwick_policy::command::{ConceptRow, EndpointRow, StoreRow, TillRow, ZoneRow};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::labels::LabelEdits;
 use bailiwick_policy::name::abbreviate;
+use bailiwick_policy::object::Endpoint;
 
 use super::error::{RowError, RowErrorCode};
 use super::notes::{DefaultNote, Notes};
@@ -58,6 +60,8 @@ pub struct ParsedFile {
     pub(super) labels: Vec<LabelEdits>,
     /// The operation of each row of an OpenAPI document, such as `GET /orders`.
     pub operations: Vec<String>,
+    /// The endpoints that the import removes, because their document no longer has them.
+    pub(super) pruned: Vec<Arc<Endpoint>>,
     /// Every key in a CSV file, including those of invalid rows.
     pub keys: HashSet<String>,
     /// The errors that were found without validating the rows against the state.
@@ -141,6 +145,7 @@ fn parse_as<R: Row>(
         rows: wrap(collector.rows),
         lines: collector.lines,
         operations: Vec::new(),
+        pruned: Vec::new(),
         keys,
         errors: collector.errors,
         notes: collector.notes,
@@ -159,6 +164,10 @@ fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &La
     if table.repeated_headers > 0 {
         let rows = counted(table.repeated_headers, "repeated header");
         notes.assumed.push(format!("skipped {rows}"));
+    }
+    if table.blank_rows > 0 {
+        let rows = counted(table.blank_rows, "row");
+        notes.assumed.push(format!("skipped {rows} with values only in columns that are not read"));
     }
     notes.provider = header.provider;
     notes.hints = header.hints(columns, layout);

@@ -80,6 +80,8 @@ pub struct Table {
     pub(super) assumed: Vec<String>,
     /// The number of rows that repeat the header, as in files that were joined.
     pub(super) repeated_headers: u64,
+    /// The number of rows that have values only in columns that are not read.
+    pub(super) blank_rows: u64,
 }
 
 impl Table {
@@ -170,8 +172,9 @@ impl Table {
         columns.filter_map(|column| self.index_of(column.name)).collect()
     }
 
-    /// Adds a row, unless it is blank or repeats the header. `judge` gets the index and the text of
-    /// each cell of `text_columns`, with the damage that the text suggests, and decides on it.
+    /// Adds a row, unless it is blank in every column that is read, or repeats the header. `judge`
+    /// gets the index and the text of each cell of `text_columns`, with the damage that the text
+    /// suggests, and decides on it.
     fn push_row(
         &mut self,
         line: u64,
@@ -186,6 +189,13 @@ impl Table {
         let texts = row.iter().map(|cell| cell.trim().trim_start_matches('\u{feff}'));
         if names.len() > 1 && texts.take(names.len()).eq(names.iter().map(String::as_str)) {
             self.repeated_headers += 1;
+            return;
+        }
+        // A formula may have been filled down below the data.
+        let is_blank = |index: usize| row.get(index).is_none_or(|cell| cell.trim().is_empty());
+        if row.len() >= names.len() && self.header.indexes.iter().all(|(_, index)| is_blank(*index))
+        {
+            self.blank_rows += 1;
             return;
         }
         let mut damaged = Vec::new();

@@ -1,5 +1,6 @@
 //! The audit log, differences between revisions, and the stream of changes.
 
+use bailiwick_policy::audit_retention::Retention;
 use bailiwick_policy::ids::{OrgCode, RequestId, Revision, Tick};
 use bailiwick_rpc::api::{
     AuditEntry, DiffReply, Event, HistoryEvent, Proposed, Receipt, events_of,
@@ -177,5 +178,20 @@ impl WatchEvent {
             .and_then(Receipt::parts)
             .map(|(cluster, incarnation, _)| Receipt::new(cluster, incarnation, revision));
         Self { revision, receipt, at, org, actor, command, reason, objects, objects_total }
+    }
+}
+
+/// How long the audit log is kept.
+#[derive(Clone, Debug, Serialize)]
+pub struct RetentionRecord {
+    /// `None` if entries are kept forever.
+    pub days: Option<u32>,
+    /// The revision before which entries have been deleted, if any have.
+    pub pruned_before: Option<Revision>,
+}
+
+impl From<Retention> for RetentionRecord {
+    fn from(Retention { days, floor }: Retention) -> Self {
+        Self { days, pruned_before: floor.map(|floor| floor.revision) }
     }
 }

@@ -20,6 +20,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::attachments::{AttachedFields, IssuerOptionsRecord};
+use super::audit::RetentionRecord;
 use super::people::{
     AccessControlRecord, ApplicationRecord, EntityRecord, PermissionSetRecord, RoleRecord,
     ScopeRecord, UserGroupRecord, UserRecord,
@@ -81,6 +82,7 @@ pub enum ObjectFields {
     Settings(SettingsRecord),
     Catalogue(CatalogueSummary),
     Clock { tick: Tick },
+    AuditRetention(RetentionRecord),
     Proposal(ProposalRecord),
 }
 
@@ -141,6 +143,7 @@ impl From<&Stored> for ObjectFields {
             Stored::Application(application) => Self::Application(application.as_ref().into()),
             Stored::Override(over) => Self::BreakGlass(over.as_ref().into()),
             Stored::Settings(settings) => Self::Settings(settings.as_ref().into()),
+            Stored::AuditRetention(it) => Self::AuditRetention(it.value.into()),
             Stored::Platform(platform) => Self::Catalogue(platform.as_ref().into()),
             Stored::Clock(clock) => Self::Clock { tick: clock.tick },
             Stored::Proposal(proposal) => Self::Proposal(proposal.as_ref().into()),

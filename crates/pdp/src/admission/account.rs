@@ -69,6 +69,11 @@ impl Account {
         }
     }
 
+    /// An account with other quotas, against which the open connections still count.
+    pub fn renew(&self, quotas: &Quotas, part: Part) -> Self {
+        Self { connections: self.connections.clone(), ..Self::new(quotas, part) }
+    }
+
     pub fn concurrency(&self, work: Work) -> &Arc<Semaphore> {
         match work {
             Work::Query => &self.queries,

@@ -21,6 +21,7 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwap;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{CredentialId, OrgCode, UserId};
 use bailiwick_rpc::transport::MessageMemory;
@@ -59,7 +60,7 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 const EVICTION_INTERVAL: Duration = Duration::from_secs(60);
 
 /// What one organisation may use on a node.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Quotas {
     /// Memory for requests in flight, in MiB. Messages being received or sent have as much again.
     pub memory_mib: u32,
@@ -212,11 +213,21 @@ enum Holder {
     Credential(CredentialId),
 }
 
+impl Holder {
+    fn part(&self) -> account::Part {
+        match self {
+            Self::Credential(_) => account::Part::Credential,
+            Self::User(_) => account::Part::User,
+            Self::Org => account::Part::Org,
+        }
+    }
+}
+
 type AccountKey = (OrgCode, Holder);
 
 /// Tracks the quotas of all organisations and credentials on one node.
 pub struct Admission {
-    quotas: Quotas,
+    quotas: ArcSwap<Quotas>,
     pool: BackgroundPool,
     accounts: DashMap<AccountKey, Arc<Account>>,
     operator_connections: Arc<Semaphore>,
@@ -233,12 +244,19 @@ impl Admission {
             drop(rejections.get_or_create(&[("limit", limit.as_str())]));
         }
         Self {
-            quotas,
+            quotas: ArcSwap::from_pointee(quotas),
             pool,
             accounts: DashMap::new(),
             operator_connections: Arc::new(Semaphore::new(CONNECTIONS_MAX / 2)),
             last_rejection: Mutex::default(),
             rejections,
+        }
+    }
+
+    /// Replaces the quotas. Requests in flight do not count against the new ones.
+    pub fn set_quotas(&self, quotas: Quotas) {
+        if *self.quotas.swap(Arc::new(quotas)) != quotas {
+            self.accounts.alter_all(|(_, holder), old| Arc::new(old.renew(&quotas, holder.part())));
         }
     }
 
@@ -266,7 +284,7 @@ impl Admission {
 
     /// Charges `count` checks against the check rate, if one is configured.
     pub fn admit_checks(&self, tenant: Tenant<'_>, count: usize) -> Result<(), Error> {
-        let (Some(org_rate), Some(_)) = (self.quotas.checks_per_s, tenant.org) else {
+        let (Some(org_rate), Some(_)) = (self.quotas.load().checks_per_s, tenant.org) else {
             return Ok(());
         };
         let rate = account::Part::Credential.of(org_rate);
@@ -364,12 +382,8 @@ impl Admission {
     fn account(&self, key: AccountKey) -> Arc<Account> {
         let existing = self.accounts.get(&key).map(|account| account.clone());
         let account = existing.unwrap_or_else(|| {
-            let part = match key.1 {
-                Holder::Credential(_) => account::Part::Credential,
-                Holder::User(_) => account::Part::User,
-                Holder::Org => account::Part::Org,
-            };
-            let create = || Arc::new(Account::new(&self.quotas, part));
+            let part = key.1.part();
+            let create = || Arc::new(Account::new(&self.quotas.load(), part));
             self.accounts.entry(key).or_insert_with(create).clone()
         });
         account.mark_used();

@@ -19,7 +19,7 @@ use bailiwick_policy::ids::{CredentialId, Revision};
 use bailiwick_policy::object::{Credential, CredentialKind, Secret};
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::At;
-use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::identity::{CallerIdentity, Source};
 
 use crate::consistency::{ReadError, ReadView};
 use crate::freshness::wall_clock;
@@ -35,6 +35,13 @@ pub struct Authenticated {
     identity: CallerIdentity,
     /// The revision at which the credential was valid.
     revision: Revision,
+}
+
+impl Authenticated {
+    /// Where the request comes from.
+    pub fn source(&self) -> &Source {
+        &self.identity.source
+    }
 }
 
 impl Deref for Authenticated {

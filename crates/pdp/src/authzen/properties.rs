@@ -32,6 +32,11 @@ pub(crate) struct Properties {
 }
 
 impl Properties {
+    /// The place that the resource names.
+    pub fn place(&self) -> Option<Cow<'_, str>> {
+        self.resource.text(PLACE)
+    }
+
     /// Whether the condition of an action table's row holds. It does not if the property is absent.
     pub(super) fn satisfy(&self, condition: &Condition) -> bool {
         let properties = match condition.of {

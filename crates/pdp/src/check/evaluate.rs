@@ -8,7 +8,7 @@ use bailiwick_policy::decide::request::{Decision, Reason};
 use bailiwick_policy::ids::OrgCode;
 
 use super::record::{Purpose, hidden_reason};
-use super::{PLACES_MAX, cooperate, is_historical, resolve_org};
+use super::{PLACES_MAX, cooperate, is_historical, loggable_path, resolve_org};
 use crate::admission::Tenant;
 use crate::authn::Authenticated;
 use crate::authzen::mapping::{Check, ResourceType, Target};
@@ -18,6 +18,7 @@ use crate::authzen::response::{
 };
 use crate::authzen::{Selection, subjects};
 use crate::consistency::{ReadError, ReadView};
+use crate::decision_log::Asked;
 use crate::{Error, Pdp};
 
 impl Pdp {
@@ -64,7 +65,8 @@ impl Pdp {
             }
         })?;
         let viewer = self.viewer_at(authenticated, at, &read.view)?;
-        let purpose = if is_historical(at) { Purpose::Inspect } else { Purpose::Enforce };
+        let purpose =
+            if is_historical(at) { Purpose::Inspect } else { Purpose::Enforce(authenticated) };
         let mut answers = Vec::with_capacity(request.items.len());
         let mut places_listed = 0;
         for (index, item) in request.items.iter().enumerate() {
@@ -101,7 +103,7 @@ impl Pdp {
         viewer: &Viewer,
         org: &str,
         evaluation: &Evaluation,
-        purpose: Purpose,
+        purpose: Purpose<'_>,
         read: &ReadView,
     ) -> Answer {
         let Evaluation { subject, action, resource, properties, accepts_obligations } = evaluation;
@@ -109,18 +111,19 @@ impl Pdp {
         // The names and action tables of another organisation must not affect the answer.
         let is_visible = viewer.org().is_none_or(|own| own.as_str() == org);
         let stored = state.orgs.get(org).filter(|_| is_visible).map(|stored| &**stored);
+        let unresolved = |reason| self.deny_unresolved(org, evaluation, purpose, read, reason);
         let kind = subjects::kind(&subject.kind);
         let Some(subject) = kind.and_then(|kind| subjects::find(stored, kind, &subject.id)) else {
-            return Answer::denied(Reason::SubjectUnknown.as_str());
+            return unresolved(Reason::SubjectUnknown.as_str());
         };
         let unknown = if stored.is_some() { ACTION_UNKNOWN } else { Reason::OrgUnknown.as_str() };
         let resource = (ResourceType::parse(&resource.kind), &*resource.id);
         let Some(target) = Target::new(&state.platform, stored, action, resource, properties)
         else {
-            return Answer::denied(unknown);
+            return unresolved(unknown);
         };
         let Some(check) = target.check(view, org, subject) else {
-            return Answer::denied(unknown);
+            return unresolved(unknown);
         };
         let Check { request, label, decision } = check;
 
@@ -140,11 +143,38 @@ impl Pdp {
             return Answer::new(decision, target.places(view, &Check { request, label, decision }));
         };
         self.count(decision, read);
-        if purpose == Purpose::Enforce {
+        if let Purpose::Enforce(caller) = purpose {
             self.usage().traffic().count(state, org, true);
-            self.record(&request, label, read, decision, vetoed);
+            self.record(caller, &request, label, read, decision, vetoed);
         }
         Answer::denied(vetoed.unwrap_or(decision.reason.as_str()))
+    }
+
+    /// Denies an evaluation whose subject or action is unknown.
+    fn deny_unresolved(
+        &self,
+        org: &str,
+        Evaluation { subject, action, resource, properties, .. }: &Evaluation,
+        purpose: Purpose<'_>,
+        read: &ReadView,
+        reason: &'static str,
+    ) -> Answer {
+        if let Purpose::Enforce(caller) = purpose
+            && self.decision_log().should_log(true)
+        {
+            let place = properties.place();
+            let asked = Asked {
+                org,
+                subject: &format!("{}:{}", &*subject.kind, &*subject.id),
+                action,
+                resource: &format!("{}:{}", &*resource.kind, loggable_path(&resource.id)),
+                endpoint: Some("*"),
+                place: place.as_deref(),
+            };
+            let answer = self.answered(read, Reason::SubjectUnknown.into(), Some(reason));
+            self.decision_log().decision(caller, &asked, &answer);
+        }
+        Answer::denied(reason)
     }
 }
 

@@ -26,6 +26,7 @@ use crate::freshness::millis_rounded_up;
 use crate::{Error, Pdp};
 pub use explain::explain_at;
 use record::Purpose;
+pub(crate) use record::loggable_path;
 
 /// The most places that the permits in one reply may list in total.
 pub const PLACES_MAX: usize = 50_000;
@@ -123,7 +124,7 @@ impl Pdp {
         };
         let viewer = self.viewer_at(authenticated, &request.at, &read.view)?;
         let is_live = !request.is_test && veto.is_none() && !is_historical(&request.at);
-        let purpose = if is_live { Purpose::Enforce } else { Purpose::Inspect };
+        let purpose = if is_live { Purpose::Enforce(authenticated) } else { Purpose::Inspect };
         let decision = self.decide(&viewer, &parsed, &request.resource, purpose, &read);
         let reply = build_reply(decision, &read, &parsed);
         if let Some(veto) = veto {
@@ -132,7 +133,7 @@ impl Pdp {
                 // Only now is it certain that the grant was used.
                 self.usage().decide(&read.view, &parsed);
             }
-            self.record(&parsed, &request.resource, &read, decision, vetoed);
+            self.record(authenticated, &parsed, &request.resource, &read, decision, vetoed);
         }
         Ok(reply)
     }
@@ -213,7 +214,11 @@ impl Pdp {
             }
         };
         let viewer = self.viewer_at(authenticated, &request.at, &read.view)?;
-        let purpose = if is_historical(&request.at) { Purpose::Inspect } else { Purpose::Enforce };
+        let purpose = if is_historical(&request.at) {
+            Purpose::Inspect
+        } else {
+            Purpose::Enforce(authenticated)
+        };
         let mut reply = CheckManyReply {
             revision: read.view.revision,
             staleness_ms: read.staleness_ms(),

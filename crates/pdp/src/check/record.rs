@@ -5,20 +5,23 @@ use std::borrow::Cow;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::decide;
+use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::request::{Ask, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::path::query_once;
 use bailiwick_policy::state::State;
 
 use crate::Pdp;
+use crate::authn::Authenticated;
 use crate::consistency::ReadView;
+use crate::decision_log::{Answered, Asked};
 use crate::deny_feed::DeniedRequest;
 
 /// Whether a decision is about a real call.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
-    /// The caller acts on the decision, so it counts as a use or as a denial.
-    Enforce,
+#[derive(Clone, Copy)]
+pub(super) enum Purpose<'a> {
+    /// This caller acts on the decision, so it counts as a use or as a denial.
+    Enforce(&'a Authenticated),
     /// A test or a query about the past, which only the metrics count.
     Inspect,
 }
@@ -30,20 +33,27 @@ impl Pdp {
         viewer: &Viewer,
         request: &Request<'_>,
         resource: &str,
-        purpose: Purpose,
+        purpose: Purpose<'_>,
         read: &ReadView,
     ) -> Decision {
         let view = &read.view;
         let hidden = hidden_reason(viewer, &view.state, request);
         let decision = match (hidden, purpose) {
             (Some(reason), _) => reason.into(),
-            (None, Purpose::Enforce) => self.usage().decide(view, request),
+            (None, Purpose::Enforce(_)) => self.usage().decide(view, request),
             (None, Purpose::Inspect) => decide(&view.index, request),
         };
         self.count(decision, read);
-        // Probing for places outside one's scope is recorded; other hidden subjects are not.
-        if purpose == Purpose::Enforce && hidden.is_none_or(|reason| reason == Reason::OutOfScope) {
-            self.record(request, resource, read, decision, None);
+        match (purpose, hidden) {
+            // The organisation sees probing for places outside one's scope, but no other requests
+            // about hidden subjects.
+            (Purpose::Enforce(caller), None | Some(Reason::OutOfScope)) => {
+                self.record(caller, request, resource, read, decision, None);
+            }
+            (Purpose::Enforce(caller), Some(_)) => {
+                self.log(caller, request, resource, read, &self.answered(read, decision, None));
+            }
+            (Purpose::Inspect, _) => {}
         }
         decision
     }
@@ -60,16 +70,15 @@ impl Pdp {
     /// `vetoed` is the reason why the caller is told to deny a call that the policy permits.
     pub(super) fn record(
         &self,
+        caller: &Authenticated,
         request: &Request<'_>,
         resource: &str,
         read: &ReadView,
         decision: Decision,
         vetoed: Option<&'static str>,
     ) {
-        if decision.verdict() != Verdict::Permit
-            || decision.would_deny.is_some()
-            || vetoed.is_some()
-        {
+        let answer = self.answered(read, decision, vetoed);
+        if answer.is_denial() {
             let (action, target) = describe(request, resource);
             let subject = request.subject.to_string();
             let denied = DeniedRequest {
@@ -82,12 +91,62 @@ impl Pdp {
             };
             self.deny_feed().record(denied, (decision, vetoed));
         }
-        let log = &self.0.decision_log;
-        if log.should_sample() {
-            let (action, _) = describe(request, resource);
-            let policy = (&read.view, self.stale_ms(read));
-            log.record(policy, request, (&action, resource), (decision, vetoed));
+        self.log(caller, request, resource, read, &answer);
+    }
+
+    /// A decision as the caller is told it.
+    pub(super) fn answered(
+        &self,
+        read: &ReadView,
+        decision: Decision,
+        vetoed: Option<&'static str>,
+    ) -> Answered {
+        Answered {
+            decision: if vetoed.is_some() { Verdict::Deny } else { decision.verdict() },
+            reason: vetoed.unwrap_or(decision.reason.as_str()),
+            obligations: decision.obligations,
+            would_deny: decision.would_deny,
+            revision: read.view.revision,
+            stale_ms: self.stale_ms(read),
         }
+    }
+
+    fn log(
+        &self,
+        caller: &Authenticated,
+        request: &Request<'_>,
+        resource: &str,
+        read: &ReadView,
+        answer: &Answered,
+    ) {
+        if !self.decision_log().should_log(answer.is_denial()) {
+            return;
+        }
+        let (action, target) = describe(request, resource);
+        let endpoint = match Ask::parse(&action, resource) {
+            Ok(Ask::Endpoint { method, path }) => {
+                let state = &read.view.state;
+                let find = |org| MatchedEndpoint::find(&state.platform, org, method, path).ok();
+                let found = state.orgs.get(request.org).and_then(|org| find(org));
+                Some(found.map_or("*", |endpoint| endpoint.template()))
+            }
+            Ok(Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. }) | Err(_) => None,
+        };
+        let store = match request.subject {
+            Subject::Store(id) | Subject::Till(id) => {
+                id.split('/').next().filter(|id| !id.is_empty()).map(|id| format!("store:{id}"))
+            }
+            Subject::User(_) | Subject::Application(_) => None,
+        };
+        let asked = Asked {
+            org: request.org,
+            subject: &request.subject.to_string(),
+            action: &action,
+            resource: &target,
+            endpoint,
+            place: request.context.place.or(store.as_deref()),
+        };
+        self.decision_log().decision(caller, &asked, answer);
     }
 
     /// The age of the view in milliseconds, if it gives stale answers.
@@ -121,21 +180,21 @@ pub(super) fn hidden_reason(
     })
 }
 
-/// The action and target of a request, for display. The query string may hold secrets and is
-/// dropped, except for the application type, which affects the decision (APP-4). A `#` is kept,
-/// because it is the reason why such a path is denied.
+/// A path for logs. The query string may hold secrets and is dropped, except for the application
+/// type, which affects the decision (APP-4). A `#` is kept, because it is the reason why such a path
+/// is denied.
+pub(crate) fn loggable_path(path: &str) -> Cow<'_, str> {
+    let kind = query_once(path, "type").and_then(|kind| kind.parse::<ApplicationType>().ok());
+    let path = path.split('?').next().and_then(|path| path.split_inclusive('#').next());
+    let path = path.unwrap_or_default();
+    kind.map_or(path.into(), |kind| format!("{path}?type={kind}").into())
+}
+
+/// The action and target of a request, for display.
 fn describe<'a>(request: &Request<'a>, resource: &'a str) -> (Cow<'a, str>, Cow<'a, str>) {
     match request.ask {
         Ask::Endpoint { method, .. } => {
-            let path = resource.strip_prefix("endpoint:").unwrap_or(resource);
-            let kind =
-                query_once(path, "type").and_then(|kind| kind.parse::<ApplicationType>().ok());
-            let path = path
-                .split('?')
-                .next()
-                .and_then(|path| path.split_inclusive('#').next())
-                .unwrap_or_default();
-            (method.into(), kind.map_or(path.into(), |kind| format!("{path}?type={kind}").into()))
+            (method.into(), loggable_path(resource.strip_prefix("endpoint:").unwrap_or(resource)))
         }
         Ask::Module { action, .. } => (action.to_string().into(), resource.into()),
         Ask::Scope { .. } => ("use".into(), resource.into()),

@@ -74,7 +74,9 @@ pub async fn check(
     // The body is read only for an authenticated gateway, so that nobody else can fill memory.
     let gateway = match authenticate(&pdp, &connection, &request.headers) {
         Ok(gateway) => gateway,
-        Err(refusal) => return respond(&pdp, &connection.refuse(refusal), Vec::new()),
+        Err(refusal) => {
+            return respond(&pdp, &connection.refuse(&request.headers, refusal), Vec::new());
+        }
     };
     let attributes = match grpc::read_message::<CheckRequest>(body, REQUEST_BYTES_MAX).await {
         Ok(message) => message.attributes.unwrap_or_default(),
@@ -86,7 +88,11 @@ pub async fn check(
     };
     let http = attributes.request.as_ref().and_then(|request| request.http.as_ref());
     let to_strip = http.map(extra_headers_to_strip).unwrap_or_default();
-    respond(&pdp, &result.unwrap_or_else(|refusal| connection.refuse(refusal)), to_strip)
+    respond(
+        &pdp,
+        &result.unwrap_or_else(|refusal| connection.refuse(&request.headers, refusal)),
+        to_strip,
+    )
 }
 
 fn authenticate(
@@ -94,7 +100,7 @@ fn authenticate(
     connection: &Connection,
     metadata: &axum::http::HeaderMap,
 ) -> Result<CallerIdentity, Refusal> {
-    let identity = connection.identity(headers::gateway_key(metadata)?)?;
+    let identity = connection.identity(metadata, headers::gateway_key(metadata)?)?;
     pdp.authenticate_gateway(&identity)?;
     Ok(identity)
 }
@@ -139,8 +145,9 @@ fn parse_call(gateway: CallerIdentity, attributes: &AttributeContext) -> Result<
         .as_ref()
         .map(|source| source.certificate.as_str())
         .filter(|pem| !pem.is_empty());
+    let source = headers::source(gateway.source.address.clone(), |name| values(http, name).last());
     Ok(Call {
-        gateway,
+        gateway: CallerIdentity { source, ..gateway },
         is_self_check: false,
         certificate: certificate.map(headers::parse_certificate).transpose()?,
         authorization: authorization(http)?,
@@ -150,14 +157,13 @@ fn parse_call(gateway: CallerIdentity, attributes: &AttributeContext) -> Result<
     })
 }
 
-/// Reads the `authorization` header, which must not be repeated. Envoy either joins repeated
-/// headers with commas or lists them separately.
-fn authorization(http: &HttpRequest) -> Result<Option<&str>, Refusal> {
+/// The values of a header. Envoy either joins repeated headers with commas or lists them separately.
+fn values<'a>(http: &'a HttpRequest, name: &'static str) -> impl Iterator<Item = &'a str> {
     let listed = http
         .header_map
         .iter()
         .flat_map(|map| &map.headers)
-        .filter(|header| header.key.eq_ignore_ascii_case(AUTHORIZATION));
+        .filter(|header| header.key.eq_ignore_ascii_case(name));
     let listed = listed.map(|header| {
         if header.value.is_empty() {
             std::str::from_utf8(&header.raw_value).unwrap_or_default()
@@ -165,7 +171,12 @@ fn authorization(http: &HttpRequest) -> Result<Option<&str>, Refusal> {
             &header.value
         }
     });
-    let mut all = http.headers.get(AUTHORIZATION).map(String::as_str).into_iter().chain(listed);
+    http.headers.get(name).map(String::as_str).into_iter().chain(listed)
+}
+
+/// Reads the `authorization` header, which must not be repeated.
+fn authorization(http: &HttpRequest) -> Result<Option<&str>, Refusal> {
+    let mut all = values(http, AUTHORIZATION);
     match (all.next(), all.next()) {
         // Schemes other than Bearer can contain commas of their own.
         (Some(one), None)

@@ -114,7 +114,7 @@ async fn authorize(
         }
         Err(refusal) => Err(refusal),
     };
-    let answer = result.unwrap_or_else(|refusal| connection.refuse(refusal));
+    let answer = result.unwrap_or_else(|refusal| connection.refuse(&request.headers, refusal));
     pdp.metrics().count_gateway_response(Protocol::Http, answer.outcome.status());
     to_response(&answer)
 }
@@ -142,7 +142,7 @@ fn parse_call<'a>(
     let if_trusted =
         |is_trusted: bool, name| if is_trusted { headers::single(fields, name) } else { Ok(None) };
     Ok(Call {
-        gateway: connection.identity(headers::gateway_key(fields)?)?,
+        gateway: connection.identity(fields, headers::gateway_key(fields)?)?,
         is_self_check,
         certificate: if_trusted(trust.certificate, headers::CERTIFICATE)?
             .map(headers::parse_certificate)

@@ -1,8 +1,10 @@
 //! The headers that are exchanged with gateways and applications, and their parsers.
 
+use std::sync::Arc;
+
 use axum::http::{HeaderMap, HeaderValue};
 use axum::response::Response;
-use bailiwick_rpc::identity::fingerprint;
+use bailiwick_rpc::identity::{Source, fingerprint};
 use percent_encoding::percent_decode_str;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -35,6 +37,23 @@ pub const CONSISTENCY: &str = "x-bailiwick-consistency";
 pub const ORG: &str = "x-bailiwick-org";
 /// The caller's identifier of a request.
 const REQUEST_ID: &str = "x-request-id";
+/// The length at which a header that is only logged is truncated.
+const LOGGED_BYTES_MAX: usize = 256;
+
+/// The source of a request from `address`. A long header keeps its end, because proxies append to
+/// what the caller has sent.
+pub fn source<'a>(
+    address: Option<Arc<str>>,
+    header: impl Fn(&'static str) -> Option<&'a str>,
+) -> Source {
+    let [forwarded_for, request_id, traceparent] = ["x-forwarded-for", REQUEST_ID, "traceparent"]
+        .map(|name| {
+            let value = header(name)?;
+            let start = value.ceil_char_boundary(value.len().saturating_sub(LOGGED_BYTES_MAX));
+            value.get(start..).map(Arc::from)
+        });
+    Source { address, forwarded_for, request_id, traceparent }
+}
 
 /// Copies the request's identifier, if it has one, to the response.
 pub fn echo_request_id(request: &HeaderMap, mut response: Response) -> Response {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use axum::Router;
 use bailiwick_rpc::accept::{Accepted, accept_connections};
-use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::identity::{CallerIdentity, Source};
 use bailiwick_rpc::net::{Io, Listener};
 use bailiwick_rpc::tls::{CallerTls, ServerTls};
 use hyper::Request;
@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 use tracing::debug;
 
-use super::{Connection, Origin};
+use super::Connection;
 use crate::Pdp;
 use crate::admission::{CONNECTIONS_MAX, ConnectionSlot};
 
@@ -102,9 +102,9 @@ impl Server {
     ) {
         let listener = self.pdp.metrics().http_listener.clone();
         let connection = Connection {
-            client: CallerIdentity::default(),
+            client: CallerIdentity { source: Source::at(&from), ..CallerIdentity::default() },
             slot: Arc::new(ConnectionSlot::new(self.slots.clone(), Some(pending))),
-            origin: Arc::new(Origin { listener, from: from.clone() }),
+            listener,
         };
         self.serve(io, from, connection, None, router).await;
     }
@@ -125,9 +125,9 @@ impl Server {
         let client = CallerIdentity::of_certificates(io.get_ref().1.peer_certificates());
         let expiry = client.certificate.as_ref().map(|certificate| certificate.not_after);
         let connection = Connection {
-            client,
+            client: CallerIdentity { source: Source::at(&from), ..client },
             slot: Arc::new(ConnectionSlot::new(self.slots.clone(), Some(pending))),
-            origin: Arc::new(Origin { listener, from: from.clone() }),
+            listener,
         };
         self.serve(io, from, connection, expiry, router).await;
     }

@@ -28,12 +28,12 @@ use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
+use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::auth_log::Reason;
-use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::identity::{CallerIdentity, Source};
 use tower_http::set_header::SetResponseHeaderLayer;
 use tower_http::timeout::TimeoutLayer;
 
-pub use auth_log::Origin;
 pub use headers::{REVISION, STALE, STALENESS, echo_request_id};
 pub use listener::Server;
 
@@ -47,12 +47,12 @@ const GRPC_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The connection of a request. The listener adds it to every request as an extension.
 #[derive(Clone)]
 pub struct Connection {
-    /// The holder of the client certificate. Empty if the client presented none.
+    /// The client's address, and its certificate if it presented one.
     pub client: CallerIdentity,
     /// The connection's quota.
     pub slot: Arc<ConnectionSlot>,
-    /// Where the connection comes from.
-    pub origin: Arc<Origin>,
+    /// The listener that accepted it.
+    pub listener: Arc<Stats>,
 }
 
 impl Connection {
@@ -60,18 +60,24 @@ impl Connection {
     /// the key in `Authorization: Bearer`.
     pub fn caller(&self, headers: &HeaderMap) -> Result<CallerIdentity, Error> {
         let authorization = headers::single(headers, AUTHORIZATION.as_str());
-        authorization.and_then(|value| self.identity(bearer_token(value))).map_err(|_| {
+        authorization.and_then(|value| self.identity(headers, bearer_token(value))).map_err(|_| {
             Error::Unauthenticated("send one `Authorization: Bearer KEY` header".to_owned())
         })
     }
 
-    fn identity(&self, key: Option<&str>) -> Result<CallerIdentity, Refusal> {
-        match (self.client.certificate_fingerprint, key) {
+    fn identity(&self, headers: &HeaderMap, key: Option<&str>) -> Result<CallerIdentity, Refusal> {
+        let identity = match (self.client.certificate_fingerprint, key) {
             (None, Some(key)) => {
-                key_identity(key).map_err(|refusal| refusal.of_client(Reason::GatewayRefused))
+                key_identity(key).map_err(|refusal| refusal.of_client(Reason::GatewayRefused))?
             }
-            _ => Ok(self.client.clone()),
-        }
+            _ => self.client.clone(),
+        };
+        Ok(CallerIdentity { source: self.source(headers), ..identity })
+    }
+
+    fn source(&self, fields: &HeaderMap) -> Source {
+        let last = |name| fields.get_all(name).iter().next_back()?.to_str().ok();
+        headers::source(self.client.source.address.clone(), last)
     }
 }
 

@@ -26,9 +26,12 @@ use super::plain_text;
 const CONNECTION_LIMIT: usize = 256;
 /// The lifetime of a connection.
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(5);
+/// The only metric, by which monitoring can tell this node from a dead one. Like `/readyz`, it needs
+/// no credential.
+const METRICS: &str = "# TYPE bailiwick_ready gauge\nbailiwick_ready 0\n# EOF\n";
 
-/// Answers `/livez` with 200, and every other request with 503 and `reason`. Uses TLS if `tls` is
-/// given. Runs until it is dropped.
+/// Answers `/livez` and `/metrics` with 200, and every other request with 503 and `reason`. Uses TLS
+/// if `tls` is given. Runs until it is dropped.
 pub async fn serve(listener: Box<dyn Listener>, tls: Option<Arc<CallerTls>>, reason: &'static str) {
     let serve = move |Accepted { io, from, pending }: Accepted| {
         let tls = tls.clone();
@@ -54,6 +57,7 @@ async fn respond(
     let service = service_fn(move |request: Request<Incoming>| {
         let response = match request.uri().path() {
             "/livez" => plain_text(StatusCode::OK, "alive\n"),
+            "/metrics" => plain_text(StatusCode::OK, METRICS),
             _ => plain_text(StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
         };
         std::future::ready(Ok::<_, Infallible>(echo_request_id(request.headers(), response)))

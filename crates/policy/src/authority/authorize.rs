@@ -16,9 +16,10 @@ use crate::model::object::{CredentialKind, UserType};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
-use crate::model::sign_in::{SignInCommand, has_node_prefix};
+use crate::model::sign_in::{SignInCommand, has_node_prefix, rescuing_node};
 use crate::model::state::State;
 use crate::model::stored::Delta;
+use crate::model::version::ClusterVersion;
 
 /// The actor in words, if it may submit the mutation: `user:ID`, or the label of another
 /// credential.
@@ -92,20 +93,23 @@ fn label_of_node(state: &State, mutation: &Mutation) -> Arc<str> {
     }
 }
 
-/// An expired operator credential that creates another operator. No client can authenticate with
-/// it, so only a node's recovery command gets here, which must work when all operators have
-/// expired.
+/// A node that creates an operator, under its own name or, before cluster version 3, under that of
+/// an expired operator. No client can authenticate as either.
 fn recovering_operator(state: &State, id: &CredentialId, mutation: &Mutation) -> Option<Viewer> {
     let Command::CreateCredential { kind: CredentialKind::Operator, .. } = mutation.command()?
     else {
         return None;
     };
-    let credential = state.credentials.get(id)?;
-    (credential.kind == CredentialKind::Operator && !credential.revoked).then(|| Viewer {
-        credential: id.clone(),
-        label: credential.label.as_str().into(),
-        principal: Principal::Operator,
-    })
+    let label = match state.credentials.get(id) {
+        Some(known) if known.kind == CredentialKind::Operator && !known.revoked => {
+            known.label.as_str().into()
+        }
+        None if state.cluster_version >= ClusterVersion::V3 => {
+            format!("node:{}", rescuing_node(id)?).into()
+        }
+        Some(_) | None => return None,
+    };
+    Some(Viewer { credential: id.clone(), label, principal: Principal::Operator })
 }
 
 /// Whether a user could submit a mutation about their own org, as far as the table says.

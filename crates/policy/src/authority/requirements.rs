@@ -111,7 +111,10 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
         Mutation::Provision { .. }
         | Mutation::SignIn { .. }
         | Mutation::RunSchedule { .. }
-        | Mutation::FailSchedule { .. } => Requirements::NoUser,
+        | Mutation::FailSchedule { .. }
+        | Mutation::RecordReview { .. }
+        | Mutation::SetAuditRetention { .. }
+        | Mutation::PruneAudit { .. } => Requirements::NoUser,
     }
 }
 

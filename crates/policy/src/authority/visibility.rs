@@ -330,7 +330,9 @@ pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
         ObjectId::Retired(..) => match id.classify() {
             IdKind::Record(record) => sees_record(rights, &record),
             IdKind::Attachment(_, target) => sees(rights, &target),
-            IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::Object => false,
+            IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::AuditRetention | IdKind::Object => {
+                false
+            }
         },
     }
 }
@@ -697,6 +699,7 @@ fn audits(rights: &AdminRights<'_>, change: &Delta) -> bool {
         | Stored::Attachment(_)
         | Stored::Record(_)
         | Stored::Erasure(_)
+        | Stored::AuditRetention(_)
         | Stored::Scope(_)
         | Stored::Entity(_)
         | Stored::Control(_)

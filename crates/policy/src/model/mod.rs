@@ -8,6 +8,8 @@
 pub mod access;
 pub mod action_table;
 
+#[doc(hidden)]
+pub mod audit_retention;
 pub mod bundles;
 #[doc(hidden)]
 pub mod codec;

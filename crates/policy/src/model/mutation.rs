@@ -9,10 +9,11 @@ use std::sync::Arc;
 
 pub use operation::{Approval, Edit, Nesting, Operation, Sender, Urgency};
 
+use crate::model::audit_retention::Floor;
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::directory::Provision;
 use crate::model::group_sets::AssignGroupSets;
-use crate::model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick, UserId};
+use crate::model::ids::{ObjectId, OrgCode, RequestId, ReviewId, Revision, Tick, UserId};
 use crate::model::object::Proposal;
 use crate::model::provider_session::ProviderSession;
 use crate::model::review::ReviewCommand;
@@ -61,6 +62,12 @@ pub enum Mutation {
     FailSchedule { org: OrgCode, id: ScheduleId, failure: Failure },
     /// Opens, closes or deletes an access review, or decides on rights in it.
     Review { org: OrgCode, request: ReviewCommand },
+    /// Records the rights of further users in an open review.
+    RecordReview { org: OrgCode, id: ReviewId },
+    /// Sets how long audit log entries are kept. `None` keeps them forever.
+    SetAuditRetention { days: Option<u32> },
+    /// Deletes the audit log entries below a floor. `newest` is the time of the last of them.
+    PruneAudit { floor: Floor, newest: Tick },
 }
 
 /// A change that takes effect later: after an approval, or at a scheduled time.

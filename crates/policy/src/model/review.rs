@@ -108,7 +108,7 @@ pub enum Note {
     Changed(Revision),
     /// The user has it again after its revocation, so it is undecided again.
     Restored(Revision),
-    /// It was confirmed, but the user no longer has it.
+    /// The user no longer has it. The revision is that of its confirmation, or 0 without one.
     Ended(Revision),
 }
 
@@ -136,6 +136,11 @@ impl ReviewedRight {
         self.decision.as_ref().map(|decision| decision.verdict)
     }
 
+    /// Whether the user has the right, and nobody has decided on it.
+    pub fn awaits_decision(&self) -> bool {
+        self.decision.is_none() && self.is_held()
+    }
+
     /// Whether the user still has the right.
     pub fn is_held(&self) -> bool {
         self.verdict() != Some(Verdict::Revoked) && !matches!(self.note, Some(Note::Ended(_)))
@@ -155,11 +160,15 @@ impl LastUse {
 }
 
 impl Note {
+    /// The right ended before anyone decided on it.
+    pub(crate) const ENDED_UNDECIDED: Self = Self::Ended(Revision(0));
+
     /// The note in words.
     pub fn describe(self) -> String {
         match self {
             Self::Changed(at) => format!("changed after its confirmation at revision {at}"),
             Self::Restored(at) => format!("restored after its revocation at revision {at}"),
+            Self::ENDED_UNDECIDED => "ended without a decision".to_owned(),
             Self::Ended(at) => format!("ended after its confirmation at revision {at}"),
         }
     }

@@ -13,6 +13,10 @@ use crate::model::stored::{AttachmentKind, AttachmentValue, Delta};
 
 /// Starts the credential ID under which a node submits a [`SignInCommand`].
 pub const NODE_ACTOR_PREFIX: &str = "sso-node-";
+/// Precedes a node's ID in the actor under which it creates an operator credential. As for a
+/// [`SignInCommand`], no credential may have that ID.
+#[doc(hidden)]
+pub const RESCUE_ACTOR_PREFIX: &str = "rescue-node-";
 
 const START: &str = "sso login";
 const REFRESH: &str = "sso refresh";
@@ -77,9 +81,14 @@ impl SignInCommand {
     }
 }
 
-/// Whether a node could submit a [`SignInCommand`] under this ID.
+/// Whether a node could submit a change under this ID.
 pub(crate) fn has_node_prefix(id: &CredentialId) -> bool {
-    id.as_str().starts_with(NODE_ACTOR_PREFIX)
+    id.as_str().starts_with(NODE_ACTOR_PREFIX) || rescuing_node(id).is_some()
+}
+
+/// The ID of the node that acts under this ID when it restores an operator's access.
+pub(crate) fn rescuing_node(id: &CredentialId) -> Option<u64> {
+    id.as_str().strip_prefix(RESCUE_ACTOR_PREFIX)?.parse().ok()
 }
 
 /// Whether an audit log entry starts, refreshes or ends a sign-in.

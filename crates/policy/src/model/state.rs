@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+use crate::model::audit_retention::AuditRetention;
 use crate::model::codec::IdKind;
 use crate::model::directory::Directory;
 use crate::model::effects::EntryId;
@@ -73,6 +74,9 @@ pub struct State {
     pub history: [u8; 32],
     /// Number of rows in that chain.
     pub audit_rows: u64,
+    /// Read by [`State::retention`].
+    #[doc(hidden)]
+    pub audit_retention: Option<Arc<AuditRetention>>,
     /// The platform's catalogue.
     pub platform: Arc<Platform>,
     /// The time up to which time limits have taken effect. It only moves when a replicated tick
@@ -424,6 +428,7 @@ impl State {
                 IdKind::Attachment(kind, target) => org()?.attachments.object(&target, kind),
                 IdKind::Record(id) => org()?.records.get(&id).cloned().map(Stored::Record),
                 IdKind::Erasure(id) => org()?.erasures.get(&id).cloned().map(Stored::Erasure),
+                IdKind::AuditRetention => self.audit_retention.clone().map(Stored::AuditRetention),
                 IdKind::Object => None,
             },
             ObjectId::Scope(_, id) => org()?.scopes.get(id).cloned().map(Stored::Scope),
@@ -456,6 +461,7 @@ impl State {
         let cluster = self.cluster.clone().map(Stored::Cluster).into_iter();
         let cluster =
             cluster.chain(self.get(&ObjectId::Platform)).chain(self.get(&ObjectId::Clock));
+        let cluster = cluster.chain(self.audit_retention.clone().map(Stored::AuditRetention));
         let orgs = self.orgs.values().flat_map(|org| org.objects());
         let credentials = self.credentials.values().cloned().map(Stored::Credential);
         cluster.chain(orgs).chain(credentials)

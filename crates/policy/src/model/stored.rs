@@ -10,6 +10,7 @@ pub use attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue
 pub use record::{Record, RecordId, RecordValue};
 use serde::{Deserialize, Serialize};
 
+use crate::model::audit_retention::AuditRetention;
 use crate::model::ids::{ObjectId, OrgCode, UserId};
 use crate::model::object::*;
 use crate::model::version::Feature;
@@ -44,6 +45,7 @@ pub enum Stored {
     Attachment(Arc<Attachment>),
     Record(Arc<Record>),
     Erasure(Arc<ErasureMarker>),
+    AuditRetention(Arc<AuditRetention>),
 }
 
 /// The ID of a removed object, which no other object of the organisation can get.
@@ -132,6 +134,7 @@ object_accessors! {
     Attachment(o) => o.id(), Some(&o.org);
     Record(o) => o.value.id().object_id(&o.org), Some(&o.org);
     Erasure(o) => o.id(), Some(&o.org);
+    AuditRetention(_o) => AuditRetention::id(), None;
 }
 
 impl Stored {
@@ -141,6 +144,7 @@ impl Stored {
             Self::Attachment(attachment) => Some(attachment.value.kind().feature()),
             Self::Record(record) => Some(record.value.feature()),
             Self::Erasure(_) => Some(Feature::ERASURE),
+            Self::AuditRetention(_) => Some(Feature::AUDIT_RETENTION),
             Self::Proposal(proposal) if proposal.has_patch() => {
                 Some(Feature::v2("a proposal with its planned changes", "make the change directly"))
             }

@@ -51,6 +51,7 @@ impl Feature {
     pub const ERASURE: Self = Self::v2("erasing a user", "only remove the user");
     pub const SCHEDULES: Self = Self::v2("a scheduled change", "make it directly");
     pub const REVIEWS: Self = Self::v2("an access review", "review an export of the users");
+    pub const AUDIT_RETENTION: Self = Self::v3("a retention period", "keep the whole audit log");
 
     pub const fn v2(name: &'static str, alternative: &'static str) -> Self {
         Self { version: ClusterVersion::V2, name, alternative }

@@ -49,6 +49,11 @@ pub(super) fn plan(
         Mutation::RunSchedule { org, id } => schedules::run(draft, org, *id),
         Mutation::FailSchedule { org, id, failure } => schedules::fail(draft, org, *id, failure),
         Mutation::Review { org, request } => reviews::plan(draft, submission, origin, org, request),
+        Mutation::RecordReview { org, id } => reviews::continue_recording(draft, org, id),
+        Mutation::SetAuditRetention { days } => super::audit_retention::set(draft, *days),
+        Mutation::PruneAudit { floor, newest } => {
+            super::audit_retention::prune(draft, *floor, *newest)
+        }
     }
 }
 

@@ -271,6 +271,7 @@ impl Transition<'_> {
             | Stored::Attachment(_)
             | Stored::Record(_)
             | Stored::Erasure(_)
+            | Stored::AuditRetention(_)
             | Stored::Cluster(_)
             | Stored::Override(_)
             | Stored::Platform(_)
@@ -295,6 +296,7 @@ impl Transition<'_> {
             Stored::Role(o) => roles::unassigned(new, &o.id),
             Stored::Application(o) => applications::unkeyed(self.after, new, &o.id),
             Stored::Tombstone(_) | Stored::Attachment(_) | Stored::Record(_) | Stored::Erasure(_) | Stored::Till(_)
+            | Stored::AuditRetention(_)
             | Stored::Endpoint(_)
             // All at once.
             | Stored::User(_)

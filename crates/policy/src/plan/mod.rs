@@ -8,6 +8,7 @@
 mod action_tables;
 mod applications;
 mod attachments;
+mod audit_retention;
 mod catalogue;
 mod compound;
 mod controls;

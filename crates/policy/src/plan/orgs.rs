@@ -83,6 +83,8 @@ pub(super) fn restore_cluster(
         retired_nodes: retired.into_iter().collect(),
         ..(**cluster).clone()
     })));
+    // An old backup may have been restored in order to read entries that have expired since.
+    super::audit_retention::set(draft, None)?;
     for invitation in draft.state.credentials.values().filter(|one| is_open_invitation(one)) {
         draft.put(Stored::Credential(Arc::new(Credential {
             revoked: true,

@@ -138,6 +138,7 @@ fn documented(change: &Delta) -> Result<(), Rejection> {
             | Stored::Attachment(_)
             | Stored::Record(_)
             | Stored::Erasure(_)
+            | Stored::AuditRetention(_)
             | Stored::Override(_)
             | Stored::Platform(_)
             | Stored::Clock(_)

@@ -18,7 +18,7 @@ use crate::model::not_found;
 use crate::model::object::{Audience, User, UserGroup, UserMore, UserType};
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
-use crate::model::state::OrgState;
+use crate::model::state::{EMAIL, OrgState};
 use crate::model::stored::{AttachmentKind, Stored};
 
 pub(super) fn plan(
@@ -105,6 +105,9 @@ impl<'a> Provisioner<'a> {
             more: None,
         };
         let more = UserMore { places: self.settings.places.clone(), ..UserMore::default() };
+        if attributes.active {
+            self.release_address(draft, attributes.email.as_deref());
+        }
         self.put_user(draft, &user.with_more(more), false, attributes)
     }
 
@@ -154,6 +157,21 @@ impl<'a> Provisioner<'a> {
         draft.put(object);
         put_link(draft, self.code, target, link);
         Ok(())
+    }
+
+    /// Takes the address of a new user from one whom this directory has deactivated. Providers keep
+    /// leavers, and give their addresses to new accounts. No existing user gets one in this way,
+    /// because the leaver's tokens would then carry that user's rights.
+    fn release_address(&self, draft: &mut Draft<'_>, email: Option<&str>) {
+        let holder = email.and_then(|email| self.org.named(EMAIL, email)?.parse::<UserId>().ok());
+        if let Some(holder) = holder
+            && let Ok((user, link)) = self.user(&holder)
+            && link.deactivated
+            && !can_administer(draft.state, self.org, user)
+        {
+            let user = user.clone().with_more(UserMore { email: None, ..user.more().clone() });
+            draft.put(Stored::User(Arc::new(user)));
+        }
     }
 
     /// An owner who cannot sign in could not repair the damage, so they do not count.

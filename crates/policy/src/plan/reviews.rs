@@ -11,7 +11,7 @@ use super::quotas;
 use super::{Origin, compound, org as org_of};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX};
-use crate::model::command::{Assign, Command, PutMode, UserRow, Verb};
+use crate::model::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
 use crate::model::moment::moment;
 use crate::model::mutation::{Mutation, Submission};
@@ -26,6 +26,7 @@ use crate::model::review::{
 };
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Record, RecordId, RecordValue};
+use crate::model::version::ClusterVersion;
 
 /// Who sends a command, and in which organisation.
 struct Request<'a> {
@@ -63,6 +64,33 @@ pub(super) fn plan(
     }
 }
 
+/// Continues what opening a review of many users has begun. Changes nothing once that is done.
+pub(super) fn continue_recording(
+    draft: &mut Draft<'_>,
+    code: &OrgCode,
+    id: &ReviewId,
+) -> Result<(), Rejection> {
+    let org = org_of(draft.state, code)?;
+    if let Some((_, review)) = org.records.review(id).filter(|it| it.1.status == ReviewStatus::Open)
+    {
+        record_rights(draft, org, review);
+    }
+    Ok(())
+}
+
+/// Stores the rights of a batch of users who have no record yet, so that the report keeps a right
+/// that ends before anyone has decided on it.
+fn record_rights(draft: &mut Draft<'_>, org: &OrgState, review: &Review) {
+    let scope = ReviewScope::new(draft.state, org, review);
+    let unrecorded = org.users.values().filter(|user| scope.stored(&user.id).is_none());
+    let with_items =
+        unrecorded.map(|user| (user, scope.items(&user.id))).filter(|it| !it.1.is_empty());
+    for (user, items) in with_items.take(REVIEW_USERS_MAX) {
+        let value = record(&review.id, &user.id, user.name.as_str().into(), items);
+        draft.put(Record { org: user.org.clone(), value, meta: draft.new_meta() }.into());
+    }
+}
+
 impl<'a> Request<'a> {
     fn create(
         &self,
@@ -90,7 +118,11 @@ impl<'a> Request<'a> {
         quotas::REVIEWS.check(self.state, self.org, &self.viewer, all().map(is_own))?;
         let name = name.map_or(id.as_str(), Name::as_str).into();
         let (id, place, status) = (id.clone(), place.clone(), ReviewStatus::Open);
-        self.put(draft, RecordValue::Review(Review { id, name, place, due, status }));
+        let review = Review { id, name, place, due, status };
+        if self.state.cluster_version >= ClusterVersion::V3 {
+            record_rights(draft, self.org, &review);
+        }
+        self.put(draft, RecordValue::Review(review));
         Ok(())
     }
 
@@ -186,7 +218,7 @@ impl<'a> Request<'a> {
         let (mut written, mut left) = (0, 0);
         for user in users {
             let mut items = scope.items(user);
-            for item in items.iter_mut().filter(|item| item.decision.is_none()) {
+            for item in items.iter_mut().filter(|item| item.awaits_decision()) {
                 left += 1;
                 let seen = seen.get(user).and_then(|seen| seen.get(&item.key));
                 item.last_use = seen.map_or(item.last_use, |seen| seen.last_use);
@@ -348,7 +380,11 @@ fn removal(scope: &ReviewScope<'_>, holder: &User, right: &RightKey) -> Command 
         },
         RightKind::Role => Command::AssignUserRoles { org, user, verb, roles: vec![bundle] },
         RightKind::UserType => {
-            let row = UserRow { user_type: Some(UserType::Standard), ..UserRow::new(user) };
+            let mut row = UserRow { user_type: Some(UserType::Standard), ..UserRow::new(user) };
+            // Only an owner can be without places, and has held their other rights everywhere.
+            if holder.more().places.is_empty() {
+                row.places = Field::To(vec![Place::Org]);
+            }
             Command::PutUsers { org, mode: PutMode::Edit, rows: vec![row] }
         }
     }

@@ -429,23 +429,21 @@ pub(super) fn validate_trees(org: &OrgState) -> Result<(), Rejection> {
         parent: c.parent.clone().map_or(Field::Clear, Field::To),
     });
     // The faults of rows don't tell of a parent that the state already has, though it isn't there.
-    if let Some(zone) = org
-        .zones
-        .values()
-        .find(|zone| zone.parent.as_ref().is_some_and(|parent| !org.zones.contains_key(parent)))
-    {
-        return Err(Rejection::new(
-            RejectionCode::ZoneUnknown,
-            format!("the parent of zone `{}` does not exist", zone.code),
-        ));
+    let orphan =
+        |code, noun: &str, parent: &dyn std::fmt::Display, child: &dyn std::fmt::Display| {
+            let message =
+                format!("{noun} `{parent}` does not exist, but is the parent of `{child}`");
+            Err(Rejection::new(code, message))
+        };
+    for zone in org.zones.values() {
+        if let Some(parent) = zone.parent.as_ref().filter(|it| !org.zones.contains_key(*it)) {
+            return orphan(RejectionCode::ZoneUnknown, "zone", parent, &zone.code);
+        }
     }
-    if let Some(concept) = org.concepts.values().find(|concept| {
-        concept.parent.as_ref().is_some_and(|parent| !org.concepts.contains_key(parent))
-    }) {
-        return Err(Rejection::new(
-            RejectionCode::ConceptUnknown,
-            format!("the parent of concept `{}` does not exist", concept.code),
-        ));
+    for concept in org.concepts.values() {
+        if let Some(parent) = concept.parent.as_ref().filter(|it| !org.concepts.contains_key(*it)) {
+            return orphan(RejectionCode::ConceptUnknown, "concept", parent, &concept.code);
+        }
     }
     reject(&tree_faults(org, PutMode::Import, &zones.collect::<Vec<_>>(), Blame::FirstRow))?;
     reject(&tree_faults(org, PutMode::Import, &concepts.collect::<Vec<_>>(), Blame::FirstRow))

@@ -205,6 +205,9 @@ fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
             no("the platform catalogue cannot be rolled back; apply the older catalogue as a \
                  new version")
         }
+        Some(Stored::AuditRetention(_)) => {
+            no("pruned entries cannot be restored; change the period with `audit retention`")
+        }
         Some(Stored::Erasure(_)) => no("an erasure is permanent"),
         Some(Stored::Record(_)) => {
             no("it changes only a schedule or a review; use their own commands")

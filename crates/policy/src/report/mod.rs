@@ -16,6 +16,7 @@ pub mod impact;
 pub mod inherited;
 pub mod lint;
 pub mod list;
+mod managers;
 pub mod matrix;
 pub mod overview;
 pub mod preview;

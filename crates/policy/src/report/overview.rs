@@ -4,6 +4,7 @@
 mod directories;
 mod expiring;
 mod names;
+mod notices;
 mod reviews;
 mod schedules;
 mod sentences;
@@ -14,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 pub use expiring::Expiry;
+pub use notices::{Notice, NoticeKind, Recipient, notices};
 pub use schedules::{ScheduleSummary, schedules};
 pub use sentences::{ChangeSummary, summarize_change};
 

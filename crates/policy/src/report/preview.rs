@@ -104,7 +104,11 @@ pub fn preview(
             viewer.as_ref().is_some_and(|viewer| !visible(viewer, state, id))
         }
         IdKind::Attachment(kind, _) => kind.is_internal(),
-        IdKind::Object | IdKind::Record(_) | IdKind::Tombstone(_) | IdKind::Erasure(_) => false,
+        IdKind::Object
+        | IdKind::Record(_)
+        | IdKind::Tombstone(_)
+        | IdKind::Erasure(_)
+        | IdKind::AuditRetention => false,
     };
     result.changes.retain(|change| !change.id().is_some_and(|id| is_hidden(&id)));
     result.reads.retain(|(id, _)| !is_hidden(id));

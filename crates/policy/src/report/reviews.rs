@@ -5,6 +5,7 @@ mod progress;
 mod query;
 mod usage;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use progress::{Progress, Share};
@@ -127,6 +128,17 @@ pub fn review_page(
     Some(page)
 }
 
+/// The progress of each admin who can review someone, and under `None` that of the owners.
+pub(super) fn reviewers(
+    state: &State,
+    viewer: &Viewer,
+    org: &OrgState,
+    id: &ReviewId,
+) -> BTreeMap<Option<UserId>, Progress> {
+    let Some(reader) = Reader::new(state, viewer, org, id) else { return BTreeMap::new() };
+    progress::by_reviewer(state, org, id, &reader.counts())
+}
+
 impl ReviewItem {
     /// Names this item.
     pub fn target(&self) -> Target {
@@ -240,7 +252,11 @@ impl<'a> Reader<'a> {
                 Progress::from_rights(stored.map_or(&[][..], |stored| &stored.rights))
             }
         };
-        self.users(None).map(|id| (id, count(id))).filter(|(_, it)| it.total() > 0).collect()
+        let is_stored = |id| self.org.records.reviewed_user(&self.review.id, id).is_some();
+        self.users(None)
+            .map(|id| (id, count(id)))
+            .filter(|(id, it)| it.total() > 0 || is_stored(id))
+            .collect()
     }
 
     fn summary(&self, counts: &[(&UserId, Progress)]) -> ReviewSummary {

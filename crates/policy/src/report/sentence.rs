@@ -117,6 +117,14 @@ impl Writer<'_> {
             Mutation::RunSchedule { id, .. } => format!("run schedule {id}"),
             Mutation::FailSchedule { id, .. } => format!("record the failure of schedule {id}"),
             Mutation::Review { request, .. } => request.describe(),
+            Mutation::RecordReview { id, .. } => format!("record the rights in review {id}"),
+            Mutation::SetAuditRetention { days: None } => "keep the audit log forever".to_owned(),
+            Mutation::SetAuditRetention { days: Some(days) } => {
+                format!("keep the audit log for {}", counted(u64::from(*days), "day"))
+            }
+            Mutation::PruneAudit { floor, .. } => {
+                format!("delete the audit log before revision {}", floor.revision)
+            }
         }
     }
 

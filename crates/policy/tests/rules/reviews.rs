@@ -304,12 +304,36 @@ fn um_37_a_closed_report_never_changes() {
 #[test]
 fn um_37_an_admin_closes_their_review_without_seeing_the_other_users() {
     let mut world = world();
+    // At this version, the closing writes the records of all users.
+    world.state.cluster_version = ClusterVersion::V2;
     done(&mut world, "nor", create("zone:North"));
     let previewed = preview(&world.state, &by("acme-nor"), &[close()], Tick(0), true);
     let shown = format!("{:?} {:?}", previewed.changes, previewed.reads);
     assert!(shown.contains("q4/sam") && !shown.contains("q4/adm"), "{shown}");
     done(&mut world, "nor", close());
     assert_eq!((items(&world, "nor").len(), items(&world, "ann").len()), (1, 7));
+}
+
+#[test]
+fn um_37_an_admin_opens_a_review_without_seeing_the_other_users() {
+    let previewed =
+        preview(&world().state, &by("acme-nor"), &[create("zone:North")], Tick(0), true);
+    let shown = format!("{:?} {:?}", previewed.changes, previewed.reads);
+    assert!(shown.contains("q4") && !shown.contains("adm"), "{shown}");
+}
+
+#[test]
+fn um_37_the_cluster_records_the_rights_that_the_opening_left() {
+    let mut world = world();
+    let admin = |n: usize| typed(UserType::Admin, user_row(&format!("u{n}"), &["org"]));
+    world.ok(put_users(PutMode::Create, (0..=REVIEW_USERS_MAX).map(admin).collect()));
+    done(&mut world, "ann", create("org"));
+    let at_opening = items(&world, "ann").len();
+    let record = Mutation::RecordReview { org: id("acme"), id: id("q4") }.into_command();
+    assert_eq!(refused(&mut world, "ann", record.clone()), "forbidden");
+    world.ok_as(bailiwick_policy::command::Actor::System, record);
+    world.ok(remove(user_id("u999")));
+    assert_eq!(items(&world, "ann").len(), at_opening);
 }
 
 #[test]

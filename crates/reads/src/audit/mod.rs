@@ -7,6 +7,7 @@ mod feed;
 mod history;
 mod lineage;
 mod log;
+mod retention;
 mod search;
 
 use bailiwick_pdp::Error;
@@ -27,7 +28,7 @@ pub(super) const BATCH_ROWS: usize = 32;
 /// This many changes in an entry cost as much to read as another entry. An import has thousands.
 const WEIGHT_CHANGES: usize = 32;
 /// The size of the changes in one reply: half a frame, which leaves space for the rest.
-const REPLY_BYTES_MAX: usize = bailiwick_rpc::limits::FRAME_BYTES_MAX / 2;
+pub(crate) const REPLY_BYTES_MAX: usize = bailiwick_rpc::limits::FRAME_BYTES_MAX / 2;
 
 /// The cost of reading an entry, in units of one small entry.
 pub(super) fn weight(row: &AuditRow) -> usize {

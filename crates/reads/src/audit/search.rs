@@ -172,6 +172,13 @@ impl Search {
             high = high.min(Revision(
                 find_first_not_before(audit, floor, head, until)?.0.saturating_sub(1),
             ));
+            if high < floor && floor > Revision(1) {
+                let message = format!(
+                    "the period ends before the oldest retained audit log entry, {floor}: specify a \
+                     later time, or restore a backup to a separate cluster"
+                );
+                return Err(ApiError::new(ApiError::COMPACTED, message).into());
+            }
             in_force = Some(high).filter(|last| *last >= floor);
         }
         match (self.cursor, self.order) {

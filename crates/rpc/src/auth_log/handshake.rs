@@ -14,6 +14,7 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, 
 
 use super::{AuthLog, Reason};
 use crate::client_certificate::CertificateFacts;
+use crate::identity::Source;
 
 tokio::task_local! {
     /// The client certificate that the handshake of the current task has rejected.
@@ -33,7 +34,7 @@ impl AuthLog {
         if let Err(error) = &result
             && let Some(reason) = reason_of(error, rejected.is_some())
         {
-            self.record(reason, from, rejected.as_ref(), &error.to_string());
+            self.record(reason, &Source::at(from), rejected.as_ref(), &error.to_string());
         }
         result
     }

@@ -2,6 +2,7 @@
 
 use bailiwick_policy::ids::{ApplicationId, ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::report::list::ListQuery;
+use bailiwick_policy::report::overview::Notice;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
@@ -28,6 +29,11 @@ macro_rules! requests {
 requests! {
     /// Reads one audit log entry with its changes.
     AuditEntryRequest { revision: Revision }
+    /// Returns the settings and the metrics of every member that answers.
+    #[derive(Default)]
+    DiagnosticsRequest {}
+    /// One member's settings as TOML, which hold no secrets, and its metrics as OpenMetrics text.
+    NodeDiagnostics { node: u64, settings: String, metrics: String }
     /// Compares two revisions of an organisation. Either may be the older.
     DiffRequest { org: Option<OrgCode>, from: Revision, to: Revision }
     /// Decides a check, and explains the decision.
@@ -48,8 +54,18 @@ requests! {
     LintRequest { org: Option<OrgCode> }
     /// Reads a window of a list.
     ListRequest { query: ListQuery, at: At }
+    /// Lists what awaits people's attention, including what is due or expires within `ahead_ms`.
+    /// Without `org`, it covers everything that the caller sees. `after` is the key of a notice.
+    NoticesRequest { org: Option<OrgCode>, ahead_ms: u64, after: Option<String> }
+    /// A page of notices, sorted by key.
+    NoticesReply { notices: Vec<Notice>, has_more: bool }
     /// Returns the outcome of an earlier change by the same credential.
     OutcomeRequest { id: RequestId }
+    /// Returns how long the audit log is kept.
+    #[derive(Default)]
+    RetentionRequest {}
+    /// The retention period, and the revision before which entries have been deleted.
+    RetentionReply { days: Option<u32>, pruned_before: Option<Revision> }
     /// Returns the status of every member. With `hashes`, each member hashes its whole state.
     StatusRequest { hashes: bool }
     /// Has every member verify the hash chain of its audit log.

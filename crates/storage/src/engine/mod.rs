@@ -172,6 +172,14 @@ pub trait Engine: Send + Sync + 'static {
     fn compact(&self, _database: Database) -> Result<bool, Fault> {
         Ok(true)
     }
+    /// The approximate size of a key space on disk, in bytes.
+    fn size(&self, _space: Space) -> Result<u64, Fault> {
+        Ok(0)
+    }
+    /// Frees the space of the deleted keys below `end`. Blocks until that is done.
+    fn reclaim(&self, _space: Space, _end: &[u8]) -> Result<(), Fault> {
+        Ok(())
+    }
     /// Says that the database has been replaced: its files go when nobody reads them any more.
     fn retire(&self) {}
 }

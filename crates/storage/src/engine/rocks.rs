@@ -246,6 +246,20 @@ impl Engine for RocksEngine {
         Ok(is_complete)
     }
 
+    fn size(&self, space: Space) -> Result<u64, Fault> {
+        let mut bytes = 0;
+        for property in ["rocksdb.live-sst-files-size", "rocksdb.cur-size-all-mem-tables"] {
+            let value = self.db.property_int_value_cf(self.family(space)?, property);
+            bytes += value.map_err(|e| self.fault(&e))?.unwrap_or(0);
+        }
+        Ok(bytes)
+    }
+
+    fn reclaim(&self, space: Space, end: &[u8]) -> Result<(), Fault> {
+        self.db.compact_range_cf(self.family(space)?, None::<&[u8]>, Some(end));
+        Ok(())
+    }
+
     fn retire(&self) {
         self.folder.retired.store(true, Ordering::Release);
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::format::Writer;
 use super::{SnapshotFile, SnapshotStore, Temporary};
-use crate::fault::Fault;
+use crate::fault::{Fault, FaultKind};
 use crate::planted_bugs::{self, Planted};
 use crate::state::Shared;
 use crate::state::persist::mark_of;
@@ -15,9 +15,7 @@ use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::views::View;
 use crate::{disk, failpoint};
 
-/// Bytes of audit rows that a snapshot carries at most. Beyond it the oldest stay behind: a
-/// receiver then lacks them, its audit has a floor, and questions about older revisions are
-/// answered `compacted` there; nodes that have been members all along still have them.
+/// The most bytes of audit rows in a Raft snapshot. Its receiver fetches older rows afterwards.
 pub(crate) const AUDIT_BYTES_MAX: u64 = if cfg!(test) { 64 << 10 } else { 1 << 30 };
 
 /// Bytes written at once.
@@ -34,24 +32,55 @@ pub(crate) async fn build(shared: &Arc<Shared>, view: Arc<View>) -> Result<Snaps
     let folder = shared.snapshots.folder();
     disk::spare(folder, shared.snapshots.expected())
         .map_err(|e| Fault::io(folder.display().to_string(), &e))?;
-    if let Some(index) = view.applied_index() {
-        shared.marks.want(index);
-        tokio::select! {
-            biased;
-            fault = shared.health.failed() => return Err(fault),
-            () = shared.marks.flushed_to(index) => {}
-            () = async {}, if Planted::PurgeBeforeFlush.is_active() => {}
-        }
-    }
+    flush(shared, &view).await?;
     let task = shared.clone();
-    let file = shared.driver.run("snapshot builder", move || write(&task, &view)).await?;
+    let build = move || task.snapshots.adopt(write(&task, &view, Kind::Snapshot)?);
+    let file = shared.driver.run("snapshot builder", build).await?;
     tracing::info!(path = %file.path().display(), bytes = file.len(), "snapshot written");
     Ok(Snapshot { meta: file.meta().clone(), snapshot: file })
+}
+
+/// Writes the latest view with all of its audit rows. The file has no name, so it is deleted when
+/// its last handle is closed.
+pub(crate) async fn backup(shared: &Arc<Shared>) -> Result<SnapshotFile, Fault> {
+    loop {
+        let view = shared.views.load();
+        flush(shared, &view).await?;
+        let (task, of) = (shared.clone(), view.clone());
+        match shared.driver.run("backup writer", move || write(&task, &of, Kind::Backup)).await {
+            Err(_) if is_outdated(shared, &view) => {}
+            result => return Ok(SnapshotFile { _temporary: None, ..result? }),
+        }
+    }
+}
+
+/// Whether an erasure or a pruning may have changed the audit rows of a view.
+pub(crate) fn is_outdated(shared: &Shared, view: &View) -> bool {
+    view.applied_index() < shared.views.erased_at()
+        || view.state.oldest_retained() < shared.views.load().state.oldest_retained()
+}
+
+async fn flush(shared: &Shared, view: &View) -> Result<(), Fault> {
+    let Some(index) = view.applied_index() else { return Ok(()) };
+    shared.marks.want(index);
+    tokio::select! {
+        biased;
+        fault = shared.health.failed() => Err(fault),
+        () = shared.marks.flushed_to(index) => Ok(()),
+        () = async {}, if Planted::PurgeBeforeFlush.is_active() => Ok(()),
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Snapshot,
+    Backup,
 }
 
 /// A file that grows only while the device has room to spare.
 struct Sparing<'a> {
     file: File,
+    kind: Kind,
     written: u64,
     store: &'a SnapshotStore,
 }
@@ -61,7 +90,9 @@ impl Write for Sparing<'_> {
         disk::spare(self.store.folder(), bytes.len() as u64)?;
         let written = self.file.write(bytes)?;
         self.written += written as u64;
-        self.store.expect(self.written);
+        if self.kind == Kind::Snapshot {
+            self.store.expect(self.written);
+        }
         Ok(written)
     }
 
@@ -70,7 +101,7 @@ impl Write for Sparing<'_> {
     }
 }
 
-fn write(shared: &Shared, view: &View) -> Result<SnapshotFile, Fault> {
+fn write(shared: &Shared, view: &View, kind: Kind) -> Result<SnapshotFile, Fault> {
     failpoint::at("snapshot_write.before");
     let store = &*shared.snapshots;
     let (temporary, file) = Temporary::create(store.folder(), "building")?;
@@ -83,23 +114,29 @@ fn write(shared: &Shared, view: &View) -> Result<SnapshotFile, Fault> {
         applied => applied,
     };
     let mark = mark_of(&view.state, applied, &view.membership);
-    let out = BufWriter::with_capacity(BUFFER_BYTES, Sparing { file, written: 0, store });
+    let out = BufWriter::with_capacity(BUFFER_BYTES, Sparing { file, kind, written: 0, store });
     let (mut writer, digest) = Writer::state(&place, out, &view.state, &mark)?;
 
-    let (floor, head) = shared.audit.newest(view.revision, AUDIT_BYTES_MAX)?;
+    let (floor, head) = match kind {
+        Kind::Snapshot => shared.audit.newest(view.revision, AUDIT_BYTES_MAX)?,
+        Kind::Backup => shared.audit.start()?,
+    };
     writer.audit(floor, head)?;
     let mut rows = 0;
-    shared.audit.values((floor, head), view.revision, &mut |revision, value| {
+    shared.audit.values((floor, head), view.revision, view.revision, &mut |revision, value| {
         rows += 1;
         writer.row(revision, value)
     })?;
+    if rows + floor.0.max(1) != view.revision.0 + 1 && is_outdated(shared, view) {
+        return Err(Fault::new(FaultKind::Missing, place, "audit log entries have been pruned"));
+    }
     let file = writer.end(rows)?.into_inner().map_err(|e| Fault::io(&place, e.error()))?.file;
     file.sync_all().map_err(fault)?;
     let len = file.metadata().map_err(fault)?.len();
     let meta = SnapshotMeta { last_log_id: applied, last_membership: view.membership.clone() };
     failpoint::at("snapshot_write.after");
     let path = temporary.0.clone();
-    store.adopt(SnapshotFile {
+    Ok(SnapshotFile {
         path,
         file: Arc::new(file),
         len,

@@ -20,7 +20,7 @@ use bailiwick_policy::state::State;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-pub(crate) use build::build;
+pub(crate) use build::{backup, build, is_outdated};
 pub(crate) use install::{Installed, install};
 pub use receive::Receiving;
 

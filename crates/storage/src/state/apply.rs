@@ -159,8 +159,10 @@ impl Work {
         let Erased { mut redactor, changes, .. } = erased;
         // The reader knows neither the rows nor the erasures of this batch yet.
         let earlier: Vec<Arc<Job>> = written.erasures.iter().map(|(job, _)| job.clone()).collect();
-        let unpublished = written.rows.iter().map(|chained| Ok(chained.row.clone()));
-        for row in self.audit.sources_of(&redactor)?.chain(unpublished) {
+        let oldest = self.state.oldest_retained();
+        let unpublished = written.rows.iter().filter(|chained| chained.row.revision >= oldest);
+        let unpublished = unpublished.map(|chained| Ok(chained.row.clone()));
+        for row in self.audit.sources_of(&redactor, &self.state)?.chain(unpublished) {
             let row = row?;
             let redacted = redaction::redact_row(&earlier, None, &row);
             redactor.learn_from(redacted.as_ref().map_or(&row, |(_, row)| row));

@@ -7,6 +7,7 @@ mod backfill;
 pub(crate) mod generations;
 pub(crate) mod load;
 pub(crate) mod persist;
+mod pruning;
 
 use std::io;
 use std::sync::Arc;
@@ -129,7 +130,11 @@ impl StateMachine {
         failpoint::at("install.before");
         let installed = snapshot::install(&self.shared, meta, file).await?;
         let view = self.ask(|answer| Request::Install(Box::new(installed), answer)).await?;
-        tracing::info!(applied = ?view.applied, revision = view.revision.0, "snapshot installed");
+        tracing::info!(
+            applied = view.applied_index(),
+            revision = view.revision.0,
+            "snapshot installed"
+        );
         self.shared.views.publish_installed(view);
         failpoint::at("install.after");
         Ok(())
@@ -217,8 +222,7 @@ impl<C: Types> RaftSnapshotBuilder<C> for SnapshotBuilder {
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         loop {
             match snapshot::build(&self.shared, self.view.clone()).await {
-                // An erasure may have rewritten rows of the older view.
-                Err(_) if self.view.applied_index() < self.shared.views.erased_at() => {
+                Err(_) if snapshot::is_outdated(&self.shared, &self.view) => {
                     self.view = self.shared.views.load();
                 }
                 Err(fault)

@@ -12,16 +12,17 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use tokio::sync::oneshot;
 
-use super::backfill;
+use super::{backfill, pruning};
 use crate::audit::PendingRows;
 use crate::content::content_hash;
 use crate::engine::{Batch, Engine, Space};
 use crate::fault::Fault;
 use crate::health::Health;
 use crate::keys;
-use crate::keys::audit::Chained;
+use crate::keys::audit::{Chained, Head};
 use crate::keys::watermark::{self, Watermark};
 use crate::keys::{audit_index, audit_relations};
+use crate::older_rows::OlderRows;
 use crate::progress::Marks;
 use crate::redaction::{Job, Rewrite};
 use crate::state::generations::CurrentEngine;
@@ -94,6 +95,8 @@ pub(crate) enum Request {
     /// To go on in another generation. What was asked before belongs to the old one, which is no
     /// longer needed.
     Replace(Box<Replaced>, oneshot::Sender<()>),
+    /// To add audit rows below the floor. The answer says whether they still fit.
+    Prepend(Box<OlderRows>, oneshot::Sender<bool>),
     /// To look whether a flush is wanted.
     Wake,
 }
@@ -114,6 +117,10 @@ pub(crate) struct Persister {
     rewrites: VecDeque<Rewrite>,
     /// The revision up to which relations are indexed. `None` after an unreadable row.
     indexed: Option<Revision>,
+    /// No audit row is left below this revision.
+    pruned_to: Revision,
+    /// No erasure after this revision has reached the persister.
+    erased_at: Revision,
 }
 
 /// How often the state is synced while it is written to. After a loss of power, what was applied
@@ -155,13 +162,7 @@ impl Coalesced {
                 None => batch.delete(Space::Objects, key.clone()),
             }
         }
-        for chained in &self.rows {
-            batch.put(Space::Audit, keys::audit::key(chained.row.revision), chained.value.clone());
-            for key in audit_index::keys(&chained.row) {
-                batch.put(Space::AuditIndex, key, Vec::new());
-            }
-            audit_relations::put_keys(&chained.row, &mut batch);
-        }
+        put_rows(&self.rows, &mut batch);
         for job in &self.jobs {
             let key = keys::redaction::key(job.erasure.revision);
             batch.put(Space::Watermark, key, keys::redaction::value(job));
@@ -181,6 +182,16 @@ impl Coalesced {
     }
 }
 
+fn put_rows(rows: &[Arc<Chained>], batch: &mut Batch) {
+    for chained in rows {
+        batch.put(Space::Audit, keys::audit::key(chained.row.revision), chained.value.clone());
+        for key in audit_index::keys(&chained.row) {
+            batch.put(Space::AuditIndex, key, Vec::new());
+        }
+        audit_relations::put_keys(&chained.row, batch);
+    }
+}
+
 impl Persister {
     pub(crate) fn new(
         present: Arc<CurrentEngine>,
@@ -195,7 +206,66 @@ impl Persister {
         let synced = (driver == Driver::Thread).then(Instant::now);
         let rewrites = pending.redactions.jobs().into_iter().map(Rewrite::new).collect();
         let indexed = Some(audit_relations::read_mark(&*present.load()).unwrap_or_default());
-        Self { present, pending, marks, health, views, mark, synced, rewrites, indexed }
+        let (pruned_to, erased_at) = (Revision(0), mark.revision);
+        Self {
+            present,
+            pending,
+            marks,
+            health,
+            views,
+            mark,
+            synced,
+            rewrites,
+            indexed,
+            pruned_to,
+            erased_at,
+        }
+    }
+
+    /// `floor`, or that of the last pruning if it is higher and the rows on disk, which end at
+    /// `revision`, include that pruning.
+    fn raise(&self, floor: (Revision, Head), revision: Revision) -> (Revision, Head) {
+        let stored = self.views.load().state.audit_retention.clone();
+        // An erasure before the pruning still needs the rows if a crash replays it.
+        let pruned = stored.filter(|it| it.meta.revision <= revision).and_then(|it| it.value.floor);
+        let pruned = pruned.filter(|it| floor.0 < it.revision);
+        pruned.map_or(floor, |it| (it.revision, it.head))
+    }
+
+    fn prepend(&mut self, older: &OlderRows) -> Result<bool, Fault> {
+        // A later erasure may already have passed the place of these rows.
+        if older.end != self.mark.audit_floor.0 || older.as_of < self.erased_at {
+            return Ok(false);
+        }
+        self.health.check()?;
+        let audit_floor = self.raise(older.floor, self.mark.revision);
+        let mark = Watermark { audit_floor, ..self.mark.clone() };
+        let mut batch = Batch::default();
+        put_rows(&older.rows, &mut batch);
+        batch.put(Space::Watermark, watermark::KEY, watermark::value(&mark));
+        let written = self.present.load().write(batch, false);
+        written.map_err(|fault| fault.while_doing("adding older audit log entries"))?;
+        self.pruned_to = self.pruned_to.min(older.floor.0);
+        self.mark = mark;
+        Ok(true)
+    }
+
+    fn has_pruned_rows(&self) -> bool {
+        self.pruned_to < self.mark.audit_floor.0
+    }
+
+    /// Deletes some rows below the floor.
+    fn prune(&mut self) -> Result<(), Fault> {
+        if self.has_pruned_rows() {
+            self.health.check()?;
+            let (engine, floor) = (self.present.load(), self.mark.audit_floor.0);
+            self.pruned_to = pruning::delete_slice(&*engine, self.pruned_to, floor)
+                .map_err(|fault| fault.while_doing("pruning the audit log"))?;
+            if !self.has_pruned_rows() {
+                self.pending.set_pruned();
+            }
+        }
+        Ok(())
     }
 
     fn write(&mut self, mut coalesced: Coalesced) -> Result<(), Fault> {
@@ -203,7 +273,7 @@ impl Persister {
         self.health.check()?;
         let mark = Watermark {
             installed: self.mark.installed,
-            audit_floor: self.mark.audit_floor,
+            audit_floor: self.raise(self.mark.audit_floor, mark.revision),
             ..mark
         };
         let mut batch = coalesced.batch(&mark);
@@ -214,6 +284,7 @@ impl Persister {
         let engine = self.present.load();
         engine.write(batch, false).map_err(|fault| fault.while_doing("writing the state"))?;
         self.pending.written(&coalesced.rows);
+        self.erased_at = coalesced.jobs.last().map_or(self.erased_at, |job| job.erasure.revision);
         self.rewrites.extend(coalesced.jobs.into_iter().map(Rewrite::new));
         self.marks.set_persisted(mark.applied.map(|id| id.index));
         self.mark = mark;
@@ -222,6 +293,10 @@ impl Persister {
 
     /// Rewrites some rows for the oldest unfinished erasure.
     fn rewrite(&mut self) -> Result<(), Fault> {
+        // An erasure is not finished while pruned rows remain, which it does not rewrite.
+        if self.has_pruned_rows() {
+            return Ok(());
+        }
         let Some(rewrite) = self.rewrites.front_mut() else { return Ok(()) };
         self.health.check()?;
         let is_done = rewrite
@@ -303,6 +378,7 @@ impl Persister {
         self.rewrites.clear();
         let applied = replaced.mark.applied.map(|id| id.index);
         self.indexed = Some(replaced.mark.revision);
+        (self.pruned_to, self.erased_at) = (replaced.mark.audit_floor.0, replaced.mark.revision);
         self.mark = replaced.mark;
         self.marks.set_persisted(applied);
         self.marks.set_flushed(applied);
@@ -331,11 +407,18 @@ impl Step for Persister {
                     self.replace(*replaced);
                     done.send(()).ok();
                 }
+                Request::Prepend(older, done) => match self.prepend(&older) {
+                    Ok(fits) => drop(done.send(fits)),
+                    Err(fault) => self.health.fail(&fault),
+                },
                 Request::Wake => {}
             }
         }
-        let result =
-            self.write(coalesced).and_then(|()| self.rewrite()).and_then(|()| self.backfill());
+        let result = self
+            .write(coalesced)
+            .and_then(|()| self.prune())
+            .and_then(|()| self.rewrite())
+            .and_then(|()| self.backfill());
         self.latch(result);
         if self.marks.flush_due() || self.sync_due() {
             let result = self.flush();
@@ -344,7 +427,7 @@ impl Step for Persister {
     }
 
     fn has_backlog(&self) -> bool {
-        (!self.rewrites.is_empty() || self.index_backlog().is_some())
+        (self.has_pruned_rows() || !self.rewrites.is_empty() || self.index_backlog().is_some())
             && self.health.fault().is_none()
     }
 

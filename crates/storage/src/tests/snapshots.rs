@@ -116,6 +116,48 @@ async fn a_node_that_got_a_part_of_the_audit_knows_from_where_on() {
     assert_eq!(at(&again, floor.0 - 2), None);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_older_rows_are_verified_and_survive_a_restart_and_a_backup_has_them_all() {
+    let ((_disk, mut from), (disk, mut to), (_other, mut foreign)) = (memory(), memory(), memory());
+    commit_range(&mut from, 0..300).await;
+    commit_range(&mut foreign, 0..2).await;
+    for index in 2..300 {
+        commit(&mut foreign, vec![Entry { log_id: entry(index).log_id, ..entry(index + 1) }]).await;
+    }
+    let snapshot = build(&mut from).await;
+    let file = send(&snapshot.snapshot, &to.storage, |_, chunk| chunk).unwrap();
+    install(&mut to, &snapshot, file).await.unwrap();
+    log(&mut to).purge(log_id(1, 1, 299)).await.unwrap();
+    let (as_of, first_floor) = (Revision(300), to.audit.floor().unwrap());
+
+    let mut damaged = from.audit.encode_older(first_floor, as_of).unwrap();
+    let at = damaged.windows(6).position(|bytes| bytes == b"Store ").unwrap();
+    damaged[at] = b's';
+    let gap = from.audit.encode_older(Revision(first_floor.0 - 1), as_of).unwrap();
+    for refused in [damaged, gap, foreign.audit.encode_older(first_floor, as_of).unwrap()] {
+        assert!(to.storage.prepend_audit(refused, as_of).await.is_err());
+    }
+    assert_eq!(to.audit.floor().unwrap(), first_floor);
+
+    while let end @ Revision(2..) = to.audit.floor().unwrap() {
+        let slice = from.audit.encode_older(end, as_of).unwrap();
+        assert!(to.storage.prepend_audit(slice, as_of).await.unwrap());
+    }
+    to.storage.close();
+    drop(to);
+    let again = Storage::open_disk(&disk, Driver::Thread).unwrap();
+    assert_eq!(again.audit.verify().unwrap().rows, 300);
+    assert_eq!(
+        again.audit.rows(Revision(1), 50).unwrap(),
+        from.audit.rows(Revision(1), 50).unwrap()
+    );
+
+    let (backup, (_disk, mut restored)) = (again.storage.backup().await.unwrap(), memory());
+    let file = send(&backup, &restored.storage, |_, chunk| chunk).unwrap();
+    install(&mut restored, &snapshot, file).await.unwrap();
+    assert_eq!(restored.audit.verify().unwrap().rows, 300);
+}
+
 #[tokio::test]
 async fn a_snapshot_makes_an_equal_node_inline() {
     let open = || Storage::open_disk(&MemoryDisk::new().unwrap(), Driver::Inline).unwrap();

@@ -105,6 +105,14 @@ impl Call {
         }
     }
 
+    /// A header with a list of ETags, which may be spread over several lines.
+    pub fn etags(&self, name: &str) -> Result<Option<String>, Problem> {
+        let lines: Result<Vec<_>, _> =
+            self.0.head.headers.get_all(name).iter().map(|value| value.to_str()).collect();
+        let lines = lines.map_err(|_| Problem::invalid(name, "must contain only visible ASCII"))?;
+        Ok((!lines.is_empty()).then(|| lines.join(", ")))
+    }
+
     /// What the caller sees of the organisation in the path.
     pub async fn snapshot(&self, at: At) -> Result<Snapshot, Problem> {
         Ok(self.service().snapshot(self.caller(), self.org().cloned(), at).await?)
@@ -220,7 +228,7 @@ impl Backend {
         body: Body,
     ) -> Result<Call, Problem> {
         let caller = connection.caller(&head.headers)?;
-        if caller == CallerIdentity::default() {
+        if caller.is_anonymous() {
             let detail = "the request has no credential: send `Authorization: Bearer KEY`, or use \
                           a client certificate";
             return Err(Error::Unauthenticated(detail.to_owned()).into());

@@ -146,7 +146,7 @@ impl Reading {
         body: T,
     ) -> Result<Tagged<T>, Problem> {
         let etag = etag(snapshot, id);
-        let known = self.call.header("If-None-Match")?;
+        let known = self.call.etags("If-None-Match")?;
         let is_known = known.is_some_and(|tags| matches_etag(&tags.replace("W/", ""), &etag));
         let status = if is_known { StatusCode::NOT_MODIFIED } else { StatusCode::OK };
         Ok(Tagged::new(Reply::from_snapshot(&self.call, snapshot, body), status, &etag))

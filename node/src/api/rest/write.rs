@@ -84,7 +84,7 @@ impl Input for Write {
     fn extract(call: &Call) -> Result<Self, Problem> {
         // Ignoring a precondition would make a change that the client wanted to prevent.
         for name in ["If-Match", "If-None-Match"] {
-            if call.header(name)?.is_some() {
+            if call.etags(name)?.is_some() {
                 return Err(precondition_failed(
                     name,
                     "this operation has no ETag: omit the header",
@@ -300,11 +300,11 @@ impl Update {
         let snapshot = self.snapshot().await?;
         let etag = etag(snapshot, id);
         let matches = |tags: &str| exists && matches_etag(tags, &etag);
-        if self.call.header("If-Match")?.is_some_and(|tags| !matches(tags)) {
+        if self.call.etags("If-Match")?.is_some_and(|tags| !matches(&tags)) {
             let cause = format!("`{id}` has changed: read it again, and send its ETag with quotes");
             return Err(precondition_failed("If-Match", &cause));
         }
-        if self.call.header("If-None-Match")?.is_some_and(matches) {
+        if self.call.etags("If-None-Match")?.is_some_and(|tags| matches(&tags)) {
             return Err(precondition_failed("If-None-Match", &format!("`{id}` exists")));
         }
         self.depend_on(snapshot, id);
@@ -316,7 +316,7 @@ impl Update {
         let derive = async {
             self.current(id).await?;
             // Without a precondition, concurrent edits must not be able to hold up a suspension.
-            if self.call.header("If-Match")?.or(self.call.header("If-None-Match")?).is_none() {
+            if self.call.etags("If-Match")?.or(self.call.etags("If-None-Match")?).is_none() {
                 self.reads.lock().clear();
             }
             Ok(command)
@@ -359,8 +359,8 @@ fn idempotency(call: &Call) -> Result<Option<Idempotency>, Problem> {
         head.method,
         head.uri.path(),
         head.uri.query().unwrap_or(""),
-        call.header("If-Match")?.unwrap_or(""),
-        call.header("If-None-Match")?.unwrap_or(""),
+        call.etags("If-Match")?.unwrap_or_default(),
+        call.etags("If-None-Match")?.unwrap_or_default(),
     )
     .into_bytes();
     request.extend_from_slice(call.body());

@@ -11,7 +11,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::report::list::ListQuery;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
-use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::identity::{CallerIdentity, Source};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler};
 use bailiwick_rpc::services::Calls;
@@ -70,7 +70,10 @@ impl Handler<CallerIdentity> for RpcApi {
         connection.memory = Some(session.message_memory());
         let adapter = Adapter {
             service: self.0.clone(),
-            caller: connection.who.clone(),
+            caller: CallerIdentity {
+                source: Source::at(&connection.from),
+                ..connection.who.clone()
+            },
             client_rules: connection.hello.rules,
         };
         let (expiry, stop) = (connection.certificate_ends(), connection.stop.clone());

@@ -6,6 +6,9 @@ use super::ScimError;
 use super::path::{Path, parse_filter};
 use crate::service::Condition;
 
+/// Precedes the attributes of the enterprise extension, in lower case.
+const ENTERPRISE_PREFIX: &str = "urn:ietf:params:scim:schemas:extension:enterprise:2.0:user:";
+
 /// The resources that a search covers.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
@@ -61,6 +64,13 @@ fn condition(
             Condition::HasEmail
         }
         ("members", None | Some("value")) if has_groups => Condition::Member(value),
+        // Entra ID asks for this before it sets a manager. A URN keeps its sub-attribute.
+        _ if has_users && is_manager(attribute) => Condition::Manager,
         _ => return None,
     })
+}
+
+fn is_manager(attribute: &str) -> bool {
+    let name = attribute.strip_prefix(ENTERPRISE_PREFIX).unwrap_or(attribute);
+    matches!(name, "manager" | "manager.value")
 }

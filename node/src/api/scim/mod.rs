@@ -31,7 +31,6 @@ use bailiwick_pdp::http::{Connection, echo_request_id};
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::moment::moment;
-use bailiwick_rpc::identity::CallerIdentity;
 use serde_json::{Value, json};
 
 use crate::service::{DirectorySession, ScimOutcome, Service};
@@ -108,7 +107,7 @@ impl Backend {
         // A browser presents its certificate whichever site makes the request.
         let is_browser =
             caller.certificate_fingerprint.is_some() && head.headers.contains_key(ORIGIN);
-        if caller == CallerIdentity::default() || is_browser {
+        if caller.is_anonymous() || is_browser {
             let detail = "the request has no key: send `Authorization: Bearer KEY`";
             return Err(Error::Unauthenticated(detail.to_owned()));
         }

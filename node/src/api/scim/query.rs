@@ -65,6 +65,13 @@ impl Projection {
         Ok(Self { included, excluded: paths(parameters, "excludedAttributes")? })
     }
 
+    /// This projection, without one more attribute.
+    pub fn without(&self, attribute: &str) -> Self {
+        let mut excluded = self.excluded.clone();
+        excluded.push(Path { attribute: attribute.to_owned(), ..Path::default() });
+        Self { included: self.included.clone(), excluded }
+    }
+
     /// Whether the request names the attributes that it wants.
     pub fn is_explicit(&self) -> bool {
         !self.included.is_empty()

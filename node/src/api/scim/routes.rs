@@ -14,7 +14,8 @@ use super::query::{self, Projection, Search};
 use super::{Call, ROOT, ScimError, discovery, group, list_response, patch, respond, user};
 use crate::service::{Condition, DirectoryView};
 
-/// The number of members after which a page of groups ends early.
+/// The number of members after which a page lists its remaining groups without members. It
+/// cannot end early, because Okta continues at `startIndex` plus `count`.
 const PAGE_MEMBERS_MAX: usize = 50_000;
 
 type Reply = Result<Response, ScimError>;
@@ -89,14 +90,12 @@ fn page(view: &DirectoryView, search: &Search, base: &str) -> Response {
     if *scope != Scope::Users {
         let (skip, count) = (skip.saturating_sub(total), count.saturating_sub(resources.len()));
         let (groups_total, groups) = view.find_groups(conditions, skip, count);
-        let mut members = 0;
+        let (mut members, without_members) = (0, projection.without("members"));
         for found in &groups {
-            resources.push(group::render(view, found, base, projection));
-            if projection.includes("members") {
+            let wanted = if members < PAGE_MEMBERS_MAX { projection } else { &without_members };
+            resources.push(group::render(view, found, base, wanted));
+            if wanted.includes("members") {
                 members += view.members(&found.id).count();
-            }
-            if members >= PAGE_MEMBERS_MAX {
-                break;
             }
         }
         total += groups_total;

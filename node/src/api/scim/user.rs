@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bailiwick_policy::directory::DirectoryUser;
+use bailiwick_policy::limits::NAME_CHARS_MAX;
 use bailiwick_policy::object::Profile;
 use serde_json::{Value, json};
 
@@ -68,8 +69,12 @@ fn apply(user: &mut DirectoryUser, operation: &Operation) -> Result<(), ScimErro
             return Err(ScimError::mutability("`userName` is required, and cannot be removed"));
         }
         ("username", None) => user.user_name = text("userName", value)?.unwrap_or_default().into(),
-        ("externalid", None) => user.external_id = parsed("externalId", value)?,
-        ("displayname", None) => user.display_name = parsed("displayName", value)?,
+        ("externalid", None) => {
+            user.external_id = parsed("externalId", text("externalId", value)?)?
+        }
+        ("displayname", None) => {
+            user.display_name = parsed("displayName", name_text("displayName", value)?)?
+        }
         ("active", None) => {
             let active = boolean("active", value)?;
             user.active = active.unwrap_or(user.active);
@@ -103,11 +108,20 @@ fn apply(user: &mut DirectoryUser, operation: &Operation) -> Result<(), ScimErro
     Ok(())
 }
 
-fn parsed<T>(name: &str, value: &Value) -> Result<Option<T>, ScimError>
+/// A name, truncated to the longest that can be stored. Refusing it would leave out the user.
+fn name_text(attribute: &str, value: &Value) -> Result<Option<String>, ScimError> {
+    let truncate = |name: String| match name.char_indices().nth(NAME_CHARS_MAX) {
+        Some((end, _)) => name.split_at(end).0.trim_end().to_owned(),
+        None => name,
+    };
+    Ok(text(attribute, value)?.map(truncate))
+}
+
+fn parsed<T>(name: &str, text: Option<String>) -> Result<Option<T>, ScimError>
 where
     T: std::str::FromStr<Err: std::fmt::Display>,
 {
-    let parsed = text(name, value)?.map(|text| text.parse::<T>()).transpose();
+    let parsed = text.map(|text| text.parse::<T>()).transpose();
     parsed.map_err(|cause| ScimError::invalid_value(format!("`{name}`: {cause}")))
 }
 
@@ -119,7 +133,7 @@ fn set_name_part(profile: &mut Profile, part: &str, value: &Value) -> Result<(),
         "familyname" => &mut profile.last,
         _not_stored => return Ok(()),
     };
-    *field = text(&format!("name.{part}"), value)?.map(Into::into);
+    *field = name_text(&format!("name.{part}"), value)?.map(Into::into);
     Ok(())
 }
 

@@ -247,6 +247,7 @@ fn new_config(
         shares: Shares::default(),
         freshness_interval_ms: 100,
         raft: RaftTiming::default(),
+        log: None,
         decision_log: None,
         request_threads: None,
         shutdown_delay_ms: None,

@@ -153,7 +153,7 @@ mod tests {
     #[test]
     fn events_errors_and_panics_are_flat_objects() {
         if std::env::var_os(CHILD).is_some() {
-            let options = Options { log: "warn".to_owned(), log_format: Format::Json };
+            let options = Options { log: Some("warn".to_owned()), log_format: Format::Json };
             let mut log = Log::open(&options);
             log.install(&options).unwrap();
             tracing::info!("filtered out");

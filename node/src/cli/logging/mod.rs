@@ -1,13 +1,17 @@
 //! Sets up the log on standard error, as text or as JSON.
 
+mod filter;
 mod json;
 mod writer;
 
 use std::io::Write;
 use std::sync::OnceLock;
 
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{Layer, fmt, registry};
 
+pub use filter::Filter;
 use writer::LogWriter;
 
 const FILTER_VARIABLE: &str = "BAILIWICK_LOG";
@@ -20,18 +24,9 @@ static ACTIVE: OnceLock<Options> = OnceLock::new();
 #[group(skip)]
 pub struct Options {
     /// Log filter in `tracing` syntax, such as `debug`; logs are written to standard error
-    // A failed heartbeat is retried ten times a second and would be logged each time. Calls that
-    // time out are for the caller to report.
-    #[arg(
-        long,
-        global = true,
-        env = FILTER_VARIABLE,
-        value_name = "FILTER",
-        default_value = "info,openraft=warn,openraft::core::heartbeat=error,tarpc=warn,\
-            tarpc::server::in_flight_requests=off,tarpc::client::in_flight_requests=off,\
-            rustls=warn"
-    )]
-    log: String,
+    /// [default: info]
+    #[arg(long, global = true, env = FILTER_VARIABLE, value_name = "FILTER")]
+    log: Option<String>,
     /// Log format; `json` writes one object per line
     #[arg(long, global = true, env = FORMAT_VARIABLE, value_name = "FORMAT", default_value = "text")]
     log_format: Format,
@@ -62,23 +57,21 @@ impl Log {
     }
 
     /// Sends all events to this log. Fails if the filter is invalid.
-    pub fn install(&self, options: &Options) -> Result<(), String> {
-        let filter = EnvFilter::try_new(&options.log)
-            .map_err(|error| format!("invalid --log filter `{}`: {error}", options.log))?;
+    pub fn install(&self, options: &Options) -> Result<Filter, String> {
+        let (filter_layer, filter) = Filter::new(options.log.clone());
         let writer = self.writer.clone();
-        let builder = tracing_subscriber::fmt()
-            .with_env_filter(filter)
-            .with_writer(move || writer.clone())
-            .with_ansi(false);
-        match self.format {
-            Format::Text => builder.init(),
+        let lines = fmt::layer().with_writer(move || writer.clone()).with_ansi(false);
+        let lines = match self.format {
+            Format::Text => lines.boxed(),
             Format::Json => {
-                builder.event_format(json::JsonLines).init();
                 json::log_panics(self.writer.clone());
+                lines.event_format(json::JsonLines).boxed()
             }
-        }
+        };
+        registry().with(filter_layer).with(lines).init();
+        filter.apply(None)?;
         ACTIVE.get_or_init(|| options.clone());
-        Ok(())
+        Ok(filter)
     }
 
     /// Writes the error with which the process exits, whatever the filter. `eprintln` would block
@@ -105,6 +98,7 @@ pub fn child_environment() -> impl Iterator<Item = (&'static str, &'static str)>
             Format::Text => "text",
             Format::Json => "json",
         };
-        [(FILTER_VARIABLE, options.log.as_str()), (FORMAT_VARIABLE, format)]
+        let filter = options.log.as_deref().map(|filter| (FILTER_VARIABLE, filter));
+        filter.into_iter().chain([(FORMAT_VARIABLE, format)])
     })
 }

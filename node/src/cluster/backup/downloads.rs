@@ -7,10 +7,10 @@ use bailiwick_policy::ids::CredentialId;
 
 /// The most downloads of one credential. Its next one replaces its least recently read one.
 const CREDENTIAL_DOWNLOADS_MAX: usize = 2;
-/// The most downloads on a node. Each can pin a superseded snapshot file on disk.
+/// The most downloads on a node. Each holds a file on disk.
 const OPEN_BACKUPS_MAX: usize = 6;
 /// How long an unread download stays open.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Download<T> {
     owner: CredentialId,

@@ -200,7 +200,7 @@ impl Membership {
         if !request.dry_run {
             self.execute_plan(&planned, at, operation, deadline).await?;
             if changed {
-                info!(change = ?request.change, by = %credential, "membership changed");
+                info!(change = planned.lines.join("; "), node = planned.node, by = %credential, "membership changed");
             }
         }
         let Plan { node, before, after, lines, .. } = planned;

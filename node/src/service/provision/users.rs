@@ -5,7 +5,7 @@ use std::fmt::Display;
 use bailiwick_policy::directory::{DirectoryUser, Provision};
 use bailiwick_policy::ids::{BadId, UserId};
 
-use super::{DirectorySession, DirectoryView, ProvisionError};
+use super::{Condition, DirectorySession, DirectoryView, ProvisionError};
 
 /// How often an edit is made when other requests keep changing the user.
 const ATTEMPTS: usize = 5;
@@ -14,10 +14,22 @@ impl DirectorySession {
     /// Creates a user. Returns their ID, and a view that includes them.
     pub async fn create_user(
         &self,
-        user: DirectoryUser,
+        mut user: DirectoryUser,
     ) -> Result<(UserId, DirectoryView), ProvisionError> {
         let id = random_id().map_err(|error| ProvisionError::Invalid(error.to_string()))?;
-        let view = self.commit(Provision::CreateUser { id: id.clone(), user: user.into() }).await?;
+        let create = |user: &DirectoryUser| {
+            self.commit(Provision::CreateUser { id: id.clone(), user: user.clone().into() })
+        };
+        let view = match create(&user).await {
+            Err(ProvisionError::Duplicate(taken)) => {
+                let skipped = skip_shared_address(&self.read().await?, &id, &mut user);
+                let skipped = skipped.ok_or(ProvisionError::Duplicate(taken))?;
+                let view = create(&user).await?;
+                self.report_skipped(skipped);
+                view
+            }
+            result => result?,
+        };
         Ok((id, view))
     }
 
@@ -36,6 +48,11 @@ impl DirectorySession {
             let before = &user.attributes;
             let mut after = before.clone();
             let edited = edit(&mut after);
+            if before.email.is_none()
+                && let Some(message) = skip_shared_address(&view, &user.id, &mut after)
+            {
+                self.report_skipped(message);
+            }
             let deactivates = before.active && !after.active;
             let refusal = match edited {
                 Err(invalid) => invalid,
@@ -92,6 +109,19 @@ impl DirectorySession {
         }
         result
     }
+}
+
+/// Leaves a user without an address that another user of the directory keeps, such as a store's
+/// shared mailbox. Returns the report of that.
+fn skip_shared_address(
+    view: &DirectoryView,
+    id: &UserId,
+    user: &mut DirectoryUser,
+) -> Option<String> {
+    let wanted = Condition::Email(user.email.as_deref()?.to_owned());
+    let holder = view.find_users(&[wanted], 0, 1).1.pop()?;
+    (user.email, user.email_secondary) = (None, false);
+    Some(format!("`user:{id}` has no email address, because `user:{}` has the same one", holder.id))
 }
 
 /// An ID is never erased, so it must not be derived from personal data.

@@ -45,12 +45,17 @@ pub enum Condition {
     HasEmail,
     /// The group has the user with this ID as a member.
     Member(String),
+    /// The user has a certain manager. Managers are not stored, so nobody has.
+    Manager,
 }
 
 impl Condition {
     /// Whether an index finds the few users who meet the condition.
     pub fn is_indexed(&self) -> bool {
-        matches!(self, Self::Id(_) | Self::ExternalId(_) | Self::UserName(_) | Self::Email(_))
+        matches!(
+            self,
+            Self::Id(_) | Self::ExternalId(_) | Self::UserName(_) | Self::Email(_) | Self::Manager
+        )
     }
 }
 
@@ -161,6 +166,7 @@ impl DirectoryView {
                 self.linked.users_named(name).map(UserId::as_str).collect()
             }
             Condition::Email(email) => Vec::from_iter(self.org.named(EMAIL, email).map(|id| &**id)),
+            Condition::Manager => Vec::new(),
             Condition::DisplayName(_) | Condition::HasEmail | Condition::Member(_) => return None,
         })
     }
@@ -173,7 +179,10 @@ impl DirectoryView {
             Condition::Member(id) => {
                 self.user_id(id).is_some_and(|user| self.is_member(&group.id, user))
             }
-            Condition::UserName(_) | Condition::Email(_) | Condition::HasEmail => false,
+            Condition::UserName(_)
+            | Condition::Email(_)
+            | Condition::HasEmail
+            | Condition::Manager => false,
         }
     }
 }
@@ -189,7 +198,7 @@ fn user_meets(user: &LinkedUser, condition: &Condition) -> bool {
         Condition::UserName(wanted) => fold(user_name) == fold(wanted),
         Condition::Email(wanted) => email.as_ref().is_some_and(|email| fold(email) == fold(wanted)),
         Condition::HasEmail => email.is_some(),
-        Condition::Member(_) => false,
+        Condition::Member(_) | Condition::Manager => false,
     }
 }
 

@@ -159,6 +159,10 @@ impl OpenStorage {
 }
 
 impl Host for Run {
+    fn reload_config(&self) -> Result<Config, Box<dyn std::error::Error + Send + Sync>> {
+        Err("a simulated node has no configuration file".into())
+    }
+
     fn runtime(&self) -> Builder {
         let mut builder = Builder::new_multi_thread();
         builder.enable_time();

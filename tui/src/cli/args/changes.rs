@@ -221,6 +221,13 @@ pub enum ClusterVerb {
         after_help = "Examples:\n  bailiwick --dev cluster backup prod-monday.backup\n  bailiwick --dev cluster backup /var/backups/bailiwick --keep 14 --recipients-file recipients.txt"
     )]
     Backup(BackupArgs),
+    /// Write the status, and every node's settings and metrics, to one file for a support request;
+    /// it contains no keys, tokens or policy
+    #[command(after_help = "Example:\n  bailiwick --dev cluster report report.json")]
+    Report {
+        /// File to create
+        file: PathBuf,
+    },
     /// Add a running, empty node as a learner, which replicates the log and serves checks but does
     /// not vote
     #[command(after_help = "\

@@ -103,13 +103,16 @@ pub struct OpenApiFlags {
     /// need some
     #[arg(long, conflicts_with = "resume")]
     pub open_anonymous: bool,
+    /// OpenAPI: remove the endpoints of this API that the document no longer has
+    #[arg(long, conflicts_with = "resume")]
+    pub prune: bool,
 }
 
 impl From<&OpenApiFlags> for openapi::Options {
     fn from(flags: &OpenApiFlags) -> Self {
-        let OpenApiFlags { base_path, read_prefix, resource_prefix, open_anonymous } =
+        let OpenApiFlags { base_path, read_prefix, resource_prefix, open_anonymous, prune } =
             flags.clone();
-        Self { base_path, read_prefixes: read_prefix, resource_prefix, open_anonymous }
+        Self { base_path, read_prefixes: read_prefix, resource_prefix, open_anonymous, prune }
     }
 }
 

@@ -114,6 +114,10 @@ pub struct Sso {
     /// CA certificates of the identity provider (PEM) [default: the system's]
     #[arg(long, value_name = "FILE")]
     pub issuer_ca: Option<PathBuf>,
+    /// File with the secret of the sign-in client, if the identity provider requires one; the
+    /// profile remembers the secret
+    #[arg(long, value_name = "FILE")]
+    pub client_secret_file: Option<PathBuf>,
     /// Time to wait for the sign-in at the identity provider [default: 5m]
     #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
     pub timeout: Option<Duration>,

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use bailiwick_policy::audit_retention::DAY_MS;
+use bailiwick_policy::moment::length_ms;
 use bailiwick_rpc::api::FeedStart;
 use clap::{Args, Subcommand};
 
@@ -90,6 +92,30 @@ pub enum AuditVerb {
     /// entry was altered or a node does not answer
     #[command(after_help = "Example:\n  bailiwick --dev audit verify")]
     Verify,
+    /// Show how long audit log entries are kept, or set it; older entries are deleted permanently
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev audit retention\n  bailiwick --dev preview audit retention 7y\n  bailiwick --dev audit retention forever"
+    )]
+    Retention {
+        /// A whole number of days, such as 400d or 7y, or `forever`
+        #[arg(value_parser = parse_retention)]
+        period: Option<RetentionPeriod>,
+    },
+}
+
+/// The days for which audit log entries are kept, or `None` for ever.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RetentionPeriod(pub Option<u32>);
+
+fn parse_retention(text: &str) -> Result<RetentionPeriod, &'static str> {
+    if text == "forever" {
+        return Ok(RetentionPeriod(None));
+    }
+    length_ms(text)
+        .filter(|ms| *ms > 0 && ms.is_multiple_of(DAY_MS))
+        .and_then(|ms| u32::try_from(ms / DAY_MS).ok())
+        .map(|days| RetentionPeriod(Some(days)))
+        .ok_or("expected a whole number of days, such as 90d, 18mo or 7y, or `forever`")
 }
 
 /// Arguments of `diff`.

@@ -7,8 +7,8 @@ use bailiwick_policy::object::{Audience, UserType};
 use bailiwick_policy::place::Place;
 use clap::{Args, Subcommand};
 
-use super::Listing;
 use super::assign::{Bundles, BundlesAddition, Placed, SetsAddition};
+use super::{Listing, Smtp};
 use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_switch, parse_user_type};
 
 /// The optional fields of a user. An empty string clears a field.
@@ -144,6 +144,12 @@ pub enum UserVerb {
         /// Write the code to this file (mode 0600) instead of printing it
         #[arg(long, value_name = "FILE")]
         code_out: Option<PathBuf>,
+        /// Mail the code to the user's email address instead of printing it
+        #[arg(long, conflicts_with = "code_out")]
+        send: bool,
+        /// The mail server.
+        #[command(flatten)]
+        smtp: Smtp,
     },
 }
 

@@ -88,7 +88,7 @@ impl<'a> Series<'a> {
 }
 
 /// This machine's time, for a cluster that does not report its own.
-pub(super) fn local_time() -> Tick {
+pub(crate) fn local_time() -> Tick {
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Tick(u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX))
 }

@@ -15,11 +15,13 @@ use bailiwick_rpc::token::Token;
 use super::{assignments, ms, nothing_to_change, require_names};
 use crate::api::Api;
 use crate::cli::action::{Action, Plan};
+use crate::cli::args::Smtp;
 use crate::cli::args::{Bundles, Placed, RolesVerb, SetsVerb, UserFields, UserVerb};
 use crate::cli::attachments::Edits;
 use crate::cli::build::{self, text_field};
 use crate::cli::context::Context;
 use crate::cli::exit::CliError;
+use crate::cli::invitation::Invitation;
 use crate::cli::secret::{self, NewSecret, Purpose};
 use crate::cli::{erase, group_sets, read, who_can, widening};
 use crate::parse::parse_designation;
@@ -86,8 +88,8 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a UserVerb
             }),
             RolesVerb::Remove(args) => Action::command(assign_roles(context, Verb::Remove, args)),
         },
-        UserVerb::Invite { id, lasts, code_out } => {
-            Action::secret(invite(context, id, *lasts, code_out.as_deref()))
+        UserVerb::Invite { id, lasts, code_out, send, smtp } => {
+            Action::secret(invite(context, id, *lasts, code_out.as_deref(), send.then_some(smtp)))
         }
         UserVerb::List(listing) => Action::query(read::list(context, List::Users, listing)),
         UserVerb::Show { id } => Action::query(show(context, id)),
@@ -191,8 +193,15 @@ async fn invite<A: Api>(
     user: &str,
     lifetime: Duration,
     file: Option<&Path>,
+    smtp: Option<&Smtp>,
 ) -> Result<(Command, NewSecret), CliError> {
     let token = Token::generate();
+    let mail = match smtp {
+        Some(smtp) => {
+            Some(Box::new(Invitation::prepare(context, smtp, user_id(user)?, lifetime).await?))
+        }
+        None => None,
+    };
     let command = Command::Invite {
         user: user_id(user)?,
         id: secret::id(None, user, "invitation", &token)?,
@@ -200,6 +209,6 @@ async fn invite<A: Api>(
         lasts_ms: ms(lifetime),
         org: context.org().await?,
     };
-    let purpose = Purpose::Invitation { user: user.to_owned() };
+    let purpose = Purpose::Invitation { user: user.to_owned(), mail };
     Ok((command, NewSecret { token, purpose, file: file.map(Path::to_owned) }))
 }

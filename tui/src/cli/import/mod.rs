@@ -108,8 +108,8 @@ impl<'a> Source<'a> {
         let path = args.file.as_deref().ok_or_else(|| usage("no file specified"))?;
         if args.kind != ImportKind::OpenApi && args.openapi != OpenApiFlags::default() {
             return Err(usage(
-                "--base-path, --read-prefix, --resource-prefix and --open-anonymous apply only to \
-                 `import openapi`",
+                "--base-path, --read-prefix, --resource-prefix, --open-anonymous and --prune apply \
+                 only to `import openapi`",
             ));
         }
         let layout = Layout {

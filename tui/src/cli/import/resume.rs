@@ -44,6 +44,12 @@ pub(super) async fn resume<A: Api>(
         ));
     }
     let layout = layout(&job).map_err(|error| CliError::Local(error.to_string()))?;
+    if layout.openapi.prune {
+        return Err(CliError::Usage(format!(
+            "cannot resume job {id}, because --prune could now remove other endpoints: import the \
+             file again without --resume (unchanged rows have no effect)"
+        )));
+    }
     let file = import::read(context, &job.org, args.kind, &bytes, &layout)
         .await
         .map_err(|error| csv_error(path, error))?;

@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 use super::browser::{self, Redirect};
 use super::connect_anonymously;
 use super::provider::{Provider, Tokens, timed_out};
-use super::session::{Active, Lifetime, Session, Store, now_ms};
+use super::session::{Active, Lifetime, Registration, Session, Store, now_ms};
 use crate::cli::args::{Common, Login, Sso};
 use crate::cli::exit::CliError;
 use crate::cli::login::{self, Place};
@@ -63,13 +63,11 @@ pub(crate) async fn login(
     let Target { place, org, client, token_file, is_new, previous } = target(common, args, lookup)?;
     let cluster = connect_anonymously(&client)?;
     let offered = cluster.sign_in_issuers(org.clone()).await.map_err(call_error)?;
-    let last_used = previous.as_ref().map(|session| session.issuer.id.as_str());
+    let previous = previous.map(|session| session.registration);
+    let last_used = previous.as_ref().map(|last| last.issuer.id.as_str());
     let issuer = choose_issuer(offered, args.options.issuer.as_deref(), last_used)?;
-    let issuer_ca = match &args.options.issuer_ca {
-        Some(file) => Some(absolute(file)?),
-        None => previous.filter(|last| last.issuer.id == issuer.id).and_then(|last| last.issuer_ca),
-    };
-    let provider = Provider::discover(&issuer, issuer_ca.as_deref()).await?;
+    let registration = register(issuer, &args.options, previous)?;
+    let provider = Provider::discover(&registration).await?;
     let limit = args.options.timeout.unwrap_or(DEFAULT_TIMEOUT);
     let mut is_forced = false;
     let (reply, active) = loop {
@@ -93,7 +91,7 @@ pub(crate) async fn login(
         credential: reply.credential,
         org: org.clone(),
         user: reply.user,
-        issuer: issuer.id.clone(),
+        issuer: registration.issuer.id.clone(),
         expires: moment(reply.until),
         refreshes: active.refresh_token.is_some(),
         profile: place.profile.clone(),
@@ -108,7 +106,7 @@ pub(crate) async fn login(
     }
     // The replaced credential is left to expire: revoking it would void its pending work.
     let profile = place.profile;
-    store.write_with_token(&Session { profile, org, issuer, issuer_ca, active: Some(active) })?;
+    store.write_with_token(&Session { profile, org, registration, active: Some(active) })?;
     Ok(result)
 }
 
@@ -159,6 +157,37 @@ fn is_at(profile: &Profile, place: &Place) -> bool {
     let org = place.org.as_ref().map(OrgCode::as_str);
     BTreeSet::from_iter(&place.nodes).is_subset(&BTreeSet::from_iter(&profile.nodes))
         && profile.org.as_deref().is_none_or(|own| Some(own) == org)
+}
+
+/// Combines the flags with what the profile remembers. A secret goes only to the client that it was
+/// given for.
+fn register(
+    issuer: SignInIssuer,
+    options: &Sso,
+    previous: Option<Registration>,
+) -> Result<Registration, CliError> {
+    let last = previous.filter(|last| last.issuer.id == issuer.id).unwrap_or_default();
+    let is_same_client =
+        (&last.issuer.issuer, &last.issuer.client_id) == (&issuer.issuer, &issuer.client_id);
+    let secret = options.client_secret_file.as_deref().map(read_secret).transpose()?;
+    Ok(Registration {
+        issuer,
+        issuer_ca: options.issuer_ca.as_deref().map(absolute).transpose()?.or(last.issuer_ca),
+        client_secret: secret.or(last.client_secret.filter(|_| is_same_client)),
+    })
+}
+
+fn read_secret(file: &Path) -> Result<String, CliError> {
+    let invalid = |cause: String| {
+        CliError::Local(format!("--client-secret-file: {}: {cause}", file.display()))
+    };
+    let text = bailiwick_text::read(file).map_err(|error| invalid(error.to_string()))?;
+    match bailiwick_text::trim(&text) {
+        secret if secret.is_empty() || secret.starts_with('{') || secret.contains('\n') => {
+            Err(invalid("expected one line with nothing but the secret".to_owned()))
+        }
+        secret => Ok(secret.to_owned()),
+    }
 }
 
 fn absolute(file: &Path) -> Result<PathBuf, CliError> {
@@ -232,6 +261,7 @@ async fn exchange(
     let token = Token::generate();
     let request = |id_token| SignInRequest { org: org.clone(), id_token, token: token.clone() };
     let (mut sent_ms, mut refresh_token) = (now_ms(), tokens.refresh_token.clone());
+    let scopes = provider.granted_scopes(&tokens);
     let mut reply = cluster.sign_in(request(tokens.id_token()?)).await;
     // Issue times have a resolution of one second, so a new token counts as used if the same user
     // signed in or refreshed elsewhere in that second.
@@ -239,14 +269,14 @@ async fn exchange(
         && error.code == NewerCode::IdTokenUsed.as_str()
     {
         sleep(Duration::from_secs(1)).await;
-        let later = provider.refresh(current).await?;
+        let later = provider.refresh(current, &scopes).await?;
         sent_ms = now_ms();
         reply = cluster.sign_in(request(later.id_token()?)).await;
         refresh_token = later.refresh_token.or(refresh_token);
     }
     let reply = reply.map_err(call_error)?;
     let lifetime = Lifetime::new(&reply, sent_ms);
-    Ok((reply, Active { token, refresh_token, lifetime }))
+    Ok((reply, Active { token, refresh_token, scopes, lifetime }))
 }
 
 impl Render for SignedIn {

@@ -55,7 +55,7 @@ pub(crate) async fn logout(settings: &Settings) -> Result<SignedOut, CliError> {
 }
 
 async fn revoke_at_provider(session: &Session, refresh_token: &str) -> Result<(), CliError> {
-    let provider = Provider::discover(&session.issuer, session.issuer_ca.as_deref()).await?;
+    let provider = Provider::discover(&session.registration).await?;
     provider.revoke(refresh_token).await
 }
 

@@ -5,7 +5,6 @@
 //! profile, and `refresh` extends the credential with further ID tokens.
 
 mod browser;
-mod http;
 mod login;
 mod logout;
 mod provider;

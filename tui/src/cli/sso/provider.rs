@@ -1,9 +1,8 @@
-//! The OpenID Connect flows of a public client: browser, device code, refresh and revocation.
+//! The OpenID Connect flows: browser, device code, refresh and revocation.
 
-use std::path::Path;
 use std::time::Duration;
 
-use bailiwick_rpc::api::{IdToken, SignInIssuer};
+use bailiwick_rpc::api::IdToken;
 use openidconnect::core::{
     CoreAuthDisplay, CoreAuthPrompt, CoreAuthenticationFlow, CoreClaimName, CoreClaimType,
     CoreClient, CoreClientAuthMethod, CoreDeviceAuthorizationResponse, CoreGrantType,
@@ -12,17 +11,22 @@ use openidconnect::core::{
     CoreTokenResponse,
 };
 use openidconnect::{
-    AdditionalProviderMetadata, AuthorizationCode, ClientId, CsrfToken, DeviceAuthorizationUrl,
-    DeviceCodeErrorResponseType, EndpointMaybeSet, EndpointNotSet, EndpointSet, ErrorResponse,
-    IssuerUrl, Nonce, OAuth2TokenResponse, PkceCodeChallenge, ProviderMetadata, RedirectUrl,
-    RefreshToken, RequestTokenError, RevocationUrl, Scope, TokenResponse,
+    AdditionalProviderMetadata, AuthType, AuthorizationCode, ClientId, ClientSecret, CsrfToken,
+    DeviceAuthorizationUrl, DeviceCodeErrorResponseType, EndpointMaybeSet, EndpointNotSet,
+    EndpointSet, ErrorResponse, IssuerUrl, Nonce, OAuth2TokenResponse, PkceCodeChallenge,
+    ProviderMetadata, RedirectUrl, RefreshToken, RequestTokenError, RevocationUrl, Scope,
+    TokenResponse,
 };
 use serde::{Deserialize, Serialize};
 
 use super::Failure;
 use super::browser::{Callback, Redirect};
-use super::http::{Http, HttpError, with_causes};
+use super::session::Registration;
 use crate::cli::exit::CliError;
+use crate::cli::http::{Http, HttpError, with_causes};
+
+const OPENID: &str = "openid";
+const OFFLINE: &str = "offline_access";
 
 /// The endpoints that OAuth extensions add to the discovery document.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -70,6 +74,8 @@ pub(super) struct Provider {
 pub(super) struct Tokens {
     id_token: Option<IdToken>,
     pub refresh_token: Option<String>,
+    /// The granted scopes, if the provider has listed them.
+    scopes: Option<Vec<String>>,
 }
 
 impl Tokens {
@@ -85,14 +91,16 @@ impl From<CoreTokenResponse> for Tokens {
         Self {
             id_token: response.id_token().map(|token| IdToken(token.to_string())),
             refresh_token: response.refresh_token().map(|token| token.secret().clone()),
+            scopes: response.scopes().map(|all| all.iter().map(|it| it.to_string()).collect()),
         }
     }
 }
 
 impl Provider {
-    pub async fn discover(issuer: &SignInIssuer, ca_file: Option<&Path>) -> Result<Self, CliError> {
-        let http =
-            Http::new(ca_file).map_err(|error| CliError::Local(format!("--issuer-ca: {error}")))?;
+    pub async fn discover(registration: &Registration) -> Result<Self, CliError> {
+        let Registration { issuer, issuer_ca, client_secret } = registration;
+        let http = Http::new(issuer_ca.as_deref())
+            .map_err(|error| CliError::Local(format!("--issuer-ca: {error}")))?;
         let unusable = |cause: String| {
             failed(format!(
                 "cannot read the configuration of the identity provider {}: {cause}; check the \
@@ -106,10 +114,28 @@ impl Provider {
             .await
             .map_err(|error| unusable(with_causes(&error)))?;
         let extensions = metadata.additional_metadata().clone();
-        let client_id = ClientId::new(issuer.client_id.clone());
-        let client = CoreClient::from_provider_metadata(metadata, client_id, None);
-        let scopes = issuer.scopes.iter().filter(|scope| *scope != "openid");
-        Ok(Self { http, client, extensions, scopes: scopes.cloned().map(Scope::new).collect() })
+        // Google rejects `offline_access`, which it does not list, and issues a refresh token anyway.
+        let listed = metadata.scopes_supported();
+        let has_offline = listed.is_none_or(|all| all.iter().any(|it| it.as_str() == OFFLINE));
+        let is_requested = |scope: &&String| *scope != OPENID && (has_offline || *scope != OFFLINE);
+        let scopes = issuer.scopes.iter().filter(is_requested).cloned().map(Scope::new).collect();
+        let methods = metadata.token_endpoint_auth_methods_supported();
+        let in_body =
+            methods.is_some_and(|all| all.contains(&CoreClientAuthMethod::ClientSecretPost));
+        let (id, secret) = (issuer.client_id.clone(), client_secret.clone().map(ClientSecret::new));
+        let client = CoreClient::from_provider_metadata(metadata, ClientId::new(id), secret)
+            .set_auth_type(if in_body { AuthType::RequestBody } else { AuthType::BasicAuth });
+        Ok(Self { http, client, extensions, scopes })
+    }
+
+    /// The scopes that a sign-in was granted, for its refreshes. A provider need not list them if
+    /// they are the requested ones.
+    pub fn granted_scopes(&self, tokens: &Tokens) -> Vec<String> {
+        let requested = || self.scopes.iter().map(|it| it.to_string()).collect();
+        let mut scopes: Vec<String> = tokens.scopes.clone().unwrap_or_else(requested);
+        scopes.retain(|scope| scope != OPENID);
+        scopes.insert(0, OPENID.to_owned());
+        scopes
     }
 
     pub fn offers_device_code(&self) -> bool {
@@ -175,14 +201,19 @@ impl Provider {
             failed("the identity provider does not offer device codes: sign in with --browser")
         })?;
         let client = self.client.clone().set_device_authorization_url(endpoint);
+        // Keycloak requires PKCE in this flow too, and other providers ignore it.
+        let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
         let device: CoreDeviceAuthorizationResponse = client
             .exchange_device_code()
+            .add_extra_param("code_challenge", challenge.as_str())
+            .add_extra_param("code_challenge_method", challenge.method().as_str())
             .add_scopes(self.scopes.clone())
             .request_async(&self.http)
             .await
             .map_err(|error| request_failed("the request for a device code", error))?;
         show(device.verification_uri().as_str(), device.user_code().secret())?;
         let request = client.exchange_device_access_token(&device).map_err(failed)?;
+        let request = request.add_extra_param("code_verifier", verifier.secret());
         let response = request.request_async(&self.http, tokio::time::sleep, None).await;
         response.map(Tokens::from).map_err(|error| match &error {
             RequestTokenError::ServerResponse(response) => match response.error() {
@@ -196,10 +227,16 @@ impl Provider {
         })
     }
 
-    /// Exchanges a refresh token. The provider may replace it, and then rejects the old one.
-    pub async fn refresh(&self, refresh_token: &str) -> Result<Tokens, CliError> {
+    /// Exchanges a refresh token. The provider may replace it, and then rejects the old one. Some
+    /// providers issue an ID token only if the request names the scopes again.
+    pub async fn refresh(
+        &self,
+        refresh_token: &str,
+        scopes: &[String],
+    ) -> Result<Tokens, CliError> {
         let token = RefreshToken::new(refresh_token.to_owned());
         let request = self.client.exchange_refresh_token(&token).map_err(failed)?;
+        let request = request.add_scopes(scopes.iter().cloned().map(Scope::new));
         let response = request.request_async(&self.http).await;
         response.map(Tokens::from).map_err(|error| request_failed("the refresh token", error))
     }
@@ -243,7 +280,13 @@ fn request_failed<T: ErrorResponse + 'static>(
 }
 
 fn refused(what: &str, cause: String) -> CliError {
-    failed(format!("the identity provider rejected {what} ({cause})"))
+    let needs_secret = cause.contains("invalid_client") || cause.contains("client_secret");
+    let remedy = if needs_secret {
+        ": if the client has a secret, sign in with --client-secret-file"
+    } else {
+        ""
+    };
+    failed(format!("the identity provider rejected {what} ({cause}){remedy}"))
 }
 
 fn failed(message: impl ToString) -> CliError {

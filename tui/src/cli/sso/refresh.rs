@@ -156,8 +156,8 @@ async fn refresh_if_due(store: &Store, config: &ClientConfig) -> Result<(), CliE
     let Some(refresh_token) = &active.refresh_token else {
         return Err(CliError::Local("the identity provider issued no refresh token".to_owned()));
     };
-    let provider = Provider::discover(&session.issuer, session.issuer_ca.as_deref()).await?;
-    let tokens = provider.refresh(refresh_token).await?;
+    let provider = Provider::discover(&session.registration).await?;
+    let tokens = provider.refresh(refresh_token, &active.scopes).await?;
     if tokens.refresh_token.is_some() {
         // The old refresh token is spent, whether or not the cluster accepts the ID token.
         active.refresh_token.clone_from(&tokens.refresh_token);

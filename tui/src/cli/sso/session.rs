@@ -26,10 +26,19 @@ const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) struct Session {
     pub profile: String,
     pub org: OrgCode,
-    pub issuer: SignInIssuer,
-    pub issuer_ca: Option<PathBuf>,
+    #[serde(flatten)]
+    pub registration: Registration,
     /// `None` after `logout`.
     pub active: Option<Active>,
+}
+
+/// How the CLI reaches the provider, and identifies itself there.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Registration {
+    pub issuer: SignInIssuer,
+    pub issuer_ca: Option<PathBuf>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_secret: Option<String>,
 }
 
 /// The secrets of a sign-in, and its lifetime.
@@ -37,6 +46,9 @@ pub(super) struct Session {
 pub(super) struct Active {
     pub token: Token,
     pub refresh_token: Option<String>,
+    /// The scopes to request in a refresh.
+    #[serde(default)]
+    pub scopes: Vec<String>,
     pub lifetime: Lifetime,
 }
 
@@ -193,9 +205,13 @@ mod tests {
         let mut session = Session {
             profile: "work".to_owned(),
             org: "acme".parse().unwrap(),
-            issuer: SignInIssuer::default(),
-            issuer_ca: None,
-            active: Some(Active { token: Token::generate(), refresh_token, lifetime: lifetime() }),
+            registration: Registration::default(),
+            active: Some(Active {
+                token: Token::generate(),
+                refresh_token,
+                scopes: Vec::new(),
+                lifetime: lifetime(),
+            }),
         };
         Store::new(&token_file).write_with_token(&session).unwrap();
         let store = Store::find(&token_file).unwrap();

@@ -82,3 +82,16 @@ fn ag_40_a_misspelt_option_or_header_gets_a_remedy() {
     let hint = "line 1: to read `curency` as currency, add `--map currency=curency`";
     assert!(seen.stderr.contains(hint), "{}", seen.stderr);
 }
+
+#[test]
+fn rows_with_values_only_in_unread_columns_are_skipped() {
+    let fake = Fake::acme();
+    let seen = imported(&fake, "zones", "code,name,total\nwest,West,4\n,,0\n,,0\n");
+    assert!(seen.stderr.contains("skipped 2 rows"), "{}", seen.stderr);
+}
+
+#[test]
+fn an_unknown_header_below_a_title_is_offered_for_mapping() {
+    let text = "Sites by region\nRun on 2026-03-01\n\nSite Ref,Site Title,Opened\nW1,Wells,2019\n";
+    refused(&Fake::acme(), "stores", text, &["Site Ref", "Site Title", "--map"]);
+}

@@ -94,3 +94,34 @@ fn options_that_do_not_apply_are_usage_errors() {
         assert!(seen.exit == Exit::Usage && seen.stderr.contains(flag), "{words}: {}", seen.stderr);
     }
 }
+
+#[test]
+fn an_operation_that_left_the_document_is_listed_and_removed_only_by_prune() {
+    let fake = Fake::acme();
+    let first = "openapi: 3.0.0\nservers: [{url: /fleet}]\npaths:\n  /vans:\n    \
+                 get: {tags: [Van], summary: \"List\\tall\\nvans\"}\n";
+    let both = format!("{first}    delete: {{tags: [Van]}}\n");
+    done(&fake, &format!("import openapi {}", file(&fake, "api.yaml", &both)));
+    assert_eq!(endpoint(&fake, "GET /fleet/vans").unwrap().name.unwrap().as_str(), "List all vans");
+    let line = format!("import openapi {}", file(&fake, "api.yaml", first));
+    assert!(done(&fake, &line).stderr.contains("DELETE /fleet/vans"));
+    done(&fake, &format!("{line} --prune --dry-run"));
+    assert!(endpoint(&fake, "DELETE /fleet/vans").is_some());
+    done(&fake, &format!("{line} --prune"));
+    assert!(endpoint(&fake, "DELETE /fleet/vans").is_none());
+    assert!(
+        endpoint(&fake, "GET /fleet/vans").and(endpoint(&fake, "POST /v2/customers")).is_some()
+    );
+}
+
+#[test]
+fn prune_keeps_an_endpoint_whose_calls_another_one_would_permit() {
+    let fake = Fake::acme();
+    let first =
+        "openapi: 3.0.0\nservers: [{url: /fleet}]\npaths:\n  /vans/{id}:\n    get: {tags: [Van]}\n";
+    let both = format!("{first}  /vans/export:\n    get: {{tags: [Export]}}\n");
+    done(&fake, &format!("import openapi {}", file(&fake, "api.yaml", &both)));
+    let seen = done(&fake, &format!("import openapi {} --prune", file(&fake, "api.yaml", first)));
+    assert!(seen.stderr.contains("--prune keeps it"), "{}", seen.stderr);
+    assert!(endpoint(&fake, "GET /fleet/vans/export").is_some());
+}

@@ -95,3 +95,22 @@ fn a_bulk_decision_keeps_earlier_decisions_and_rights_in_use() {
     done(&fake, "review revoke q4 bob/permission-set:care");
     assert_eq!(sets("bob"), 0);
 }
+
+#[test]
+fn a_right_that_ends_undecided_stays_in_the_report() {
+    let fake = reviewing();
+    done(&fake, "user sets remove bob Care");
+    done(&fake, "user remove cy --force");
+    done(&fake, "review close q4");
+    let csv = done(&fake, "review export q4").stdout;
+    assert_eq!(csv.matches("ended without a decision").count(), 2, "{csv}");
+}
+
+#[test]
+fn an_owner_without_places_can_be_revoked() {
+    let fake = reviewing();
+    let org = fake.org("acme");
+    let owner = org.users.values().find(|user| user.more().places.is_empty()).unwrap();
+    done(&fake, &format!("review revoke q4 {}", owner.id));
+    assert_ne!(fake.org("acme").users[&owner.id].user_type, owner.user_type);
+}

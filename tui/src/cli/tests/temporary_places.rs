@@ -35,7 +35,8 @@ fn the_warning_offers_the_flag_and_the_place_is_shown_but_not_exported() {
     }
     assert_eq!(temporary_places(&fake), json!([]));
 
-    assert_eq!(done(&fake, &format!("{ASSIGN} --widen-places")).stderr, "");
+    let notes = done(&fake, &format!("{ASSIGN} --widen-places")).stderr;
+    assert!(notes.starts_with("access ends on ") && notes.lines().count() == 1, "{notes}");
     let until = "2099-01-01T00:00:00Z";
     let place = json!({"place": "zone:north", "through": "permission-set:care", "until": until});
     assert_eq!(temporary_places(&fake), json!([place]));

@@ -136,7 +136,13 @@ pub fn give_user_role(model: &mut Model, role: &Item) {
 
 pub fn invite(model: &mut Model) {
     ask(model, &["user", "invite", IT], |id| {
-        Subcommand::User(UserVerb::Invite { id, lasts: INVITATION_LIFETIME, code_out: None })
+        Subcommand::User(UserVerb::Invite {
+            id,
+            lasts: INVITATION_LIFETIME,
+            code_out: None,
+            send: false,
+            smtp: Default::default(),
+        })
     });
 }
 

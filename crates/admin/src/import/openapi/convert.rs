@@ -422,7 +422,8 @@ fn is_unknown(field: &str, known: &[&str]) -> bool {
 fn name(operation: &Object<'_>, remarks: &mut Remarks) -> Field<Name> {
     let name = ["operationId", "summary"]
         .into_iter()
-        .find_map(|field| operation.get_text(field)?.parse::<Name>().ok());
+        .filter_map(|field| operation.get_text(field))
+        .find_map(|text| Vec::from_iter(text.split_whitespace()).join(" ").parse::<Name>().ok());
     if name.is_none() {
         remarks.push((NoteCode::Unnamed, String::new()));
     }

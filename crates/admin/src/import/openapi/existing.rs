@@ -15,6 +15,7 @@ use bailiwick_policy::report::list::{Item, List};
 
 use super::notes::{Note, NoteCode, Remarks};
 use super::security::describe_scopes;
+use super::{Options, dropped};
 use crate::backend::{CallError, Reader};
 use crate::import::parse::{ParsedFile, Rows};
 
@@ -24,6 +25,7 @@ pub async fn keep_existing_settings(
     reader: &impl Reader,
     org: &OrgCode,
     file: &mut ParsedFile,
+    options: &Options,
 ) -> Result<(), CallError> {
     let (Rows::Endpoints(rows), Some(notes)) = (&mut file.rows, &mut file.notes.openapi) else {
         return Ok(());
@@ -38,11 +40,12 @@ pub async fn keep_existing_settings(
             resources.insert(resource.id.as_str());
         }
     }
+    let (described, mut remaining) = (rows.clone(), Vec::new());
     for ((row, &line), place) in rows.iter_mut().zip(&file.lines).zip(&file.operations) {
         let Ok(template) = path::template(&row.path) else { continue };
         let id = format!("{} {}", row.method, template.canonical);
         let mut remarks = Remarks::new();
-        if let Some(endpoint) = endpoints.get(id.as_str()) {
+        if let Some(endpoint) = endpoints.remove(id.as_str()) {
             compare(row, endpoint, &mut remarks);
         } else if let Some(resource) = row.resource.value()
             && resources.contains(resource.as_str())
@@ -51,6 +54,32 @@ pub async fn keep_existing_settings(
         }
         let note = |(code, detail)| Note { code, line, place: place.clone(), detail };
         notes.extend(remarks.into_iter().map(note));
+        remaining.push(id);
+    }
+    // A document with errors lacks some of its operations.
+    if file.errors.is_empty() && !rows.is_empty() {
+        let mut dropped =
+            dropped::find(endpoints.values().copied(), &described, &file.operations, options);
+        // The document may have these in a form that is not imported.
+        let skipped = Vec::from_iter(notes.iter().filter(|note| note.code == NoteCode::Skipped));
+        dropped.retain(|it| !skipped.iter().any(|note| it.template.ends_with(&note.place)));
+        for endpoint in &dropped {
+            endpoints.remove(endpoint.id.as_str());
+        }
+        remaining.extend(endpoints.into_keys().map(str::to_owned));
+        for endpoint in dropped {
+            let heir = dropped::heir(&endpoint, &remaining);
+            let is_removed = options.prune && heir.is_none();
+            notes.push(Note {
+                code: if is_removed { NoteCode::Removed } else { NoteCode::Dropped },
+                line: 0,
+                place: format!("{} {}", endpoint.method, endpoint.template),
+                detail: heir.map_or_else(String::new, |id| {
+                    format!("--prune keeps it, because the grants of `{id}` would apply instead")
+                }),
+            });
+            file.pruned.extend(is_removed.then_some(endpoint));
+        }
     }
     notes.sort_by_key(|note| (note.code, note.line));
     Ok(())

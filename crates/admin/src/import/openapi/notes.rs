@@ -14,6 +14,7 @@ const PLACES_SHOWN_MAX: usize = 5;
 pub struct Note {
     #[schemars(with = "String")]
     pub code: NoteCode,
+    /// 0 for an endpoint that is not in the document.
     pub line: u64,
     /// An operation such as `GET /orders`, a path, or a top-level field.
     pub place: String,
@@ -26,6 +27,8 @@ pub struct Note {
 #[serde(rename_all = "snake_case")]
 pub enum NoteCode {
     Opened,
+    Dropped,
+    Removed,
     ReadLevel,
     ScopesChanged,
     ResourceExists,
@@ -51,6 +54,8 @@ impl NoteCode {
     fn summary(self) -> &'static str {
         match self {
             Self::Opened => "open to everyone, because of --open-anonymous",
+            Self::Dropped => "not in the document, but still granted (remove it with --prune)",
+            Self::Removed => "not in the document: removed, because of --prune",
             Self::ReadLevel => "at level Read, because of --read-prefix",
             Self::ScopesChanged => "the scopes of an existing endpoint change",
             Self::ResourceExists => {
@@ -98,7 +103,8 @@ pub fn describe(notes: &[Note]) -> Vec<String> {
         lines.push(format!("  {} × {}", group.len(), code.summary()));
         for Note { line, place, detail, .. } in group.iter().copied().take(PLACES_SHOWN_MAX) {
             let separator = if detail.is_empty() { "" } else { ": " };
-            lines.push(format!("      line {line}: {place}{separator}{detail}"));
+            let line = if *line == 0 { String::new() } else { format!("line {line}: ") };
+            lines.push(format!("      {line}{place}{separator}{detail}"));
         }
         if group.len() > PLACES_SHOWN_MAX {
             let more = group.len() - PLACES_SHOWN_MAX;

@@ -1,5 +1,7 @@
 //! Finds the header among the first rows of a file or sheet.
 
+use std::cmp::Reverse;
+
 use csv::StringRecord;
 
 use super::Column;
@@ -9,6 +11,8 @@ use crate::import::limits::{COLUMNS_MAX, ROW_BYTES_MAX};
 
 /// How many rows are searched, since reports often have a title above the header.
 const SEARCH_ROWS: usize = 20;
+/// The words from which a row counts as a header rather than as a title.
+const WORDS_MAX: usize = 3;
 
 /// A candidate for the header row.
 pub(super) struct Candidate {
@@ -19,10 +23,18 @@ pub(super) struct Candidate {
 
 impl Candidate {
     /// Lower is better. Of invalid rows, one with several known columns is more likely the header
-    /// than a title is.
-    pub fn rank(&self) -> (usize, bool, u64) {
-        let Header { errors, indexes, line, .. } = &self.header;
-        (errors.len(), errors.is_empty() || indexes.len() < 2, *line)
+    /// than a title is, and otherwise one with several words that could name columns.
+    pub fn rank(&self) -> (usize, bool, Reverse<usize>, u64) {
+        let Header { errors, indexes, line, names, .. } = &self.header;
+        let is_unknown = !errors.is_empty() && indexes.len() < 2;
+        // The delimiter may be the wrong one.
+        let cells = names.iter().flat_map(|name| name.split([';', '\t', '|', ',']));
+        let is_name = |cell: &&str| {
+            cell.starts_with(char::is_alphabetic)
+                && !cell.contains(|c: char| c.is_numeric() || c == '@')
+        };
+        let words = if is_unknown { cells.filter(is_name).take(WORDS_MAX).count() } else { 0 };
+        (errors.len(), errors.is_empty() || is_unknown, Reverse(words), *line)
     }
 }
 

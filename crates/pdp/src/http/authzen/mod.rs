@@ -139,7 +139,7 @@ impl Backend {
         headers: &HeaderMap,
     ) -> Result<(CallerIdentity, Authenticated), Error> {
         let caller = connection.caller(headers)?;
-        if caller == CallerIdentity::default() {
+        if caller.is_anonymous() {
             return Err(Error::Unauthenticated(
                 "the request has no credential: send `Authorization: Bearer KEY`, or use a client \
                  certificate"

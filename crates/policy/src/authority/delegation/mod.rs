@@ -175,6 +175,7 @@ impl<'a> Delegation<'a> {
                 Stored::Tombstone(_)
                 | Stored::Record(_)
                 | Stored::Erasure(_)
+                | Stored::AuditRetention(_)
                 | Stored::Zone(_)
                 | Stored::Concept(_)
                 | Stored::Till(_)

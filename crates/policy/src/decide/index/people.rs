@@ -217,7 +217,8 @@ impl Touched {
             | Stored::Settings(_)
             | Stored::Tombstone(_)
             | Stored::Record(_)
-            | Stored::Erasure(_) => return None,
+            | Stored::Erasure(_)
+            | Stored::AuditRetention(_) => return None,
         };
         Some((object.org()?.clone(), what))
     }

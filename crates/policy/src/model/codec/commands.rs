@@ -12,10 +12,11 @@ use serde::{Deserialize, Serialize};
 
 use super::credentials::{reserved_org, unwrap_expiry};
 use super::objects::{self, retired, with_value, without_decoding};
+use crate::model::audit_retention::Floor;
 use crate::model::command::{Command, Idempotency};
 use crate::model::directory::Provision;
 use crate::model::group_sets::AssignGroupSets;
-use crate::model::ids::{OrgCode, UserId};
+use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
 use crate::model::mutation::{Deferred, Mutation};
 use crate::model::name::abbreviate;
 use crate::model::object::{Meta, Object};
@@ -49,6 +50,9 @@ pub(super) enum Wrapped {
     Schedule(ScheduleCommand),
     Review(ReviewCommand),
     SignInWithSession { request: SignInCommand, session: ProviderSession },
+    RecordReview { id: ReviewId },
+    SetAuditRetention { days: Option<u32> },
+    PruneAudit { floor: Floor, newest: Tick },
 }
 
 /// Builds the command for a [`Mutation::Compound`] from other commands.
@@ -142,6 +146,13 @@ impl Mutation {
                 (org, Wrapped::Schedule(ScheduleCommand::Fail { id, failure }))
             }
             Self::Review { org, request } => (org, Wrapped::Review(request)),
+            Self::RecordReview { org, id } => (org, Wrapped::RecordReview { id }),
+            Self::SetAuditRetention { days } => {
+                (reserved_org().clone(), Wrapped::SetAuditRetention { days })
+            }
+            Self::PruneAudit { floor, newest } => {
+                (reserved_org().clone(), Wrapped::PruneAudit { floor, newest })
+            }
         };
         wrap(&org, EXTENDED, &wrapped)
     }
@@ -258,6 +269,9 @@ impl Decoder {
                 Mutation::FailSchedule { org, id, failure }
             }
             Wrapped::Review(request) => Mutation::Review { org, request },
+            Wrapped::RecordReview { id } => Mutation::RecordReview { org, id },
+            Wrapped::SetAuditRetention { days } => Mutation::SetAuditRetention { days },
+            Wrapped::PruneAudit { floor, newest } => Mutation::PruneAudit { floor, newest },
         })
     }
 

@@ -1,10 +1,12 @@
-//! The IDs of tombstones, attachments, records and erasure markers, which are all an
-//! [`ObjectId::Retired`]. Its text is `KIND:ID`, `attachment:KIND:TARGET`, `record:KIND:ID` or
-//! `erasure:PSEUDONYM`.
+//! The IDs of tombstones, attachments, records, erasure markers and the audit log's retention,
+//! which are all an [`ObjectId::Retired`]. Its text is `KIND:ID`, `attachment:KIND:TARGET`,
+//! `record:KIND:ID`, `erasure:PSEUDONYM` or, in the reserved organisation, `audit-retention`.
 
 use std::fmt;
 use std::sync::Arc;
 
+use super::reserved_org;
+use crate::model::audit_retention::AuditRetention;
 use crate::model::ids::{ObjectId, OrgCode, UserId};
 use crate::model::object::Retired;
 use crate::model::stored::{AttachmentKind, ErasureMarker, RecordId};
@@ -12,6 +14,7 @@ use crate::model::stored::{AttachmentKind, ErasureMarker, RecordId};
 pub(super) const ATTACHMENT: &str = "attachment:";
 pub(super) const RECORD: &str = "record:";
 pub(super) const ERASURE: &str = "erasure:";
+pub(super) const AUDIT_RETENTION: &str = "audit-retention";
 
 /// What an [`ObjectId`] identifies.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -25,12 +28,16 @@ pub enum IdKind {
     Record(RecordId),
     /// The marker of the erasure with this pseudonym.
     Erasure(UserId),
+    AuditRetention,
 }
 
 impl ObjectId {
     #[doc(hidden)]
     pub fn classify(&self) -> IdKind {
         let Self::Retired(org, text) = self else { return IdKind::Object };
+        if &**text == AUDIT_RETENTION && org == reserved_org() {
+            return IdKind::AuditRetention;
+        }
         let attachment = || parse_attachment(org, text.strip_prefix(ATTACHMENT)?);
         let record = || RecordId::parse(text.strip_prefix(RECORD)?).map(IdKind::Record);
         let erasure = || text.strip_prefix(ERASURE)?.parse().ok().map(IdKind::Erasure);
@@ -51,6 +58,7 @@ impl ObjectId {
         match (self, self.classify()) {
             (Self::Retired(_, text), _) if text.starts_with(ATTACHMENT) => "attachment",
             (_, IdKind::Record(id)) => id.kind(),
+            (_, IdKind::AuditRetention) => AUDIT_RETENTION,
             _ => "retired",
         }
     }
@@ -60,6 +68,7 @@ impl ObjectId {
         let Self::Retired(_, text) = self else { return Ok(()) };
         match self.classify() {
             IdKind::Record(id) => write!(f, "{id}"),
+            IdKind::AuditRetention => f.write_str(text),
             _ if text.starts_with(ATTACHMENT) => f.write_str(text),
             _ => write!(f, "retired:{text}"),
         }
@@ -99,11 +108,20 @@ impl ErasureMarker {
     }
 }
 
+impl AuditRetention {
+    pub fn id() -> ObjectId {
+        ObjectId::Retired(reserved_org().clone(), AUDIT_RETENTION.into())
+    }
+}
+
 impl Retired {
-    /// The ID is all of `what`, except for the value of an attachment or a record.
+    /// The ID is all of `what`, except for the value of an object that has one.
     pub(crate) fn id(&self) -> ObjectId {
+        let has_value = |key: &str| {
+            key.starts_with(ATTACHMENT) || key.starts_with(RECORD) || key == AUDIT_RETENTION
+        };
         let text = match self.what.split_once('\n') {
-            Some((key, _)) if key.starts_with(ATTACHMENT) || key.starts_with(RECORD) => key.into(),
+            Some((key, _)) if has_value(key) => key.into(),
             _ => self.what.clone(),
         };
         tombstone_id(&self.org, text)

@@ -1,13 +1,15 @@
 //! Converts between [`Stored`] and [`Object`].
 //!
-//! An attachment, a record or an erasure marker is a [`Retired`] object, which released clients
+//! An object of a kind that `Object` lacks is a [`Retired`] object, which released clients
 //! ignore. Its `what` is the text of its ID and, if it has a value, a line break and that as JSON.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::ids::{ATTACHMENT, ERASURE, IdKind, RECORD};
+use super::ids::{ATTACHMENT, AUDIT_RETENTION, ERASURE, IdKind, RECORD};
+use super::reserved_org;
+use crate::model::audit_retention::AuditRetention;
 use crate::model::ids::OrgCode;
 use crate::model::object::{Meta, Object, Retired};
 use crate::model::outcome::Change;
@@ -28,6 +30,10 @@ macro_rules! conversions {
                         retired(&it.org, with_value(it.value.id().key(), &it.value), &it.meta)
                     }
                     Stored::Erasure(it) => retired(&it.org, it.key(), &it.meta),
+                    Stored::AuditRetention(it) => {
+                        let what = with_value(AUDIT_RETENTION.to_owned(), &it.value);
+                        retired(reserved_org(), what, &it.meta)
+                    }
                 }
             }
         }
@@ -60,11 +66,13 @@ impl From<Object> for Stored {
 }
 
 impl Stored {
-    /// Whether this claims to be an attachment, a record or an erasure marker, but this build
-    /// cannot decode it exactly. It is malformed, or a newer build wrote it.
+    /// Whether this claims to be anything but a tombstone, and this build cannot
+    /// decode it exactly. It is malformed, or a newer build wrote it.
     pub fn is_undecodable(&self) -> bool {
         let Self::Tombstone(tombstone) = self else { return false };
-        [ATTACHMENT, RECORD, ERASURE].iter().any(|prefix| tombstone.what.starts_with(prefix))
+        [ATTACHMENT, RECORD, ERASURE, AUDIT_RETENTION]
+            .iter()
+            .any(|prefix| tombstone.what.starts_with(prefix))
     }
 }
 
@@ -115,6 +123,10 @@ pub(super) fn decode(retired: &Retired) -> Option<Stored> {
         }
         IdKind::Erasure(pseudonym) => {
             Stored::Erasure(Arc::new(ErasureMarker { org, pseudonym, meta }))
+        }
+        IdKind::AuditRetention => {
+            let value = serde_json::from_str(json()?).ok()?;
+            Stored::AuditRetention(Arc::new(AuditRetention { value, meta }))
         }
         IdKind::Object | IdKind::Tombstone(_) => return None,
     })

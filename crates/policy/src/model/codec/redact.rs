@@ -40,6 +40,9 @@ impl Redactor {
                 // These name no user, or cannot be proposed.
                 Wrapped::AssignGroupSets(_)
                 | Wrapped::Provision(_)
+                | Wrapped::RecordReview { .. }
+                | Wrapped::SetAuditRetention { .. }
+                | Wrapped::PruneAudit { .. }
                 | Wrapped::SignIn(_)
                 | Wrapped::SignInWithSession { .. } => {}
             }

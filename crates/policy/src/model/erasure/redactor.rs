@@ -297,7 +297,8 @@ impl Redactor {
             | Stored::Platform(_)
             | Stored::Clock(_)
             | Stored::Tombstone(_)
-            | Stored::Erasure(_) => {}
+            | Stored::Erasure(_)
+            | Stored::AuditRetention(_) => {}
         }
         if self.is_author(&object.meta().created_by, is_own_credential) {
             object.meta_mut().created_by = self.pseudonym_label();
@@ -442,7 +443,8 @@ impl Redactor {
             }
             IdKind::Record(RecordId::Schedule(_) | RecordId::Review(_))
             | IdKind::Tombstone(_)
-            | IdKind::Erasure(_) => {}
+            | IdKind::Erasure(_)
+            | IdKind::AuditRetention => {}
         }
     }
 

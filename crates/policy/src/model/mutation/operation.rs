@@ -215,6 +215,13 @@ impl Mutation {
                 edit: Edit::Exact,
                 feature: Some(Feature::REVIEWS),
             },
+            Self::RecordReview { org, .. } => Operation {
+                urgency: Urgency::Growth,
+                feature: Some(Feature::v3("recording a review's rights", "close the review")),
+                ..schedule_step("review record", org)
+            },
+            Self::SetAuditRetention { .. } => retention("audit retention", Sender::Administrator),
+            Self::PruneAudit { .. } => retention("audit prune", Sender::Cluster),
         }
     }
 
@@ -242,7 +249,10 @@ impl Mutation {
             | Self::CancelSchedule { .. }
             | Self::RunSchedule { .. }
             | Self::FailSchedule { .. }
-            | Self::Review { .. } => Vec::new(),
+            | Self::Review { .. }
+            | Self::RecordReview { .. }
+            | Self::SetAuditRetention { .. }
+            | Self::PruneAudit { .. } => Vec::new(),
         }
     }
 
@@ -271,7 +281,10 @@ impl Mutation {
             | Self::CancelSchedule { .. }
             | Self::RunSchedule { .. }
             | Self::FailSchedule { .. }
-            | Self::Review { .. } => true,
+            | Self::Review { .. }
+            | Self::RecordReview { .. }
+            | Self::SetAuditRetention { .. }
+            | Self::PruneAudit { .. } => true,
         }
     }
 }
@@ -283,6 +296,21 @@ impl From<Verb> for Edit {
             Verb::Add => Self::Additive,
             Verb::Remove => Self::Exact,
         }
+    }
+}
+
+fn retention(name: &'static str, sender: Sender) -> Operation<'static> {
+    Operation {
+        name,
+        org: None,
+        sender,
+        // Pruning frees disk space.
+        urgency: Urgency::Urgent,
+        // Only organisations have approvals.
+        approval: Approval::Exempt,
+        nesting: Nesting::Nothing,
+        edit: Edit::Exact,
+        feature: Some(Feature::AUDIT_RETENTION),
     }
 }
 

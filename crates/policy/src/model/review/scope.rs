@@ -105,7 +105,7 @@ impl<'a> ReviewScope<'a> {
         self.org.records.reviewed_user(&self.review.id, user)
     }
 
-    /// A user's items, sorted by key: the held rights, and the decided ones that have gone.
+    /// A user's items, sorted by key: the held rights, and the stored ones that have gone.
     pub fn items(&self, id: &UserId) -> Vec<ReviewedRight> {
         let stored = self.stored(id).map_or(&[][..], |record| &record.rights);
         let mut stored: BTreeMap<&RightKey, &ReviewedRight> =
@@ -117,9 +117,11 @@ impl<'a> ReviewScope<'a> {
             items.push(joined(self.describe(key, &assignments), earlier));
         }
         for gone in stored.into_values() {
-            let Some(decision) = &gone.decision else { continue };
-            let note =
-                (decision.verdict == Verdict::Confirmed).then_some(Note::Ended(decision.revision));
+            let note = match &gone.decision {
+                Some(decision) if decision.verdict == Verdict::Revoked => None,
+                Some(decision) => Some(Note::Ended(decision.revision)),
+                None => Some(Note::ENDED_UNDECIDED),
+            };
             items.push(ReviewedRight { note, ..gone.clone() });
         }
         items.sort_by(|a, b| a.key.cmp(&b.key));
@@ -213,7 +215,8 @@ fn joined(held: ReviewedRight, stored: Option<&ReviewedRight>) -> ReviewedRight 
     let is_same = stored.fingerprint == held.fingerprint;
     let Some(decision) = &stored.decision else {
         let last_use = if is_same { stored.last_use } else { LastUse::Unknown };
-        return ReviewedRight { last_use, note: stored.note, ..held };
+        let note = stored.note.filter(|note| *note != Note::ENDED_UNDECIDED);
+        return ReviewedRight { last_use, note, ..held };
     };
     let note = match decision.verdict {
         Verdict::Confirmed if is_same => return ReviewedRight { note: None, ..stored.clone() },

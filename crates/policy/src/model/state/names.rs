@@ -76,6 +76,7 @@ pub fn shown_name(object: &Stored) -> Option<&Name> {
         | Stored::Attachment(_)
         | Stored::Record(_)
         | Stored::Erasure(_)
+        | Stored::AuditRetention(_)
         | Stored::Scope(_)
         | Stored::Override(_)
         | Stored::Settings(_)

@@ -143,6 +143,7 @@ impl State {
                 org.overrides.insert(o.store.clone(), o.clone());
             }),
             Stored::Settings(o) => self.in_org(&o.org, |org| org.settings = Some(o.clone())),
+            Stored::AuditRetention(o) => self.audit_retention = Some(o.clone()),
             Stored::Platform(o) => self.platform = o.clone(),
             Stored::Clock(o) => {
                 self.clock = o.tick;
@@ -201,6 +202,7 @@ impl State {
                 }
                 IdKind::Record(id) => self.remove_record(org, &id),
                 IdKind::Erasure(id) => self.in_org(org, |org| _ = org.erasures.remove(&id)),
+                IdKind::AuditRetention => self.audit_retention = None,
                 IdKind::Object => {}
             },
             ObjectId::Credential(id) => {

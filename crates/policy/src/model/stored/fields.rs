@@ -6,9 +6,9 @@
 //! version for the objects that use it, and list the types that it contains.
 
 use crate::model::{
-    access, action_table, command, directory, effects, erasure, intent, issuer, object, outcome,
-    people, permission, place, platform, proposal, provider_session, review, schedule, sign_in,
-    stored, temporary_places,
+    access, action_table, audit_retention, command, directory, effects, erasure, intent, issuer,
+    object, outcome, people, permission, place, platform, proposal, provider_session, review,
+    schedule, sign_in, stored, temporary_places,
 };
 
 macro_rules! structs {
@@ -164,6 +164,9 @@ structs! {
     intent::Intent { references, objects, differences, approver }
     intent::ResolvedReference { kind, text, id }
     provider_session::ProviderSessions { by_credential, revoked, revoked_at }
+    audit_retention::AuditRetention { value, meta }
+    audit_retention::Retention { days, floor }
+    audit_retention::Floor { revision, head }
 }
 enums! {
     intent::BundleKind { AccessGroup, AccessControl, UserGroup, PermissionSet, Role }

@@ -72,7 +72,10 @@ fn of_mutation(mutation: &Mutation) -> References {
         | Mutation::CancelSchedule { .. }
         | Mutation::RunSchedule { .. }
         | Mutation::FailSchedule { .. }
-        | Mutation::Review { .. } => References::new(),
+        | Mutation::Review { .. }
+        | Mutation::RecordReview { .. }
+        | Mutation::SetAuditRetention { .. }
+        | Mutation::PruneAudit { .. } => References::new(),
     }
 }
 

@@ -195,7 +195,10 @@ impl Touched {
                     Grants::TemporaryPlaces(user, _) => touched.users.extend([user.clone()]),
                     Grants::Nothing => {}
                 },
-                Stored::Tombstone(_) | Stored::Record(_) | Stored::Erasure(_) => {}
+                Stored::Tombstone(_)
+                | Stored::Record(_)
+                | Stored::Erasure(_)
+                | Stored::AuditRetention(_) => {}
                 Stored::Role(role) => {
                     touched.users.extend(holders([&old.role_users, &new.role_users], &role.id));
                     touched.applications.extend(holders(

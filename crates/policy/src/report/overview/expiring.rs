@@ -26,7 +26,7 @@ pub struct Expiry {
 }
 
 /// An object's holder, the holder's name, and the things that it holds with their time limits.
-type Held = (ObjectId, String, Vec<(Bounds, String)>);
+pub(super) type Held = (ObjectId, String, Vec<(Bounds, String)>);
 
 pub(super) fn break_glass(sight: &Sight<'_>, names: &Names<'_>) -> Listed<Expiry> {
     let mut found = Vec::new();
@@ -71,7 +71,7 @@ pub(super) fn within_period(
     found.into()
 }
 
-fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
+pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
     match object {
         Stored::User(user) => Some((object.id(), user.name.to_string(), grants_of(user, names))),
         Stored::UserGroup(group) => {

@@ -21,7 +21,7 @@ pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {
         ("close", Some(review)) if review.status == ReviewStatus::Closed => {
             format!("closed review {id}")
         }
-        ("close", _) => format!("recorded undecided rights of review {id}"),
+        ("close" | "record", _) => format!("recorded undecided rights of review {id}"),
         ("delete", _) => format!("deleted review {id}"),
         _decision => format!("{} in review {id}", decisions(row, names)?),
     })

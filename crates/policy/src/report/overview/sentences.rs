@@ -83,6 +83,7 @@ fn main_changes(row: &AuditRow) -> Vec<&Delta> {
             | Stored::Attachment(_)
             | Stored::Record(_)
             | Stored::Erasure(_)
+            | Stored::AuditRetention(_)
             | Stored::Clock(_),
         )
         | None => 4,
@@ -298,7 +299,8 @@ fn name(object: &Stored, names: &Names<'_>) -> String {
         | Stored::Tombstone(_)
         | Stored::Attachment(_)
         | Stored::Record(_)
-        | Stored::Erasure(_) => return object.id().to_string(),
+        | Stored::Erasure(_)
+        | Stored::AuditRetention(_) => return object.id().to_string(),
         Stored::Zone(zone) => zone.name.as_str(),
         Stored::Concept(concept) => concept.name.as_str(),
         Stored::Resource(resource) => resource.id.as_str(),

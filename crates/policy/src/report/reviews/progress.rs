@@ -1,18 +1,17 @@
 //! How far a review has come: in all, for each manager, and for each place.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use crate::authority::reviews::sees_review;
-use crate::authority::rights::AdminRights;
 use crate::limits::PAGE_ROWS_MAX;
 use crate::model::ids::{ReviewId, UserId};
-use crate::model::object::{User, UserType};
 use crate::model::place::Place;
 use crate::model::review::{ReviewedRight, Verdict};
 use crate::model::state::{OrgState, State};
+use crate::report::managers::Managers;
 
 /// The share of the rights that no admin can review.
 const OWNERS: &str = "owners";
@@ -55,7 +54,7 @@ impl Progress {
             users: 1,
             confirmed: count(Some(Verdict::Confirmed)),
             revoked: count(Some(Verdict::Revoked)),
-            undecided: count(None),
+            undecided: rights.iter().filter(|it| it.awaits_decision()).count() as u64,
         }
     }
 
@@ -86,57 +85,35 @@ pub(super) fn by_place(org: &OrgState, counts: &[(&UserId, Progress)]) -> Vec<Sh
     shares(totals, |place| place.map_or(NO_PLACE.to_owned(), |place| place.to_string()))
 }
 
-/// A user counts for every admin who can review them, and otherwise for the owners.
+/// A user counts for every admin who can review them, and otherwise for the owners (`None`).
+pub(super) fn by_reviewer(
+    state: &State,
+    org: &OrgState,
+    review: &ReviewId,
+    counts: &[(&UserId, Progress)],
+) -> BTreeMap<Option<UserId>, Progress> {
+    let reviewers = Managers::new(state, org, |rights| sees_review(rights, review));
+    let mut totals = BTreeMap::<Option<UserId>, Progress>::new();
+    for (id, progress) in counts {
+        let managers = org.users.get(*id).map(|user| reviewers.of(user)).unwrap_or_default();
+        if managers.is_empty() {
+            totals.entry(None).or_default().add(*progress);
+        }
+        for manager in managers {
+            totals.entry(Some(manager.clone())).or_default().add(*progress);
+        }
+    }
+    totals
+}
+
 pub(super) fn by_manager(
     state: &State,
     org: &OrgState,
     review: &ReviewId,
     counts: &[(&UserId, Progress)],
 ) -> Vec<Share> {
-    // Admins are indexed by place, so that no user is compared with all of them.
-    let mut admins = BTreeMap::<&Place, Vec<AdminRights<'_>>>::new();
-    for user in org.users.values().filter(|user| user.active && user.user_type == UserType::Admin) {
-        let rights = AdminRights { state, org, user };
-        if sees_review(&rights, review) && !org.attachments.is_service_account(&user.org, &user.id)
-        {
-            for place in &user.more().places {
-                admins.entry(place).or_default().push(rights);
-            }
-        }
-    }
-    let managers_of = |user: &User| {
-        let above = user.more().places.first().map(|it| containing(org, it)).unwrap_or_default();
-        let candidates = above.iter().filter_map(|place| admins.get(place)).flatten();
-        let managers = candidates.filter(|rights| rights.manages(user));
-        managers.map(|rights| rights.user.id.clone()).collect::<BTreeSet<UserId>>()
-    };
-    let mut totals = BTreeMap::<Option<UserId>, Progress>::new();
-    for (id, progress) in counts {
-        let managers = org.users.get(*id).map(|user| managers_of(user)).unwrap_or_default();
-        if managers.is_empty() {
-            totals.entry(None).or_default().add(*progress);
-        }
-        for manager in managers {
-            totals.entry(Some(manager)).or_default().add(*progress);
-        }
-    }
+    let totals = by_reviewer(state, org, review, counts);
     shares(totals, |manager| manager.map_or(OWNERS.to_owned(), |id| format!("user:{id}")))
-}
-
-/// A place and all places that contain it.
-fn containing(org: &OrgState, place: &Place) -> Vec<Place> {
-    let (zone, concept) = match place {
-        Place::Org => (None, None),
-        Place::Zone(code) => (Some(code), None),
-        Place::Concept(code) => (None, Some(code)),
-        Place::Store(code) => {
-            org.stores.get(code).map_or((None, None), |it| (it.zone.as_ref(), it.concept.as_ref()))
-        }
-    };
-    let mut all = vec![Place::Org, place.clone()];
-    all.extend(org.zones_above(zone).cloned().map(Place::Zone));
-    all.extend(org.concepts_above(concept).cloned().map(Place::Concept));
-    all
 }
 
 /// The shares with the most undecided rights, at most a page of them.

@@ -71,6 +71,7 @@ impl Matcher<'_> {
         targets.is_none_or(|targets| targets.iter().any(|target| target.includes(item)))
             && self.filter.right.as_ref().is_none_or(|right| is_named(right, item))
             && self.filter.status.is_none_or(|status| status == item.status())
+            && (self.filter.status != Some(ItemStatus::Undecided) || item.right.is_held())
             && self.has_words(item)
     }
 

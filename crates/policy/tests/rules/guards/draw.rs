@@ -1,5 +1,6 @@
 //! Draws a change and its sender, for every variant of `Mutation`.
 
+use bailiwick_policy::audit_retention::Floor;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::*;
 use bailiwick_policy::document::Document;
@@ -61,6 +62,9 @@ generators! {
     RunSchedule: 3, |draw| draw.run();
     FailSchedule: 1, |draw| draw.fail();
     Review: 3, |draw| draw.by_person(Draw::review);
+    RecordReview: 2, |_| (Actor::System, Mutation::RecordReview { org: id("acme"), id: id("q4") }.into_command());
+    SetAuditRetention: 1, |draw| draw.retention();
+    PruneAudit: 1, |draw| draw.pruning();
 }
 
 /// Draws the next change. It may let time pass first.
@@ -310,6 +314,17 @@ impl Draw<'_> {
 
     fn fail(&mut self) -> Sent {
         failure(self.pending_schedule().0)
+    }
+
+    fn retention(&mut self) -> Sent {
+        let days = (!self.dice.one_in(4)).then_some(30);
+        let actor = if self.dice.one_in(4) { "sid" } else { "operator-1" };
+        (by(actor), Mutation::SetAuditRetention { days }.into_command())
+    }
+
+    fn pruning(&mut self) -> Sent {
+        let floor = Floor { revision: self.world.state.revision, head: [0; 32] };
+        (Actor::System, Mutation::PruneAudit { floor, newest: Tick(0) }.into_command())
     }
 
     fn review(&mut self) -> Command {

@@ -19,8 +19,10 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::{AuditRow, Outcome};
 use bailiwick_policy::preview::{Preview, preview};
+use bailiwick_policy::review::ReviewCommand;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
+use bailiwick_policy::version::ClusterVersion;
 
 use crate::credential_terms::bind;
 use crate::deferred::rename_user_group;
@@ -74,6 +76,10 @@ fn user_of<'a>(state: &'a State, credential: &CredentialId) -> Option<&'a UserId
 /// operator has the name of a user.
 fn world() -> World {
     let mut world = histories::acme();
+    // Opened before the upgrade, so that its rights are not recorded yet.
+    world.state.cluster_version = ClusterVersion::V2;
+    let request = ReviewCommand::Create { id: id("q4"), name: None, place: id("org"), due: None };
+    world.ok(Mutation::Review { org: id("acme"), request }.into_command());
     world.state.cluster_version = NEWEST;
     for command in [
         put_users(PutMode::Create, vec![typed(UserType::Owner, user_row("bob", &[]))]),

@@ -24,7 +24,7 @@ async fn get(fixture: &Fixture, path: &str, headers: &[(&str, &str)]) -> Respons
     let mut request = Request::get(path).extension(Connection {
         client: Default::default(),
         slot,
-        origin: Arc::default(),
+        listener: Arc::default(),
     });
     for (name, value) in headers {
         request = request.header(*name, *value);

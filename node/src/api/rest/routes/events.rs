@@ -28,7 +28,8 @@ const LAST_EVENT_ID: &str = "Last-Event-ID";
 pub fn register(api: &mut Api) {
     api.get("/v1/orgs/{org}/events", "streamEvents", "Stream changes as they happen", stream)
         .description(
-            "Each `change` event has a JSON object as its data and a receipt as its ID. An `end` \
+            "Each `change` event has a JSON object as its data and a receipt as its ID. A \
+             `position` event reports no change, but its ID is a place to resume at. An `end` \
              event, whose data is a `Problem`, tells why the node is closing the stream.",
         )
         .header(LAST_EVENT_ID, "The ID of the last event received. It overrides `after`.")
@@ -118,11 +119,12 @@ impl Forwarder<'_> {
         (self.left != Some(0)).then_some(())
     }
 
-    /// An ID without data moves the reader's position past the changes that it cannot see, so the
-    /// position of a quiet organisation does not fall behind the retained history.
+    /// Moves the reader's position past the changes that it cannot see, so the position of a quiet
+    /// organisation does not fall behind the retained history. Some clients would deliver a comment
+    /// as an event without data.
     async fn keep_alive(&mut self, position: Option<&Receipt>) -> Option<()> {
-        let event = self.with_id(Event::default().comment("keep-alive"), position);
-        self.send(event).await
+        let event = self.with_id(Event::default().event("position"), position);
+        self.send(event.json_data(json!({ "receipt": position })).ok()?).await
     }
 
     fn with_id(&mut self, event: Event, id: Option<&Receipt>) -> Event {

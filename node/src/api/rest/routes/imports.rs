@@ -80,6 +80,9 @@ struct OpenApiMapping {
     /// Opens the operations that need no credentials to everyone, and closes those that need some.
     #[serde(default)]
     open_anonymous: bool,
+    /// Removes the endpoints of this API that the document no longer has.
+    #[serde(default)]
+    prune: bool,
 }
 
 impl OpenApiMapping {
@@ -93,6 +96,7 @@ impl OpenApiMapping {
             read_prefixes: read_prefixes.map_err(|cause| Problem::invalid("read_prefix", cause))?,
             resource_prefix: prefix.map_err(|cause| Problem::invalid("resource_prefix", cause))?,
             open_anonymous: self.open_anonymous,
+            prune: self.prune,
         })
     }
 }

@@ -36,6 +36,9 @@ async fn etags_guard_reads_and_writes() {
     let bulk = node.request("POST bulk/suspend-stores").header("if-match", second.header("etag"));
     bulk.json(json!({"stores": ["s1"]})).send().await.expect(412);
     assert_eq!(node.call("GET stores/s1").await.json, second.json);
+
+    let two_lines = rename(first.header("etag"), "Four").header("if-match", second.header("etag"));
+    two_lines.send().await.expect(200);
 }
 
 #[tokio::test]

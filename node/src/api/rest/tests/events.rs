@@ -27,7 +27,7 @@ impl Stream {
         let slot = Arc::new(ConnectionSlot::new(Arc::new(Semaphore::new(1)), None));
         let request = Request::get(format!("/v1/orgs/acme/events?{query}"))
             .header("authorization", format!("Bearer {}", key.token.reveal()))
-            .extension(Connection { client: Default::default(), slot, origin: Arc::default() });
+            .extension(Connection { client: Default::default(), slot, listener: Arc::default() });
         let response = node.router.clone().oneshot(request.body(Body::empty()).unwrap());
         let response = response.await.unwrap();
         match response.status().as_u16() {
@@ -100,7 +100,7 @@ async fn a_stream_ends_when_its_credential_is_revoked() {
     add_store(&node, "acme", "a1").await;
     let rest = String::from_utf8(stream.0.collect().await.unwrap().to_bytes().to_vec());
     let rest = rest.unwrap();
-    assert_eq!(fields(&rest, "event"), ["end"]);
+    assert_eq!(fields(&rest, "event"), ["position", "end"]);
     assert!(rest.contains("unauthenticated"), "{rest}");
 }
 
@@ -110,9 +110,10 @@ async fn a_quiet_stream_is_kept_alive_until_the_node_shuts_down() {
     let mut stream = Stream::open(&node, &node.owner, "").await.unwrap();
     stream.next().await.unwrap();
     let hidden = node.fixture.service.receipt(add_store(&node, "rival", "r1").await);
-    assert_eq!(stream.next().await.unwrap(), format!(": keep-alive\nid: {hidden}\n\n"));
+    let data = format!("data: {}\n\n", json!({ "receipt": hidden }));
+    assert_eq!(stream.next().await.unwrap(), format!("event: position\nid: {hidden}\n{data}"));
     for _ in 0..20 {
-        assert_eq!(stream.next().await.unwrap(), ": keep-alive\n\n");
+        assert_eq!(stream.next().await.unwrap(), format!("event: position\n{data}"));
     }
     node.fixture.service.begin_shutdown();
     assert_eq!(stream.next_of("end").await["code"], "unavailable");

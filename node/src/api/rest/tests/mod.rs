@@ -130,7 +130,7 @@ impl Draft<'_> {
         let connection = Connection {
             client: if is_operator { node.fixture.operator.clone() } else { Default::default() },
             slot: Arc::new(ConnectionSlot::new(Arc::new(Semaphore::new(1)), None)),
-            origin: Arc::default(),
+            listener: Arc::default(),
         };
         let request = request.extension(connection).body(body).unwrap();
         let line = format!("{} {}", request.method(), request.uri());

@@ -84,7 +84,7 @@ impl Node {
             .extension(Connection {
                 client: Default::default(),
                 slot: Arc::new(ConnectionSlot::new(Arc::new(Semaphore::new(1)), None)),
-                origin: Arc::default(),
+                listener: Arc::default(),
             });
         if let Some(key) = key {
             request = request.header("authorization", format!("Bearer {}", key.token.reveal()));

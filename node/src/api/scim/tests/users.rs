@@ -1,6 +1,6 @@
 //! Changes of users, and what a directory must not do to them.
 
-use bailiwick_policy::command::{Command, PutMode};
+use bailiwick_policy::command::{Command, PutMode, UserRow};
 use bailiwick_policy::object::UserType;
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ async fn a_refused_attribute_changes_nothing_but_never_blocks_a_deactivation() {
         (set("externalId", json!("x-bob")), 409, "uniqueness"),
         (set("emails", json!([{"value": "Bob@acme.example"}])), 409, "uniqueness"),
         (set("emails", json!([{"value": "no address"}])), 400, "invalidValue"),
-        (set("displayName", json!("x".repeat(101))), 400, "invalidValue"),
+        (set("displayName", json!("bell\u{7}")), 400, "invalidValue"),
         (set("name", json!(7)), 400, "invalidValue"),
         (set("userName", json!("")), 400, "invalidValue"),
         (set("emails[type co \"w\"].value", json!("a@b")), 400, "invalidPath"),
@@ -158,4 +158,39 @@ async fn a_lost_reply_of_the_leader_creates_one_user() {
     node.fixture.cluster.lose_next_reply();
     let eve = node.hire("eve").await;
     assert_eq!(node.call("GET Users").await.ids(), [eve]);
+}
+
+#[tokio::test]
+async fn a_leavers_address_passes_to_a_new_user_and_a_shared_one_stays_with_its_holder() {
+    let node = Node::new().await;
+    let with_address =
+        |name: &str| json!({"userName": name, "emails": [{"value": "lee@acme.example"}]});
+    let address = |user: &str| node.stored(user).unwrap().more().email.clone();
+    let leaver = node.create("Users", with_address("lee1")).await;
+    let sharer = node.create("Users", with_address("lee2")).await;
+    assert!(address(&leaver).is_some() && address(&sharer).is_none());
+    assert!(node.skipped().await[0].contains(&sharer));
+
+    node.patch(&format!("Users/{leaver}"), json!([set("active", json!(false))])).await.expect(200);
+    node.send(&format!("PUT Users/{sharer}"), with_address("lee2")).await.expect(200);
+    assert!(address(&sharer).is_none(), "the leaver's tokens must not gain a colleague's rights");
+    let joiner = node.create("Users", with_address("lee3")).await;
+    assert!(joiner != leaver && address(&joiner).is_some() && address(&leaver).is_none());
+    assert!(!node.stored(&leaver).unwrap().active);
+
+    let rows = vec![UserRow { name: None, ..user_row(&joiner, UserType::Admin) }];
+    node.fixture.commit(Command::PutUsers { org: id("acme"), mode: PutMode::Edit, rows }).await;
+    node.patch(&format!("Users/{joiner}"), json!([set("active", json!(false))])).await.expect(200);
+    let last = node.create("Users", with_address("lee4")).await;
+    assert!(address(&joiner).is_some() && address(&last).is_none());
+}
+
+#[tokio::test]
+async fn a_long_name_is_truncated_and_a_search_by_manager_finds_nobody() {
+    let node = Node::new().await;
+    let eve =
+        node.create("Users", json!({"userName": "eve", "displayName": "é".repeat(256)})).await;
+    assert_eq!(node.stored(&eve).unwrap().name.as_str(), "é".repeat(100));
+    let found = node.search("Users", &format!(r#"id eq "{eve}" and manager eq "u-1""#)).await;
+    assert_eq!(found.expect(200).ids(), Vec::<String>::new());
 }

@@ -226,7 +226,7 @@ fn has_undecided(model: &Model) -> Result<(), &'static str> {
     let is_cut = answer(model).is_some_and(|(_, reply)| reply.next.is_some());
     let may_follow = is_cut
         && filter(model).is_ok_and(|it| it.status.is_none_or(|it| it == ItemStatus::Undecided));
-    let is_listed = rows(model).iter().any(|item| item.right.decision.is_none());
+    let is_listed = rows(model).iter().any(|item| item.right.awaits_decision());
     if is_listed || may_follow { Ok(()) } else { Err("no undecided right passes the filter") }
 }
 

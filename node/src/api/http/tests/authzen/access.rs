@@ -129,7 +129,7 @@ async fn a_failed_authentication_is_challenged_and_logged() {
             assert_eq!(reply.headers["www-authenticate"], r#"Bearer realm="bailiwick""#);
         }
     }
-    let log = &node.connection.origin.listener.auth_log;
+    let log = &node.connection.listener.auth_log;
     assert_eq!((log.total(Reason::NoCredential), log.total(Reason::InvalidToken)), (5, 10));
 }
 

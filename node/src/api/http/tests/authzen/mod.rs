@@ -84,7 +84,7 @@ impl Node {
             connection: Connection {
                 client: CallerIdentity::default(),
                 slot: Arc::new(ConnectionSlot::new(Arc::new(Semaphore::new(1)), None)),
-                origin: Arc::default(),
+                listener: Arc::default(),
             },
             gateway: fixture.gateway().await,
             owner: fixture.owner("owner").await,

@@ -36,6 +36,9 @@ struct Row {
     change: Option<Value>,
     #[serde(default)]
     stricter_for: Vec<String>,
+    /// The request also stores the last use of rights, so it changes more objects than `change`.
+    #[serde(default)]
+    records_usage: bool,
 }
 
 #[derive(PartialEq, Debug)]
@@ -169,7 +172,7 @@ async fn rpc(
     let reply: PreviewReply = world.call(caller, "admin", request).await?;
     Ok(match reply.rejected {
         Some((_, it)) => Verdict::of_error(&it.code, &it.message),
-        None => Verdict::Permitted(Some(reply.changes_total)),
+        None => Verdict::Permitted((!row.records_usage).then_some(reply.changes_total)),
     })
 }
 

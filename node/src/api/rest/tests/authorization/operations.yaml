@@ -1015,6 +1015,7 @@ revokeRights:
               last_use: unknown
 closeReview:
   url: reviews/q4/close
+  records_usage: true
   change: {extended: {review: {close: {id: q4, undecided: [], is_last: true}}}}
 deleteReview:
   url: reviews/q3

@@ -1,8 +1,9 @@
-//! The HTTPS client for identity providers. It honours the proxy variables, and follows no
-//! redirects, so that a token goes only to the URL that the provider has published.
+//! The HTTPS client for identity providers and webhooks. It honours the proxy variables, and follows
+//! no redirects, so that a token goes only to the URL that it is meant for.
 
 use std::error::Error;
 use std::fmt;
+use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use std::time::Duration;
 use bailiwick_rpc::tls::read_certificates;
 use futures::future::BoxFuture;
 use openidconnect::{AsyncHttpClient, HttpRequest, HttpResponse};
-use reqwest::redirect;
+use reqwest::{ClientBuilder, RequestBuilder, Url, redirect};
 use rustls::{ClientConfig, RootCertStore};
 
 /// The time limit for one request.
@@ -41,6 +42,20 @@ impl HttpError {
 impl Http {
     /// Creates a client that trusts the CAs in `ca_file`, or else the system's.
     pub fn new(ca_file: Option<&Path>) -> Result<Self, HttpError> {
+        Self::builder(ca_file)?.https_only(true).build().map(Self).map_err(HttpError::from_cause)
+    }
+
+    /// Creates a client for a server on this machine, which needs neither TLS nor a proxy.
+    pub fn loopback(ca_file: Option<&Path>) -> Result<Self, HttpError> {
+        Self::builder(ca_file)?.no_proxy().build().map(Self).map_err(HttpError::from_cause)
+    }
+
+    /// Starts a POST request.
+    pub fn post(&self, url: Url) -> RequestBuilder {
+        self.0.post(url)
+    }
+
+    fn builder(ca_file: Option<&Path>) -> Result<ClientBuilder, HttpError> {
         let mut roots = RootCertStore::empty();
         if let Some(file) = ca_file {
             for certificate in read_certificates(file).map_err(HttpError::from_cause)? {
@@ -55,13 +70,11 @@ impl Http {
             .map_err(HttpError::from_cause)?
             .with_root_certificates(roots)
             .with_no_client_auth();
-        let builder = reqwest::Client::builder()
+        Ok(reqwest::Client::builder()
             .tls_backend_preconfigured(tls)
-            .https_only(true)
             .redirect(redirect::Policy::none())
             .timeout(TIMEOUT)
-            .user_agent("bailiwick");
-        builder.build().map(Self).map_err(HttpError::from_cause)
+            .user_agent("bailiwick"))
     }
 
     async fn send(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
@@ -99,4 +112,10 @@ pub(super) fn with_causes(error: &dyn Error) -> String {
         cause = error.source();
     }
     text
+}
+
+/// Whether a URL names this machine, so that nothing sent to it crosses a network.
+pub(super) fn is_loopback(url: &Url) -> bool {
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }

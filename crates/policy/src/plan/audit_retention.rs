@@ -1,0 +1,50 @@
+//! The rules for the retention of the audit log.
+
+use std::sync::Arc;
+
+use super::draft::Draft;
+use crate::model::audit_retention::{AuditRetention, Floor, Retention};
+use crate::model::ids::Tick;
+use crate::model::moment::moment;
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::stored::Stored;
+
+pub(super) fn set(draft: &mut Draft<'_>, days: Option<u32>) -> Result<(), Rejection> {
+    if days == Some(0) {
+        let message = "the retention must be at least one day";
+        return Err(Rejection::new(RejectionCode::BoundsInvalid, message));
+    }
+    let old = draft.state.retention();
+    let new = Retention { days, ..old };
+    if new == old {
+        return Ok(());
+    }
+    if let Some(cutoff) = new.cutoff(draft.now()) {
+        draft.warn(format!(
+            "every organisation's audit log entries from before {} will be deleted permanently, and \
+             later ones as they expire: export them first if you need them",
+            moment(cutoff)
+        ));
+    }
+    put(draft, new);
+    Ok(())
+}
+
+/// Moves the floor. `newest` is the time of the last entry below it.
+pub(super) fn prune(draft: &mut Draft<'_>, floor: Floor, newest: Tick) -> Result<(), Rejection> {
+    let (state, old) = (draft.state, draft.state.retention());
+    // An operator may have extended the retention since the leader chose the floor.
+    let has_expired = old.cutoff(draft.now()).is_some_and(|cutoff| newest < cutoff);
+    let possible = state.oldest_retained().0 + 1..=state.revision.0 + 1;
+    if !has_expired || !possible.contains(&floor.revision.0) {
+        let message = format!("the entries before revision {} are not due", floor.revision);
+        return Err(Rejection::new(RejectionCode::Conflict, message));
+    }
+    put(draft, Retention { floor: Some(floor), ..old });
+    Ok(())
+}
+
+fn put(draft: &mut Draft<'_>, value: Retention) {
+    let meta = draft.new_meta();
+    draft.put(Stored::AuditRetention(Arc::new(AuditRetention { value, meta })));
+}

@@ -1,0 +1,43 @@
+//! `check-config`: verifies the files that a configuration names, as `serve` would at startup.
+
+use std::path::Path;
+
+use bailiwick_pdp::authn::jwks::KeySets;
+use bailiwick_rpc::renewal::NodeTls;
+use bailiwick_storage::Identity;
+use rustix::fs::{Access, access};
+
+use crate::config::Config;
+use crate::error::BoxError;
+use crate::recovery;
+
+/// Returns the first fault that would keep the node from starting. Writes nothing.
+pub fn run(config: &Config) -> Result<(), BoxError> {
+    let identity = Identity::read(&config.data)?;
+    let node = match &identity {
+        Some(identity) if config.name.is_some() => identity.node,
+        Some(_) | None => config.node,
+    };
+    if let Some(Identity { cluster, node: owner, .. }) = &identity
+        && (*cluster != config.cluster || *owner != node)
+    {
+        return Err(format!(
+            "`data` {:?} belongs to node {owner} of cluster `{cluster}`: correct `data`, `node` or \
+             `cluster`",
+            config.data
+        )
+        .into());
+    }
+    NodeTls::load(config.tls.settings(), &config.cluster, node)?;
+    if identity.is_none() {
+        recovery::fingerprint_of(&config.first_operator)?;
+    }
+    KeySets::load(config.issuer_ca.as_deref(), &config.data)?;
+    if let Some(log) = config.decision_log.as_ref().filter(|log| log.file != Path::new("-")) {
+        let file = std::path::absolute(&log.file)?;
+        let existing = if file.exists() { &file } else { file.parent().unwrap_or(&file) };
+        access(existing, Access::WRITE_OK)
+            .map_err(|error| format!("cannot write `decision_log.file` {:?}: {error}", log.file))?;
+    }
+    Ok(())
+}

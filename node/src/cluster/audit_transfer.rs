@@ -1,0 +1,179 @@
+//! Fetches the audit log entries that a snapshot did not carry, from a member that has them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bailiwick_pdp::task::{BackgroundPool, ticker};
+use bailiwick_policy::ids::Revision;
+use bailiwick_rpc::api::ApiError;
+use bailiwick_rpc::limits::SNAPSHOT_CHUNK_BYTES_MAX;
+use bailiwick_storage::{AuditReader, Fault, Storage, Views};
+use bytes::Bytes;
+use parking_lot::Mutex;
+use rand::seq::IndexedRandom;
+use serde::{Deserialize, Serialize};
+use tracing::{info, warn};
+
+use super::consensus::Consensus;
+use super::wire;
+use crate::error::BoxError;
+
+/// The topic of a request for a node's oldest revision.
+pub const FLOOR_TOPIC: &str = "audit-floor";
+/// The topic of a [`ChunkRequest`].
+pub const CHUNK_TOPIC: &str = "audit-chunk";
+
+/// How often a node that lacks entries looks for a member that has them.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// How long a member has to report its oldest revision.
+const FLOOR_WAIT: Duration = Duration::from_secs(1);
+/// How long a member has to send a chunk.
+const CHUNK_WAIT: Duration = Duration::from_secs(30);
+
+/// Asks for a part of the encoded entries before `end`. One entry can be larger than a message.
+#[derive(Serialize, Deserialize)]
+pub struct ChunkRequest {
+    end: Revision,
+    /// The revision that the requesting node has applied.
+    as_of: Revision,
+    offset: usize,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Chunk {
+    data: Bytes,
+    is_last: bool,
+}
+
+/// Both ends of the transfer.
+pub struct AuditTransfer {
+    pub consensus: Consensus,
+    pub storage: Arc<Storage>,
+    pub views: Views,
+    pub audit: AuditReader,
+    pub pool: BackgroundPool,
+    /// What the members last reported.
+    pub known_floors: Mutex<BTreeMap<u64, Revision>>,
+}
+
+impl AuditTransfer {
+    /// Fetches entries whenever some are missing. Never returns.
+    pub async fn run(&self) {
+        let (mut ticks, mut has_failed) = (ticker(POLL_INTERVAL), false);
+        loop {
+            ticks.tick().await;
+            let Some((node, floor)) = self.source().await else { continue };
+            let result = self.fetch_down_to(node, floor).await;
+            match &result {
+                Ok(()) => info!(node, from = floor.0, "older audit log entries fetched"),
+                Err(_) if has_failed => {}
+                Err(error) => warn!(node, %error, "cannot fetch older audit log entries: retrying"),
+            }
+            has_failed = result.is_err();
+        }
+    }
+
+    /// A member that has retained entries which this node lacks, and the oldest of those. It may be
+    /// down at the moment.
+    pub async fn source(&self) -> Option<(u64, Revision)> {
+        let own = self.floor().await.ok()?;
+        if own <= self.views.load().state.oldest_retained() {
+            return None;
+        }
+        let sources = Vec::from_iter(self.ask_floors().await.0.into_iter().filter(|it| it.1 < own));
+        // At random, so that one member with a damaged log does not block the transfer.
+        sources.choose(&mut rand::rng()).copied()
+    }
+
+    /// Fails while a member that answers has not fetched all entries that another one has.
+    pub async fn ensure_complete(&self) -> Result<(), ApiError> {
+        let (floors, silent) = self.ask_floors().await;
+        let lowest = floors.values().min();
+        match floors.iter().find(|(node, floor)| Some(*floor) > lowest && !silent.contains(node)) {
+            None => Ok(()),
+            Some((node, _)) => Err(ApiError::new(
+                ApiError::UNAVAILABLE,
+                format!("node {node} is still fetching older audit log entries: try again later"),
+            )),
+        }
+    }
+
+    /// Fails if a member answers, and has entries that no other member has.
+    pub async fn ensure_dispensable(&self, node: u64) -> Result<(), ApiError> {
+        let (mut floors, silent) = self.ask_floors().await;
+        let own = floors.remove(&node).filter(|_| !silent.contains(&node));
+        if own.zip(floors.values().min()).is_some_and(|(own, others)| own < *others) {
+            let message = format!(
+                "only node {node} has the oldest audit log entries: remove it after the others \
+                 have fetched them, or stop it first to give them up"
+            );
+            return Err(ApiError::new(ApiError::VOTER_BEHIND, message));
+        }
+        Ok(())
+    }
+
+    /// The oldest retained revision that each member has last reported, and the silent members.
+    async fn ask_floors(&self) -> (BTreeMap<u64, Revision>, Vec<u64>) {
+        let mut replies = Vec::from_iter(
+            (self.consensus.ask_members(FLOOR_TOPIC, Bytes::new(), FLOOR_WAIT).await.into_iter())
+                .map(|(node, reply)| (node, reply.and_then(|reply| wire::decode(&reply).ok()))),
+        );
+        replies.push((self.consensus.id, self.floor().await.ok()));
+        let (mut known, wanted) =
+            (self.known_floors.lock(), self.views.load().state.oldest_retained());
+        let latest = |&(node, floor): &(u64, Option<Revision>)| {
+            Some((node, wanted.max(floor.or(known.get(&node).copied())?)))
+        };
+        let floors: BTreeMap<u64, Revision> = replies.iter().filter_map(latest).collect();
+        known.clone_from(&floors);
+        (floors, replies.iter().filter(|it| it.1.is_none()).map(|it| it.0).collect())
+    }
+
+    /// The oldest revision whose entry this node has.
+    pub async fn floor(&self) -> Result<Revision, BoxError> {
+        self.read(AuditReader::floor).await
+    }
+
+    /// Answers another node.
+    pub async fn chunk(&self, request: ChunkRequest) -> Result<Chunk, BoxError> {
+        let ChunkRequest { end, as_of, offset } = request;
+        let all = Bytes::from(self.read(move |audit| audit.encode_older(end, as_of)).await?);
+        let to = offset.saturating_add(SNAPSHOT_CHUNK_BYTES_MAX).min(all.len());
+        Ok(Chunk { data: all.slice(offset.min(to)..to), is_last: to == all.len() })
+    }
+
+    async fn fetch_down_to(&self, node: u64, floor: Revision) -> Result<(), BoxError> {
+        loop {
+            let (end, view) = (self.floor().await?, self.views.load());
+            if end <= floor.max(view.state.oldest_retained()) {
+                return Ok(());
+            }
+            if self.storage.disk_free()?.near_full() {
+                return Err("the disk is nearly full".into());
+            }
+            let (as_of, mut encoded) = (view.revision, Vec::new());
+            loop {
+                let request = wire::encode(&ChunkRequest { end, as_of, offset: encoded.len() })?;
+                let reply =
+                    self.consensus.ask_member(node, CHUNK_TOPIC, request, CHUNK_WAIT).await?;
+                let Chunk { data, is_last } = wire::decode(&reply)?;
+                encoded.extend_from_slice(&data);
+                if is_last {
+                    break;
+                }
+            }
+            if !self.storage.prepend_audit(encoded, as_of).await? {
+                return Err("the audit log changed during the transfer".into());
+            }
+        }
+    }
+
+    async fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&AuditReader) -> Result<T, Fault> + Send + 'static,
+    ) -> Result<T, BoxError> {
+        let audit = self.audit.clone();
+        Ok(self.pool.run_blocking(move || read(&audit)).await??)
+    }
+}

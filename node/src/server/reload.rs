@@ -1,0 +1,55 @@
+//! Applies the settings that can change while a node runs, on SIGHUP.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bailiwick_pdp::Pdp;
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use tracing::{error, info, warn};
+
+use super::Host;
+use crate::config::Config;
+use crate::error::BoxError;
+use crate::service::Service;
+
+/// Reloads the configuration on each signal. An invalid one changes nothing. Never returns.
+pub(super) async fn run(
+    host: Arc<dyn Host>,
+    mut hangup: BoxStream<'static, ()>,
+    mut active: Config,
+    service: Service,
+    pdp: Pdp,
+) {
+    let publish = |config: &Config| {
+        service.set_settings(config.to_toml().unwrap_or_else(|error| format!("# {error}")));
+    };
+    publish(&active);
+    while hangup.next().await.is_some() {
+        let host = host.clone();
+        let loaded = tokio::task::spawn_blocking(move || host.reload_config()).await;
+        let applied = loaded.map_err(BoxError::from).and_then(|new| apply(&mut active, new?, &pdp));
+        match applied {
+            Ok(ignored) => {
+                publish(&active);
+                info!("configuration reloaded");
+                for key in ignored {
+                    warn!(key, "this setting has changed, but takes effect only after a restart");
+                }
+            }
+            Err(error) => error!(%error, "cannot reload the configuration, keeping the old one"),
+        }
+    }
+    std::future::pending().await
+}
+
+/// Applies what can be applied, and returns the keys of the other changes.
+fn apply(active: &mut Config, new: Config, pdp: &Pdp) -> Result<BTreeSet<String>, BoxError> {
+    // A member with a name learns its ID at runtime.
+    let new = Config { node: if new.name.is_some() { active.node } else { new.node }, ..new };
+    *active = active.with_reloadable_of(&new)?;
+    pdp.admission().set_quotas(active.shares.quotas());
+    pdp.reader().set_stale_answers(active.serve_stale());
+    let (old, new) = (toml::Table::try_from(&*active)?, toml::Table::try_from(new)?);
+    Ok(old.keys().chain(new.keys()).filter(|key| old.get(*key) != new.get(*key)).cloned().collect())
+}
