@@ -12,6 +12,7 @@ use bailiwick_rpc::token::Token;
 use bailiwick_tests::bench::h2load::{CONNECTIONS, Load, median};
 use bailiwick_tests::bench::static_nginx::StaticNginx;
 use bailiwick_tests::bench::{authzen, idle};
+use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::{Asked, Cluster, Gateway, Settings, seed};
 use clap::{Parser, ValueEnum};
 use serde_json::{Value, json};
@@ -47,6 +48,8 @@ enum Comparison {
     Gateways,
     /// AuthZEN, with Cerbos and nginx
     Authzen,
+    /// Forward-auth with every decision logged, with the same node without a log
+    DecisionLog,
 }
 
 /// One result, as text and as JSON.
@@ -96,21 +99,74 @@ async fn run(options: Options) -> Result<(), String> {
 
     let nginx = StaticNginx::start(&cluster.ca().with_file_name("n1.pem")).await?;
     let mut rows = Vec::new();
-    if options.only != Some(Comparison::Authzen) {
+    let runs = |comparison| options.only.is_none_or(|only| only == comparison);
+    if runs(Comparison::Gateways) {
         // Make sure that the answers are right before they are measured.
         for answer in [gateway.nginx(CALL).await?, gateway.envoy(CALL).await?] {
             assert_eq!(answer.reply.reason, "permit_default_group", "{answer:?}");
         }
         rows.extend(compare_gateways(&options, &cluster, &key, &nginx)?);
     }
-    if options.only != Some(Comparison::Gateways) {
+    if runs(Comparison::Authzen) {
         let results =
             authzen::compare(&cluster, &settings, &nginx, options.seconds, options.rounds).await?;
         rows.extend(results.iter().map(|result| (result.to_string(), json!(result))));
     }
+    if runs(Comparison::DecisionLog) {
+        rows.push(compare_logging(&options, &cluster, &key).await?);
+    }
     let (lines, values): (Vec<String>, Vec<Value>) = rows.into_iter().unzip();
     let text = if options.json { Value::from(values).to_string() } else { lines.join("\n") };
     writeln!(std::io::stdout(), "{text}").map_err(|why| why.to_string())
+}
+
+fn forward_auth(node: &str, key: &Token) -> Load {
+    Load::new(format!("https://{node}/authorize/original/trust=subject"))
+        .http1()
+        .header("x-original-method", CALL.method)
+        .header("x-original-uri", CALL.path)
+        .header("x-bailiwick-subject", CALL.subject.unwrap_or_default())
+        .header("x-bailiwick-key", key.reveal())
+}
+
+/// Restarts the node for each measurement, in turn without and with the log.
+async fn compare_logging(options: &Options, cluster: &Cluster, key: &Token) -> Result<Row, String> {
+    let text = |why: std::io::Error| why.to_string();
+    let (config, file) = (cluster.config(1), cluster.folder().join("decisions.json"));
+    let plain = std::fs::read_to_string(&config).map_err(text)?;
+    let logging =
+        format!("{plain}[decision_log]\nfile = {file:?}\nidentities = true\none_in = 1\n");
+    let node = &cluster.node(1).web_addr;
+    let load = forward_auth(node, key).header("x-request-id", "5f0c1e9a7b3d4c2e8a6f1b0d9c7e5a3b");
+    let (mut rates, mut dropped): ([Vec<f64>; 2], f64) = Default::default();
+    for _ in 0..options.rounds {
+        for (settings, rates) in [&plain, &logging].into_iter().zip(&mut rates) {
+            cluster.stop(1);
+            std::fs::write(&config, settings).map_err(text)?;
+            std::fs::write(&file, "").map_err(text)?;
+            cluster.start_node(1).await;
+            cluster.fresh().await;
+            rates.push(load.rate(CONNECTIONS[1], options.seconds)?);
+        }
+        let bearer = format!("Bearer {}", key.reveal());
+        let web = Web::new(node, Some(&cluster.ca()));
+        let metrics =
+            web.send("GET", "/metrics", &[("authorization", bearer.as_str())], "").await?.text();
+        let count =
+            metrics.lines().find_map(|it| it.strip_prefix("bailiwick_decision_log_dropped_total "));
+        dropped +=
+            count.and_then(|it| it.parse::<f64>().ok()).ok_or("no count of dropped lines")?;
+    }
+    let [without, with] = rates.map(median);
+    let share = with / without;
+    let line = format!(
+        "forward-auth without a decision log {without:.0}/s, with it {with:.0}/s: {share:.2} ×, \
+         {dropped} lines dropped"
+    );
+    Ok((
+        line,
+        json!({"of": "decision-log", "per_s": with, "unlogged_per_s": without, "share": share, "dropped": dropped}),
+    ))
 }
 
 fn compare_gateways(
@@ -121,13 +177,6 @@ fn compare_gateways(
 ) -> Result<Vec<Row>, String> {
     let node = &cluster.node(1).web_addr;
     let subject = CALL.subject.unwrap_or_default();
-    let forward_auth = Load::new(format!("https://{node}/authorize/original/trust=subject"))
-        .http1()
-        .header("x-original-method", CALL.method)
-        .header("x-original-uri", CALL.path)
-        .header("x-bailiwick-subject", subject)
-        .header("x-bailiwick-key", key.reveal());
-
     let request = HttpRequest {
         method: CALL.method.to_owned(),
         path: CALL.path.to_owned(),
@@ -148,7 +197,7 @@ fn compare_gateways(
 
     let baseline = Load::new(format!("https://{}/", nginx.address));
     let pairs = [
-        ("forward-auth", "HTTP/1.1", [baseline.clone().http1(), forward_auth]),
+        ("forward-auth", "HTTP/1.1", [baseline.clone().http1(), forward_auth(node, key)]),
         ("ext_authz", "HTTP/2", [baseline, ext_authz]),
     ];
     let mut rows = Vec::new();
