@@ -10,7 +10,7 @@ use crate::parse::{parse_duration, parse_lifetime};
 /// The server that relays email.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Smtp {
-    /// SMTP server: smtps://HOST[:PORT] for TLS, or smtp://HOST[:PORT] for STARTTLS, which is
+    /// SMTP server: `smtps://HOST[:PORT]` for TLS, or `smtp://HOST[:PORT]` for STARTTLS, which is
     /// required unless the server is on this machine
     #[arg(long, value_name = "URL", env = "BAILIWICK_SMTP_URL", hide_env_values = true)]
     pub smtp: Option<String>,
