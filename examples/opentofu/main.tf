@@ -52,7 +52,7 @@ resource "restapi_object" "zone" {
 resource "restapi_object" "store" {
   path = "/stores"
   # An update leaves these unchanged, so other people can suspend the store or allocate a group.
-  ignore_changes_to = concat(local.read_only, ["active", "group", "observe"])
+  ignore_changes_to = concat(local.read_only, ["active", "group", "observe", "labels"])
   data = jsonencode({
     code         = "lerwick-1"
     name         = var.store_name
@@ -76,11 +76,12 @@ resource "restapi_object" "till" {
 # The node chooses the ID of a user group, so it can be destroyed and created again.
 resource "restapi_object" "staff" {
   path              = "/user-groups"
-  ignore_changes_to = local.read_only
+  ignore_changes_to = concat(local.read_only, ["link"])
   data = jsonencode({
     name        = "Shetland staff"
     description = ""
     audience    = "employee"
     controls    = [{ control = "CARTS_VIEWER", places = ["zone:${restapi_object.zone.id}"] }]
+    sets        = []
   })
 }
