@@ -101,10 +101,11 @@ impl ScopeLevel {
     /// All.
     pub const ALL: [Self; 4] = [Self::ReadOwn, Self::ManageOwn, Self::Read, Self::Manage];
 
-    /// Returns the levels that this one includes directly (AC-12). The others follow from those.
+    /// Returns all levels that this one includes (AC-12), because a catalogue need not have those in
+    /// between.
     pub fn implies(self) -> &'static [Self] {
         match self {
-            Self::Manage => &[Self::Read, Self::ManageOwn],
+            Self::Manage => &[Self::Read, Self::ManageOwn, Self::ReadOwn],
             Self::Read | Self::ManageOwn => &[Self::ReadOwn],
             Self::ReadOwn => &[],
         }

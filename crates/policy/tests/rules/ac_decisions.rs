@@ -185,6 +185,21 @@ fn ac_12_inclusion_is_a_fixed_point_and_shown_as_implied() {
 }
 
 #[test]
+fn ac_12_reports_agree_with_checks_if_the_catalogue_lacks_the_levels_in_between() {
+    let mut world = acme_people();
+    hold(&mut world, "eve", "Clerks", &["order.order_manage"], &[]);
+    let mut platform = (*world.state.platform).clone();
+    platform.version += 1;
+    let between = ["order.order_read", "order.order_manageOwn"];
+    platform.scopes.retain(|scope| !between.contains(&scope.id.as_str()));
+    world.state.put(&Stored::Platform(platform.into()));
+    assert_eq!(may(&world, "user:eve", "order.order_readOwn"), Reason::PermitScope);
+    let org = world.acme_state();
+    let held = scopes::of_user(&world.state, org, &org.users["eve"]);
+    assert!(held.iter().any(|held| held.scope.as_str() == "order.order_readOwn"), "{held:?}");
+}
+
+#[test]
 fn ac_12_never_by_the_name_of_a_tenants_scope() {
     let mut world = acme_people();
     for scope in [
