@@ -102,7 +102,12 @@ def valid_request(case: Case, org: Organisation) -> Request:
     url = re.sub(r"time=[^&]*", f"time={datetime.now(timezone.utc):%FT%T}Z", url)
     path, _, query = url.partition("?")
     pairs = zip(case.operation.path.split("/"), path.split("/"), strict=True)
-    parameters = {name.strip("{}"): typed(text) for name, text in pairs if name.startswith("{")}
+    texts = {name.strip("{}"): text for name, text in pairs if name.startswith("{")}
+    schemas = {it.name: it.definition["schema"] for it in case.operation.path_parameters}
+    parameters = {
+        name: text if schemas[name].get("type") == "string" else typed(text)
+        for name, text in texts.items()
+    }
     body = row.get("body")
     if isinstance(body, dict) and re.search("Credential|Key|Invitation", operation_id(case)):
         # The IDs of credentials are unique in the cluster.

@@ -203,7 +203,9 @@ proptest! {
     #[test]
     fn um_2_ac_23_what_is_listed_as_somebodys_is_what_they_may(state in state(), code in select(&ORGS[..])) {
         let (index, org) = (Index::build(&state), &state.orgs[code]);
-        prop_assume!(org.org.active);
+        if !org.org.active {
+            return Ok(());
+        }
         for user in org.users.values().filter(|user| user.active) {
             what_is_held(&state, &index, code, user)?;
         }

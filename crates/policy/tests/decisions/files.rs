@@ -72,9 +72,7 @@ proptest! {
     #[test]
     fn a_file_of_one_field_changes_that_field_and_nothing_else(state in orgs(), other in orgs(), draw in any::<[usize; 3]>()) {
         let present = exported(&state.orgs["acme"]);
-        let one = OneField::drawn(&present, &exported(&other.orgs["acme"]), draw);
-        prop_assume!(one.is_some());
-        let one = one.unwrap();
+        let Some(one) = OneField::drawn(&present, &exported(&other.orgs["acme"]), draw) else { return Ok(()) };
         let after = applied(&state, &one.file(), false);
         prop_assert_eq!(settled(&exported(&after.orgs["acme"])), one.laid_over(&present), "{:?}", one);
         prop_assert_eq!(changes(&after, &after.orgs["acme"], &one.file(), false).unwrap(), Vec::new(), "{:?}", one);

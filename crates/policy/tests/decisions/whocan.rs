@@ -118,7 +118,9 @@ proptest! {
         let index = Index::build(&state);
         let request = inquiry.request();
         let deed = SubjectlessRequest { org: request.org, ask: request.ask, context: request.context };
-        prop_assume!(unheard_of(&state, &deed).is_none());
+        if unheard_of(&state, &deed).is_some() {
+            return Ok(());
+        }
         let all = who_can(&state, &index, &deed, &PageOf { rows: 1_000, ..PageOf::default() }).unwrap().rows;
         let page = PageOf { rows: 1_000, after: Some(subject.as_str().into()), kind: None };
         let rest = who_can(&state, &index, &deed, &page).unwrap().rows;

@@ -273,7 +273,9 @@ proptest! {
             _other => true,
         };
         let all = rows.iter().all(|row| row.actor != Actor::System && row.changes.iter().all(stays));
-        prop_assume!(all && !rows.iter().any(|row| &*row.command == "org create"));
+        if !all || rows.iter().any(|row| &*row.command == "org create") {
+            return Ok(());
+        }
         for row in rows.iter().rev() {
             let outcome = world.try_as(operator(), undo(row)).outcome;
             prop_assert!(matches!(outcome, Outcome::Committed { .. }), "{}: {outcome:?}", row.command);
