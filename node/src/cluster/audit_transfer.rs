@@ -81,40 +81,23 @@ impl AuditTransfer {
         if own <= self.views.load().state.oldest_retained() {
             return None;
         }
-        let sources = Vec::from_iter(self.ask_floors().await.0.into_iter().filter(|it| it.1 < own));
+        let sources =
+            Vec::from_iter(self.ask_floors().await.known.into_iter().filter(|it| it.1 < own));
         // At random, so that one member with a damaged log does not block the transfer.
         sources.choose(&mut rand::rng()).copied()
     }
 
-    /// Fails while a member that answers has not fetched all entries that another one has.
+    /// Fails while a member has not fetched all entries that another one has.
     pub async fn ensure_complete(&self) -> Result<(), ApiError> {
-        let (floors, silent) = self.ask_floors().await;
-        let lowest = floors.values().min();
-        match floors.iter().find(|(node, floor)| Some(*floor) > lowest && !silent.contains(node)) {
-            None => Ok(()),
-            Some((node, _)) => Err(ApiError::new(
-                ApiError::UNAVAILABLE,
-                format!("node {node} is still fetching older audit log entries: try again later"),
-            )),
-        }
+        self.ask_floors().await.ensure_complete()
     }
 
     /// Fails if a member answers, and has entries that no other member has.
     pub async fn ensure_dispensable(&self, node: u64) -> Result<(), ApiError> {
-        let (mut floors, silent) = self.ask_floors().await;
-        let own = floors.remove(&node).filter(|_| !silent.contains(&node));
-        if own.zip(floors.values().min()).is_some_and(|(own, others)| own < *others) {
-            let message = format!(
-                "only node {node} has the oldest audit log entries: remove it after the others \
-                 have fetched them, or stop it first to give them up"
-            );
-            return Err(ApiError::new(ApiError::VOTER_BEHIND, message));
-        }
-        Ok(())
+        self.ask_floors().await.ensure_dispensable(node)
     }
 
-    /// The oldest retained revision that each member has last reported, and the silent members.
-    async fn ask_floors(&self) -> (BTreeMap<u64, Revision>, Vec<u64>) {
+    async fn ask_floors(&self) -> Floors {
         let mut replies = Vec::from_iter(
             (self.consensus.ask_members(FLOOR_TOPIC, Bytes::new(), FLOOR_WAIT).await.into_iter())
                 .map(|(node, reply)| (node, reply.and_then(|reply| wire::decode(&reply).ok()))),
@@ -127,7 +110,8 @@ impl AuditTransfer {
         };
         let floors: BTreeMap<u64, Revision> = replies.iter().filter_map(latest).collect();
         known.clone_from(&floors);
-        (floors, replies.iter().filter(|it| it.1.is_none()).map(|it| it.0).collect())
+        let silent = replies.iter().filter(|it| it.1.is_none()).map(|it| it.0).collect();
+        Floors { known: floors, silent }
     }
 
     /// The oldest revision whose entry this node has.
@@ -175,5 +159,69 @@ impl AuditTransfer {
     ) -> Result<T, BoxError> {
         let audit = self.audit.clone();
         Ok(self.pool.run_blocking(move || read(&audit)).await??)
+    }
+}
+
+/// How much of the audit log each member has.
+struct Floors {
+    /// The oldest retained revision that each member has last reported.
+    known: BTreeMap<u64, Revision>,
+    /// The members that did not answer this time.
+    silent: Vec<u64>,
+}
+
+impl Floors {
+    fn ensure_complete(&self) -> Result<(), ApiError> {
+        let lowest = self.known.values().min();
+        let Some((node, _)) = self.known.iter().find(|(_, floor)| Some(*floor) > lowest) else {
+            return Ok(());
+        };
+        let message = if self.silent.contains(node) {
+            format!(
+                "node {node} stopped while fetching older audit log entries: start or remove it"
+            )
+        } else {
+            format!("node {node} is still fetching older audit log entries: try again later")
+        };
+        Err(ApiError::new(ApiError::UNAVAILABLE, message))
+    }
+
+    fn ensure_dispensable(mut self, node: u64) -> Result<(), ApiError> {
+        let own = self.known.remove(&node).filter(|_| !self.silent.contains(&node));
+        if own.zip(self.known.values().min()).is_some_and(|(own, others)| own < *others) {
+            let message = format!(
+                "only node {node} has the oldest audit log entries: remove it after the others \
+                 have fetched them, or stop it first to give them up"
+            );
+            return Err(ApiError::new(ApiError::VOTER_BEHIND, message));
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn floors(revisions: [u64; 3], silent: &[u64]) -> Floors {
+        Floors { known: (1..).zip(revisions.map(Revision)).collect(), silent: silent.to_vec() }
+    }
+
+    #[test]
+    fn an_erasure_waits_for_every_member_that_lacks_entries() {
+        assert!(floors([1, 1, 1], &[3]).ensure_complete().is_ok());
+        assert!(floors([40, 40, 40], &[]).ensure_complete().is_ok(), "nobody has older ones");
+        for silent in [&[][..], &[1], &[3]] {
+            let error = floors([1, 1, 40], silent).ensure_complete().unwrap_err();
+            assert!(error.message.starts_with("node 3 "), "{error}");
+        }
+    }
+
+    #[test]
+    fn the_only_holder_of_entries_is_removed_only_after_it_has_stopped() {
+        assert!(floors([1, 40, 40], &[]).ensure_dispensable(1).is_err());
+        assert!(floors([1, 40, 40], &[1]).ensure_dispensable(1).is_ok());
+        assert!(floors([1, 40, 40], &[]).ensure_dispensable(2).is_ok());
+        assert!(floors([1, 1, 40], &[]).ensure_dispensable(1).is_ok());
     }
 }
