@@ -68,13 +68,20 @@ pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result
     let view = opened.views.load();
     let unapplied = last.unwrap_or(0).saturating_sub(view.applied_index().unwrap_or(0));
     let revision: Revision = view.revision;
+    let floor = opened.audit.floor()?;
     opened.storage.close();
-    let summary = format!(
+    let mut summary = format!(
         "node {} of cluster `{}`, revision {revision}: {} {size} in {target}",
         identity.node,
         identity.cluster,
         written.len()
     );
+    if floor > view.state.oldest_retained() {
+        summary += &format!(
+            "\nThe backup lacks the audit log before revision {floor}, because this node does not \
+             have it. Another node may have all of it"
+        );
+    }
     Ok(match unapplied {
         0 => summary,
         _ => format!(
