@@ -4,8 +4,10 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use bailiwick_policy::audit_retention::{AuditRetention, Floor, Retention};
 use bailiwick_policy::effects::{Effects, EntryId, Write};
 use bailiwick_policy::ids::{RequestId, Revision, Tick};
+use bailiwick_policy::object::Meta;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
@@ -147,6 +149,16 @@ fn issuers_of_tokens() {
             Ok(object)
         );
     }
+}
+
+#[test]
+fn the_audit_retention() {
+    let floor = Some(Floor { revision: Revision(7), head: [4; 32] });
+    let (value, meta) = (Retention { days: Some(400), floor }, Meta::default());
+    let object = Stored::AuditRetention(Arc::new(AuditRetention { value, meta }));
+    let key = golden("object-audit-retention-v3-key", &keys::object::key(&object.id()));
+    let value = golden("object-audit-retention-v3", &keys::object::value(&object));
+    assert_eq!(keys::object::decode(&key, &value), Ok(object));
 }
 
 #[test]
