@@ -11,6 +11,7 @@ use bailiwick_admin::results::audit::{AuditPage, AuditRecord, RevisionDiff};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::list::{Anchor, List, ListQuery};
 use bailiwick_rpc::api::{
     AUDIT_PAGE_MAX, ApiError, At, AuditFeedRequest, AuditQuery, AuditReply, FeedStart, Proposed,
@@ -78,7 +79,10 @@ pub(crate) async fn undo<A: Api>(
         );
         CallError::new(ApiError::BAD_REQUEST, message)
     })?;
-    context.expect_org(&format!("audit log entry {revision}"), inverse.org())?;
+    context.expect_org(
+        &format!("audit log entry {revision}"),
+        Mutation::from(&inverse).operation().org,
+    )?;
     Ok(inverse)
 }
 

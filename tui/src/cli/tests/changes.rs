@@ -436,6 +436,14 @@ fn a_token_is_shown_once_and_its_hash_is_what_travels() {
 }
 
 #[test]
+fn the_undo_of_a_retention_period_is_refused_whatever_organisation_is_named() {
+    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V3);
+    done(&fake, "audit retention 30d --yes");
+    let refused = bailiwick(&fake, &format!("--org acme undo {}", fake.revision()));
+    assert!(refused.stderr.contains("not_undoable"), "{refused:?}");
+}
+
+#[test]
 fn what_belongs_to_another_org_than_the_named_one_is_neither_revoked_nor_undone() {
     let fake = Fake::acme();
     done(&fake, "org create rival --name Rival --owner eve");
