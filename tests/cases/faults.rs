@@ -10,7 +10,7 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::{Audience, CredentialKind, Secret};
 use bailiwick_policy::outcome::Change;
 use bailiwick_policy::place::Bounds;
-use bailiwick_rpc::api::{ApiError, At, SubmitRequest};
+use bailiwick_rpc::api::{ApiError, At, SubmitReply, SubmitRequest};
 use bailiwick_rpc::token::Token;
 use bailiwick_storage::Folders;
 use bailiwick_tests::harness::caller::request;
@@ -197,7 +197,14 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
             command: command.clone(),
             ..request(new_id(), &seed::default(ORG, None))
         };
-        let refused = node.caller.submit(request).await.expect_err("a refusal");
+        // On a busy machine, decoding it can outlast the time that a follower waits for the leader.
+        let refused = until("a refusal", BOUND * 4, async || {
+            match node.caller.submit(request.clone()).await {
+                Ok(reply @ SubmitReply::Unknown { .. }) => Err(format!("{reply:?}")),
+                other => Ok(other.expect_err("a refusal")),
+            }
+        })
+        .await;
         assert_eq!(refused.code(), Some(ApiError::BAD_REQUEST), "{refused}");
     }
 

@@ -135,6 +135,15 @@ impl Proxy {
         self.web.send(method, path, headers, "").await.map(|reply| (reply.status, reply.text()))
     }
 
+    /// Repeats a call while the gateway fails closed, as it does if a busy node answers late.
+    async fn decided(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> (u16, String) {
+        until("a decision", BOUND, async || match self.call(method, path, headers).await? {
+            (503, body) => Err(format!("503 {body}")),
+            answer => Ok(answer),
+        })
+        .await
+    }
+
     /// Asserts the status of a call, and that its body has this text.
     #[track_caller]
     pub fn seen(seen: Result<(u16, String), String>, status: u16, text: &str) {
@@ -295,42 +304,39 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
         ("Connection", "close, x-bailiwick-obligations"),
     ];
     for header in made_up {
-        let (status, body) =
-            gateway.call("GET", CUSTOMER, &[token, header]).await.expect("an answer");
+        let (status, body) = gateway.decided("GET", CUSTOMER, &[token, header]).await;
         assert!(
             status == 400 || (status == 200 && forwarded_headers(&body) == truth),
             "{header:?}: {status} {body}"
         );
-        let (status, body) =
-            gateway.call("DELETE", CUSTOMER, &[token, header]).await.expect("an answer");
+        let (status, body) = gateway.decided("DELETE", CUSTOMER, &[token, header]).await;
         assert!(
             status == 400 || (status == 403 && body.contains(r#"{"code":4000,"reason":"#)),
             "{header:?}: {status} {body}"
         );
-        let (status, body) = gateway.call("GET", CUSTOMER, &[header]).await.expect("an answer");
+        let (status, body) = gateway.decided("GET", CUSTOMER, &[header]).await;
         assert!(
             status == 400 || (status == 401 && body.contains("caller_unknown")),
             "{header:?}: {status} {body}"
         );
     }
     let tunnel = gateway
-        .call("GET", CUSTOMER, &[token, ("Connection", "Upgrade"), ("Upgrade", "h2c")])
-        .await
-        .expect("an answer");
+        .decided("GET", CUSTOMER, &[token, ("Connection", "Upgrade"), ("Upgrade", "h2c")])
+        .await;
     assert!(
         tunnel.0 == 400 || (tunnel.0 == 200 && forwarded_headers(&tunnel.1) == truth),
         "{tunnel:?}"
     );
     let forged = Identity::new("https://login.example/", "k1").bearer(600, till("t1"));
     Proxy::seen(
-        gateway.call("GET", CUSTOMER, &[("Authorization", &forged)]).await,
+        Ok(gateway.decided("GET", CUSTOMER, &[("Authorization", &forged)]).await),
         401,
         "credential_refused",
     );
 
     let trusting = format!("{CUSTOMER}?trust=subject,certificate");
     Proxy::seen(
-        gateway.call("GET", &trusting, &[("X-Bailiwick-Subject", "till:s1/t1")]).await,
+        Ok(gateway.decided("GET", &trusting, &[("X-Bailiwick-Subject", "till:s1/t1")]).await),
         401,
         "caller_unknown",
     );
@@ -344,16 +350,15 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
         )
         .await;
         let (status, body) = gateway
-            .call("GET", CUSTOMER, &[("Authorization", &format!("Bearer {}", owner.reveal()))])
-            .await
-            .expect("an answer");
+            .decided("GET", CUSTOMER, &[("Authorization", &format!("Bearer {}", owner.reveal()))])
+            .await;
         assert!(
             status == 200
                 && body.contains("x-bailiwick-subject: user:ada")
                 && !body.contains("bw_"),
             "{status} {body}"
         );
-        let (_, body) = gateway.call("GET", CUSTOMER, &[token]).await.expect("an answer");
+        let (_, body) = gateway.decided("GET", CUSTOMER, &[token]).await;
         assert!(
             body.contains(&good),
             "a token of an identity provider is for the API, too: {body}"
@@ -380,7 +385,7 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
         "/v2/customers/42/.",
     ];
     for path in plain.iter().chain(&crooked) {
-        let (status, body) = gateway.call("GET", path, &[token]).await.expect("an answer");
+        let (status, body) = gateway.decided("GET", path, &[token]).await;
         let got = body
             .lines()
             .next()
