@@ -111,6 +111,9 @@ pub fn reached(
         }
     }
     let mut found = BTreeMap::new();
+    // Placeholders come first: another template's literal may be no valid ID of a registration.
+    let mut paths = Vec::from_iter(paths);
+    paths.sort_by_key(|(_, path)| std::cmp::Reverse(path.matches("zany1").count()));
     for (method, path) in paths {
         let reached = [0, 1].map(|side| {
             MatchedEndpoint::find(&states[side].platform, orgs[side], method, &path)
