@@ -33,6 +33,8 @@ pub fn content_hash(state: &State) -> [u8; 32] {
                 // A cluster restored from a backup has the backup's content.
                 cluster.incarnation = 1;
             }
+            // Like `Meta`, these record how the content came about.
+            Stored::Attachment(it) if it.value.kind().is_internal() => continue,
             Stored::Tombstone(_)
             | Stored::Record(_)
             | Stored::Erasure(_)

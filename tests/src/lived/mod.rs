@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use bailiwick_client::{Client, WriteOutcome};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{RequestId, Revision};
+use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::{At, AuditEntry, AuditQuery, SubmitRequest, encode_command};
 use bailiwick_storage::content_hash;
 
@@ -75,6 +76,8 @@ impl<'a> Lived<'a> {
         seed: u64,
     ) -> Result<(Self, usize), String> {
         let mut year = Year::new(NAME, seed, now_ms(), BREAK_GLASS_MS);
+        // A new cluster starts at the latest version, and what a command stores depends on that.
+        year.mirror.state.cluster_version = VersionRange::SUPPORTED.max;
         let commands = year.build(size, listed);
         let client = cluster.client();
         let mut begun = Revision(0);
@@ -172,7 +175,8 @@ impl<'a> Lived<'a> {
             })?;
             let named = done.undid.is_some() == entry.command.starts_with("undo ")
                 && (done.undid.is_some() || entry.command == *done.row.command);
-            let whole = entry.changes_total == done.row.changes.len() as u64
+            let shown = done.row.changes.iter().filter(|change| !change.is_internal());
+            let whole = entry.changes_total == shown.count() as u64
                 && entry.reason.as_deref() == Some(REASON);
             if entry.revision != *revision || !named || !whole {
                 return Err(format!(
