@@ -29,7 +29,7 @@ mod slow {
 async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64) {
     let story = Story::begin("audit_retention");
     let mut few = Settings { clocks: true, ..settings() };
-    (few.raft.snapshot_log_bytes, few.raft.log_keep_entries) = (bytes_min / 2 + 4_096, 1);
+    (few.raft.snapshot_log_bytes, few.raft.log_keep_entries) = (1 << 32, 1);
     let mut cluster = Cluster::start(few).await;
     let shell = Shell::new(&cluster, &settings()).within(TRANSFER);
     seed::retailer(&cluster.node(1).caller, "acme", 1).await;
@@ -46,6 +46,18 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
     };
     note_memory(&story, &cluster);
 
+    story.phase("each node replaces its Raft log with a snapshot");
+    let threshold = (bytes_min / 64 + 4_096).to_string();
+    for node in cluster.nodes() {
+        cluster.stop(node.id);
+        node.process.set_env("BAILIWICK_RAFT_SNAPSHOT_LOG_BYTES", Some(&threshold));
+        cluster.start_node(node.id).await;
+    }
+    for node in cluster.nodes() {
+        until_logged(node, "snapshot written").await;
+    }
+    cluster.equal().await;
+
     story.phase("a new node fetches every entry");
     let id = cluster.add_node();
     let new = cluster.node(id);
@@ -53,14 +65,11 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
         "operator cluster add {id} --peer {} --client {} --yes",
         new.peer_addr, new.client_addr
     ));
-    let oldest = metric(&cluster, id, "oldest_revision") + " || true";
-    until("the oldest entry", if bytes_min > 0 { TRANSFER } else { BOUND }, async || {
-        tokio::time::sleep(Duration::from_millis(200)).await;
-        let printed = shell.output(&oldest);
-        if printed == "1" { Ok(()) } else { Err(printed) }
-    })
-    .await;
-    assert_eq!(new.process.log_text().contains("older audit log entries fetched"), bytes_min > 0);
+    if bytes_min > 0 {
+        until_logged(new, "older audit log entries fetched").await;
+    }
+    cluster.equal().await;
+    until_printed(&shell, &metric(&cluster, id, "oldest_revision"), "1").await;
     shell.output("operator audit verify --deadline 5m");
 
     story.phase("so does a cluster that is restored from that node's backup");
@@ -99,6 +108,14 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
             .output("bailiwick-node audit verify --data data-1")
             .contains(&format!("revisions {floor} to"))
     );
+}
+
+async fn until_logged(node: &Node, line: &str) {
+    until(line, TRANSFER, async || {
+        let log = node.process.log_text();
+        if log.contains(line) { Ok(()) } else { Err(log) }
+    })
+    .await;
 }
 
 /// Gives every user long names that differ from those of any other change.
