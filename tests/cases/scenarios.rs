@@ -23,6 +23,7 @@ use bailiwick_policy::index::Index;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::state::State;
+use bailiwick_policy::version::VersionRange;
 use bailiwick_policy::{decide, decide::evaluate};
 use bailiwick_rpc::api::{At, CheckContext, CheckRequest, Receipt, SubmitReply};
 use bailiwick_storage::View;
@@ -294,7 +295,10 @@ impl<'a> Scenario<'a> {
         self.asked.push(Question { request: sent.clone(), said });
         let mut lines = vec![format!("{verdict}: {}", answers[0].1)];
         if explained {
-            let local = explain(&self.state, &asked);
+            // The suggested fixes depend on the cluster version.
+            let mut state = self.state.clone();
+            state.cluster_version = VersionRange::SUPPORTED.max;
+            let local = explain(&state, &asked);
             let reply = Handle::current().block_on(self.follower.explain(sent.clone()));
             let remote = reply
                 .map_err(|why| why.to_string())?

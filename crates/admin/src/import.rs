@@ -18,11 +18,13 @@ mod names;
 mod near_misses;
 mod notes;
 pub mod openapi;
+mod openings;
 mod parse;
 mod providers;
 mod rows;
 mod spelling;
 pub mod standard_sets;
+mod survey;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -44,6 +46,7 @@ pub(crate) use self::rows::users::GROUP_SEPARATORS;
 pub(crate) use self::rows::{
     EXTERNAL_ID_SEPARATORS, PERMISSION_SEPARATORS, VIA_DEFAULT, VIA_EXPLICIT,
 };
+pub use self::survey::{ColumnUse, Survey};
 pub use self::table::{Column, Record, Table};
 pub use self::validate::{Validation, validate};
 pub use self::workbook::is_container as is_workbook;
@@ -122,6 +125,7 @@ pub async fn read(
     batch::sort_parents_first(&mut file.rows, &mut file.lines);
     openapi::keep_existing_settings(reader, org, &mut file, &layout.openapi).await?;
     labels::fall_back(reader, &mut file, layout).await?;
+    openings::check_groups(reader, org, &mut file).await?;
     locales::normalize(reader, org, &mut file).await?;
     users::resolve(reader, org, &mut file, layout).await?;
     let errors = match &mut file.rows {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::report::list::List;
 use bailiwick_policy::report::list::ListQuery;
 use bailiwick_rpc::api::{
     AUDIT_VERIFY_WAIT_MS, AbilitiesReply, AbilitiesRequest, ApiError, AssumedChecksReply,
@@ -22,6 +23,7 @@ use bailiwick_rpc::api::{
     UpgradeRequest, UsageReply, UsageRequest, VersionReport, WatchReply, WatchRequest,
     WhatCanReply, WhatCanRequest, WhoAmI, WhoCanReply, WhoCanRequest, encode_command,
 };
+use bailiwick_rpc::call::ListRequest;
 use serde_bytes::ByteBuf;
 
 use crate::client::{Client, Quality, TimeLimits};
@@ -339,7 +341,10 @@ impl Client {
                 .read::<Browsing, _, _, _>(self.limits_at(&at), call!(list, query, at))
                 .await;
         }
-        let reply = self.read::<Reporting, _, _, _>(self.slow(), call!(select, query, at)).await;
+        let reply = match query.list.as_selection() {
+            Some((List::Users, text)) => self.select_users(text, &query, at).await,
+            _ => self.read::<Reporting, _, _, _>(self.slow(), call!(select, query, at)).await,
+        };
         reply.map_err(|error| match error {
             ClientError::Api(error) if error.code == ApiError::UNSUPPORTED => {
                 let message = "the nodes' version supports neither labels nor this selector: \
@@ -348,6 +353,25 @@ impl Client {
             }
             other => other,
         })
+    }
+
+    /// Uses the call service, because released nodes would answer `select` with no users. They can
+    /// search for plain text in IDs and names.
+    async fn select_users(
+        &self,
+        text: &str,
+        query: &ListQuery,
+        at: At,
+    ) -> Result<ListReply, ClientError> {
+        match self.call_by_name(&ListRequest::new(query.clone(), at.clone())).await {
+            Err(ClientError::Api(error))
+                if error.code == ApiError::UNSUPPORTED && !text.contains([':', '!', '"']) =>
+            {
+                let query = ListQuery { list: List::Users, text: text.to_owned(), ..query.clone() };
+                self.read::<Browsing, _, _, _>(self.limits_at(&at), call!(list, query, at)).await
+            }
+            reply => reply,
+        }
     }
 
     /// One object.

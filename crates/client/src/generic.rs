@@ -23,8 +23,13 @@ impl Client {
             })?;
             return Ok(*reply);
         }
+        self.call_by_name(&request).await
+    }
+
+    /// Sends a read to the call service.
+    pub(crate) async fn call_by_name<C: Call>(&self, request: &C) -> Result<C::Reply, ClientError> {
         let invalid = |error: CodecError| ClientError::Message(error.to_string());
-        let reply = self.call_encoded(C::NAME, encode_body(&request).map_err(invalid)?).await?;
+        let reply = self.call_encoded(C::NAME, encode_body(request).map_err(invalid)?).await?;
         decode(&reply).map_err(invalid)
     }
 

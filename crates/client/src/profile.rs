@@ -43,7 +43,8 @@ pub struct ConsoleSettings {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ThemeName {
-    /// True colours.
+    /// True colours. `light` and `dark` also say which background the terminal has.
+    #[serde(alias = "light", alias = "dark")]
     Default,
     /// The sixteen colours of the terminal's own palette.
     #[serde(rename = "16")]

@@ -147,6 +147,15 @@ fn parse<'a>(
     })
 }
 
+/// The index keys of the entries that can change an organisation's decisions.
+pub(crate) fn deciding_subjects(org: &OrgCode) -> [AuditSubject; 3] {
+    [
+        AuditSubject::Org(org.clone()),
+        AuditSubject::Object(ObjectId::Clock),
+        AuditSubject::Object(ObjectId::Platform),
+    ]
+}
+
 enum Search {
     Found(AuditRow),
     Unchanged,
@@ -161,11 +170,7 @@ fn find_change(
     request: Request<'_>,
     since: Revision,
 ) -> Result<Search, Error> {
-    let subjects = [
-        AuditSubject::Org(org.clone()),
-        AuditSubject::Object(ObjectId::Clock),
-        AuditSubject::Object(ObjectId::Platform),
-    ];
+    let subjects = deciding_subjects(org);
     let page = AuditPage { from: state.revision, order: Order::Down, max: SEARCHED_ENTRIES + 1 };
     let (mut rewind, mut read) = (Rewind::new(state, request), 0);
     for row in audit.about(&subjects, page)? {

@@ -28,6 +28,7 @@ mod reviews;
 mod rights;
 mod schedules;
 mod subjects;
+mod tenures;
 #[cfg(test)]
 mod testing;
 pub mod usage;

@@ -5,10 +5,13 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::report::overview::{ChangeSummary, LISTED, overview, summarize_change};
+use bailiwick_policy::report::zone_groups::zone_groups;
 use bailiwick_policy::sign_in::is_sign_in_entry;
+use bailiwick_rpc::api::AUDIT_PAGE_MAX;
 use bailiwick_rpc::api::{
     At, DenialsRequest, DeniedSubject, OverviewPart, OverviewReply, OverviewRequest,
 };
+use bailiwick_rpc::call::{SummariesRequest, ZoneGroupsReply, ZoneGroupsRequest};
 
 use crate::audit::{AuditLog, AuditPage, Order, restrict_to_org, subjects_of, weight};
 use crate::{Callers, Context, Cost, Read, Snapshot};
@@ -75,6 +78,46 @@ async fn summary(cx: Context, org: Option<OrgCode>, at: At) -> Result<OverviewRe
         traffic: None,
         silent: denials.silent,
     })
+}
+
+impl Read for SummariesRequest {
+    async fn serve(self, cx: Context) -> Result<Vec<ChangeSummary>, Error> {
+        cx.evaluate_with_audit(At::Local, self, summaries).await
+    }
+}
+
+fn summaries(
+    snapshot: &Snapshot,
+    audit: &dyn AuditLog,
+    request: SummariesRequest,
+) -> Result<Vec<ChangeSummary>, Error> {
+    let (org, viewer) = (snapshot.caller.resolve_org(request.org)?, snapshot.viewer()?);
+    if request.revisions.len() > AUDIT_PAGE_MAX {
+        return Err(Error::BadRequest(format!(
+            "too many revisions: request at most {AUDIT_PAGE_MAX}"
+        )));
+    }
+    let mut summaries = Vec::new();
+    for revision in request.revisions {
+        let row = audit.first_from(revision)?.filter(|row| row.revision == revision);
+        let row = row.and_then(|row| restrict_to_org(row, &org));
+        summaries
+            .extend(row.and_then(|row| summarize_change(snapshot.state(), &viewer, &org, row)));
+    }
+    Ok(summaries)
+}
+
+impl Read for ZoneGroupsRequest {
+    async fn serve(self, cx: Context) -> Result<ZoneGroupsReply, Error> {
+        cx.evaluate(self.at, self.org, |snapshot, org| {
+            let org = snapshot.caller.resolve_org(org)?;
+            Ok(ZoneGroupsReply::new(
+                zone_groups(snapshot.state(), &snapshot.viewer()?, &org),
+                snapshot.revision(),
+            ))
+        })
+        .await
+    }
 }
 
 fn latest_changes(

@@ -57,10 +57,13 @@ macro_rules! with_calls {
                 "schedules": SchedulesRequest => SchedulesReply,
                 "skipped": SkippedRequest => SkippedReply,
                 "suggest": SuggestRequest => SuggestReply,
+                "summaries": SummariesRequest => SummariesReply,
+                "tenures": TenuresRequest => TenuresReply,
                 "usage": UsageRequest => UsageReply,
                 "what_can": WhatCanRequest => WhatCanReply,
                 "who_can": WhoCanRequest => WhoCanReply,
                 "whoami": WhoAmIRequest => WhoAmI,
+                "zone_groups": ZoneGroupsRequest => ZoneGroupsReply,
             }
             node {
                 "audit_feed": AuditFeedRequest => AuditFeedReply,

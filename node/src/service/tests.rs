@@ -7,7 +7,7 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{
     Command, ConceptRow, Field, Idempotency, NewKey, PutMode, ZoneRow,
 };
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::issuer::{
     Algorithm, Issuer, IssuerOptionsEdit, KeyNumbers, KeySource, PublicKey, SignIn, TokenSubject,
 };
@@ -18,14 +18,15 @@ use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::call::{
     AuditEntryRequest, DiffRequest, FaultsRequest, GetRequest, HistoryRequest, InverseRequest,
-    LintRequest, ListRequest, OutcomeRequest, WhoAmIRequest,
+    LintRequest, ListRequest, OutcomeRequest, SummariesRequest, TenuresRequest, WhoAmIRequest,
+    ZoneGroupsRequest,
 };
 use tokio::sync::Semaphore;
 
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 28] = [
+const BROWSE: [&str; 31] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -44,6 +45,9 @@ const BROWSE: [&str; 28] = [
     "who_can",
     "matrix",
     "holders",
+    "tenures",
+    "summaries",
+    "zone_groups",
     "revision_at",
     "denials",
     "abilities",
@@ -180,6 +184,15 @@ async fn call_all(
         ("who_can", service.read(caller, WhoCanRequest::default()).await.err()),
         ("matrix", service.read(caller, MatrixRequest::default()).await.err()),
         ("holders", service.read(caller, HoldersRequest::default()).await.err()),
+        (
+            "tenures",
+            service
+                .read(caller, TenuresRequest::new(HoldersRequest::default(), Tick(0), Tick(1)))
+                .await
+                .err(),
+        ),
+        ("summaries", service.read(caller, SummariesRequest::new(None, Vec::new())).await.err()),
+        ("zone_groups", service.read(caller, ZoneGroupsRequest::new(None, At::Local)).await.err()),
         ("revision_at", service.read(caller, RevisionAtRequest::default()).await.err()),
         ("denials", service.read(caller, DenialsRequest::default()).await.err()),
         ("abilities", service.read(caller, AbilitiesRequest::default()).await.err()),

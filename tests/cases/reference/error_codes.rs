@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::decide::request::{Obligations, Reason, Verdict};
 use bailiwick_policy::model::outcome::{NewerCode, RejectionCode};
-use bailiwick_policy::report::lint::{DirectoryLintCode, LintCode};
+use bailiwick_policy::report::lint::{LintCode, NewerLintCode};
 use bailiwick_tests::harness::Story;
 
 use super::page::{Page, rows};
@@ -21,7 +21,7 @@ fn policy_codes_are_listed() {
     let newer = NewerCode::ALL.iter().map(|code| code.as_str());
     page.assert_lists("Rejection codes", released.chain(newer));
     let released = LintCode::ALL.iter().map(|code| code.as_str());
-    let newer = DirectoryLintCode::ALL.iter().map(|code| code.as_str());
+    let newer = NewerLintCode::ALL.iter().map(|code| code.as_str());
     page.assert_lists("Lint codes", released.chain(newer));
     page.assert_lists("Obligations", Obligations::all().names());
     for (heading, verdict) in [

@@ -74,7 +74,7 @@ fn client_settings_are_listed() {
 #[test]
 fn environment_variables_are_listed() {
     let _story = Story::begin("reference::settings::environment_variables_are_listed");
-    let standard = ["NO_COLOR", "COLORTERM", "LC_ALL", "LC_CTYPE", "LANG"];
+    let standard = ["NO_COLOR", "COLORTERM", "COLORFGBG", "LC_ALL", "LC_CTYPE", "LANG"];
     let mut variables = BTreeSet::new();
     for (_, text) in source::read_all(&["node/", "tui/", "crates/client/"]) {
         variables.extend(source::literals(&text).into_iter().filter(|name| {

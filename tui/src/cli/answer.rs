@@ -19,6 +19,7 @@ use super::args::{Common, Import, ReviewVerb, Subcommand};
 use super::context::Context;
 use super::document::reads_stdin;
 use super::exit::{CliError, Exit};
+use super::import::trial::{self, Trial};
 use super::import::{self, Tried};
 use super::invocation::Invocation;
 use super::out::{Out, to_lines};
@@ -53,6 +54,8 @@ pub enum Answer {
     Lines(Vec<String>, Exit),
     /// The dry run of an import or of a cluster operation, which [`run_confirmed`] can execute.
     Tried(Vec<String>, Exit, Tried),
+    /// The dry run of the import wizard.
+    Trial(Box<Trial>),
 }
 
 /// A change for the console to stage.
@@ -77,16 +80,18 @@ pub(crate) async fn answer<A: Api>(api: &A, request: &Request) -> Result<Answer,
 }
 
 /// Executes an import or a cluster operation that the user has confirmed. Calls `emit` with each
-/// line of its progress and of its result.
+/// line of its progress and of its result, and `on_batch` as [`Out::on_batch`].
 pub(crate) async fn run_confirmed<A: Api>(
     api: &A,
     request: &Request,
     emit: impl Fn(String),
+    on_batch: &dyn Fn(usize),
 ) -> Result<Exit, CliError> {
     let common = Common { yes: true, ..(*request.command.common).clone() };
     let context = Context { read_only: false, ..context(api, request, &common)? };
     let (mut content, mut notes) = (LineWriter::new(&emit), LineWriter::new(&emit));
-    let mut out = progress(&mut content, &mut notes, request, false);
+    let mut out =
+        Out { on_batch: Some(on_batch), ..progress(&mut content, &mut notes, request, false) };
     let result: Box<dyn Report> = match dispatch::action(&context, &request.command.subcommand) {
         Action::Import(args) => Box::new(import::import(&context, args, false, &mut out).await?.0),
         Action::Membership(change, sure) => {
@@ -149,6 +154,9 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
             if args.file.as_deref().is_some_and(super::input::is_stdin) {
                 let message = "the console cannot read standard input: specify a file";
                 return Err(CliError::Usage(message.to_owned()));
+            }
+            if args.corrections.is_some() {
+                return Ok(Answer::Trial(Box::new(trial::run(&context, args, &mut out).await?)));
             }
             if let Import { resume: Some(_), .. } = args {
                 out.line("resuming keeps the applied batches and sends the remaining ones")?;
@@ -299,6 +307,7 @@ fn progress<'a>(
         columns: Some(request.columns),
         again: String::new(),
         verdict: Exit::Done,
+        on_batch: None,
     }
 }
 

@@ -250,7 +250,7 @@ pub enum Subcommand {
     /// Lists everyone who is permitted anywhere within --place or the organisation, with place,
     /// source and end date. All pages of the result are read at one revision.
     #[command(
-        after_help = "Examples:\n  bailiwick --dev who-can --action POST --resource /v2/customers --kind till --limit 20\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --place zone:north"
+        after_help = "Examples:\n  bailiwick --dev who-can --action POST --resource /v2/customers --kind till --limit 20\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --place zone:north\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --during 90d.."
     )]
     WhoCan(WhoCan),
     /// List what a subject can access: endpoints, sub-modules, scopes or navigation nodes

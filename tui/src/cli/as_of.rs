@@ -127,6 +127,7 @@ fn ensure_reads_the_past<A: Api>(
     };
     match subcommand {
         Subcommand::Audit(_) => instead("use --since and --until"),
+        Subcommand::WhoCan(args) if args.during.is_some() => instead("--during selects the time"),
         Subcommand::Denies(_) => instead("use --since"),
         Subcommand::Diff(_) => instead("specify revisions, which `audit list --until` shows"),
         Subcommand::Cluster(_)

@@ -4,6 +4,7 @@ mod feed;
 pub(crate) mod history;
 mod legacy_feed;
 pub(super) mod retention;
+pub(crate) mod rights;
 mod stream;
 mod verify;
 
@@ -14,8 +15,8 @@ use bailiwick_policy::impact::counted;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::list::{Anchor, List, ListQuery};
 use bailiwick_rpc::api::{
-    AUDIT_PAGE_MAX, ApiError, At, AuditFeedRequest, AuditQuery, AuditReply, FeedStart, Proposed,
-    decode_command,
+    AUDIT_PAGE_MAX, ApiError, At, AuditFeedRequest, AuditQuery, AuditReply, FeedStart,
+    HistoryReply, Proposed, decode_command,
 };
 use bailiwick_rpc::call::{
     AuditEntryRequest, DiffRequest, InverseRequest, ListRequest, VerifyAuditRequest,
@@ -46,9 +47,21 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a AuditVer
             let args = Stream { filter, from: from.as_ref(), limit: *limit, follow: *follow };
             Action::Follow(Follow::Audit(args))
         }
+        AuditVerb::List { filter, right: Some(right), limit, oldest_first, .. } => {
+            Action::query(async {
+                let query = AuditQuery {
+                    org: Some(context.org().await?),
+                    ..query(context, filter, *oldest_first).await?
+                };
+                let page = async |query| rights::read(context.api, right, query).await;
+                list(context, query, limit.unwrap_or(LISTED), page).await
+            })
+        }
         AuditVerb::List { filter, text, limit, oldest_first, .. } => Action::query(async {
             let query = query(context, filter, *oldest_first).await?;
-            list(context, AuditQuery { text: text.clone(), ..query }, limit.unwrap_or(LISTED)).await
+            let page = async |query| history::read(context.api, query).await;
+            list(context, AuditQuery { text: text.clone(), ..query }, limit.unwrap_or(LISTED), page)
+                .await
         }),
         AuditVerb::Show { revision } => Action::query(async {
             Ok(AuditRecord::from(
@@ -193,12 +206,13 @@ async fn list<A: Api>(
     context: &Context<'_, A>,
     mut query: AuditQuery,
     limit: usize,
+    page: impl AsyncFn(AuditQuery) -> Result<HistoryReply, CallError>,
 ) -> Result<AuditView, CliError> {
     let (mut entries, mut rows, mut lacks_relations) = (Vec::new(), Vec::new(), false);
     let (mut reply, mut more) = (AuditReply::default(), true);
     while more && entries.len() < limit {
         query.max = (limit - entries.len()).min(AUDIT_PAGE_MAX);
-        let found = history::read(context.api, query.clone()).await?;
+        let found = page(query.clone()).await?;
         lacks_relations |= found.object != query.object;
         for entry in &found.page.entries {
             let record = AuditRecord::with_events(entry, &found.events);

@@ -19,8 +19,8 @@ use super::policy_tests::{Assumed, TestResult};
 use super::secret::NewSecret;
 use super::{
     allocate, audit, check, cluster, compare, credential, denies, diff, files, holders, jobs, lint,
-    matrix, members, policy_tests, proposals, read, schedules, suggest, suspend, usage, who_can,
-    whoami,
+    matrix, members, policy_tests, proposals, read, schedules, suggest, suspend, tenures, usage,
+    who_can, whoami,
 };
 use crate::api::{Api, CallError};
 
@@ -32,6 +32,9 @@ pub(crate) fn action<'a, A: Api>(
     match subcommand {
         Subcommand::Check(question) => Action::query(check::check(context, question)),
         Subcommand::Explain(question) => Action::query(explain(context, question)),
+        Subcommand::WhoCan(args) if args.during.is_some() => {
+            Action::query(tenures::who_could(context, args))
+        }
         Subcommand::WhoCan(args) => Action::query(holders::who_can(context, args)),
         Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
         Subcommand::Compare(args) => Action::query(compare::compare(context, args)),

@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use bailiwick_admin::export::CsvError;
 use bailiwick_admin::results::holders::{GrantRow, PermittedSubject, WhoCanReport};
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{ApiError, CheckContext, HoldersReply, HoldersRequest, WhoCanRequest};
@@ -46,24 +47,28 @@ pub(crate) async fn who_can<A: Api>(
     args: &WhoCan,
 ) -> Result<WhoCanView, CliError> {
     let json = context.common.json;
-    if args.csv && json {
-        return Err(CliError::Usage("--csv cannot be used with --json".to_owned()));
-    }
     let report = read(context, args).await?;
     if let Some(file) = new_file::named(args.out.as_deref()) {
-        save(&report, file, json)?;
+        save(file, json.then_some(&report), report.to_csv())?;
         let subjects = report.rows.len();
         return Ok(WhoCanView::Saved { file: file.to_owned(), subjects, report });
     }
     if args.csv || args.out.is_some() {
-        return Ok(WhoCanView::Csv { csv: to_csv(&report)?, report });
+        return Ok(WhoCanView::Csv { csv: csv_text(report.to_csv())?, report });
     }
     Ok(WhoCanView::Table(report))
 }
 
-async fn read<A: Api>(context: &Context<'_, A>, args: &WhoCan) -> Result<WhoCanReport, CliError> {
+/// The request for the first page.
+pub(super) async fn request<A: Api>(
+    context: &Context<'_, A>,
+    args: &WhoCan,
+) -> Result<HoldersRequest, CliError> {
+    if args.csv && context.common.json {
+        return Err(CliError::Usage("--csv cannot be used with --json".to_owned()));
+    }
     let (action, resource) = action_and_resource(&args.asked)?;
-    let request = HoldersRequest {
+    Ok(HoldersRequest {
         org: Some(context.org().await?),
         action,
         resource,
@@ -71,7 +76,11 @@ async fn read<A: Api>(context: &Context<'_, A>, args: &WhoCan) -> Result<WhoCanR
         kind: args.kind.map(|kind| kind.word().to_owned()),
         at: context.at(),
         ..HoldersRequest::default()
-    };
+    })
+}
+
+async fn read<A: Api>(context: &Context<'_, A>, args: &WhoCan) -> Result<WhoCanReport, CliError> {
+    let request = request(context, args).await?;
     let mut caveats = Vec::new();
     let limit = args.limit.unwrap_or(usize::MAX);
     let complete_page = async |request: HoldersRequest| context.api.call(request).await;
@@ -128,15 +137,23 @@ fn upgrade_caveat(args: &WhoCan) -> Option<String> {
     ))
 }
 
-fn to_csv(report: &WhoCanReport) -> Result<String, CliError> {
-    let csv = report.to_csv().map_err(|error| CliError::Local(error.to_string()))?;
+pub(super) fn csv_text(csv: Result<Vec<u8>, CsvError>) -> Result<String, CliError> {
+    let csv = csv.map_err(|error| CliError::Local(error.to_string()))?;
     Ok(String::from_utf8_lossy(&csv).into_owned())
 }
 
-fn save(report: &WhoCanReport, path: &Path, json: bool) -> Result<(), CliError> {
-    let content = if json { safe_json(&show::fields(report)) + "\n" } else { to_csv(report)? };
+/// Writes a report as JSON if that is given, and otherwise as CSV.
+pub(super) fn save(
+    path: &Path,
+    json: Option<&impl Serialize>,
+    csv: Result<Vec<u8>, CsvError>,
+) -> Result<(), CliError> {
+    let content = match json {
+        Some(report) => safe_json(&show::fields(report)) + "\n",
+        None => csv_text(csv)?,
+    };
     let mut file = NewFile::create(path)?;
-    if !json && !content.is_ascii() {
+    if json.is_none() && !content.is_ascii() {
         // Without a byte order mark, some spreadsheets assume a legacy encoding.
         file.write("\u{feff}".as_bytes())?;
     }

@@ -94,7 +94,7 @@ impl Invocation {
             })) => Some(Verb::Subcommand(Subcommand::Schedules(verb))),
             Some(Verb::Schedule(_)) => {
                 return Err(CliError::Usage(
-                    "run the command without `schedule`, then press t in its preview".to_owned(),
+                    "run the command without `schedule`, then press @ in its preview".to_owned(),
                 ));
             }
             other => other,

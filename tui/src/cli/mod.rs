@@ -79,6 +79,7 @@ mod run;
 mod selection;
 mod settings;
 mod start;
+pub(crate) mod tenures;
 mod to_words;
 
 pub(crate) use context::list_all;

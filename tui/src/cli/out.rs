@@ -30,6 +30,8 @@ pub struct Out<'a> {
     pub again: String,
     /// What the exit code says if the reader of the results ends before all are printed.
     pub verdict: Exit,
+    /// Receives the number of an import's applied batches.
+    pub on_batch: Option<&'a dyn Fn(usize)>,
 }
 
 impl Out<'_> {
@@ -324,6 +326,7 @@ mod tests {
                 columns,
                 again: String::new(),
                 verdict: Exit::Done,
+                on_batch: None,
             };
             out.raw("a,b\n\u{1b}[2J,\u{202e}c\td\n".as_bytes()).expect("written");
             out.line("שלום").expect("written");
@@ -345,6 +348,7 @@ mod tests {
             columns: None,
             again,
             verdict: Exit::Done,
+            on_batch: None,
         };
         out.note("see `bailiwick org list`, `bailiwick --dev jobs` or `bailiwick-node serve`")
             .expect("written");

@@ -190,7 +190,10 @@ fn access_group(verb: &GroupVerb) -> Option<String> {
             "narrowings": narrowings, "widen": widen),
         GroupVerb::Deactivate { group } => record!("Deactivate", "group": group),
         GroupVerb::Reactivate { group } => record!("Reactivate", "group": group),
-        GroupVerb::List { .. } | GroupVerb::Show { .. } | GroupVerb::Stores { .. } => return None,
+        GroupVerb::List { .. }
+        | GroupVerb::Show { .. }
+        | GroupVerb::Stores { .. }
+        | GroupVerb::Zones => return None,
     })
 }
 
@@ -231,14 +234,19 @@ fn user_group(verb: &UserGroupVerb) -> Option<String> {
             MembersVerb::Add(args) => format!("Members(Add({}))", args.encode()),
             MembersVerb::Remove(args) => format!("Members(Remove({}))", args.encode()),
         },
+        // The command does not depend on the time or on the current state.
+        UserGroupVerb::Transfer(_) => return None,
         UserGroupVerb::List(_) | UserGroupVerb::Show { .. } => return None,
     })
 }
 
 fn user(verb: &UserVerb) -> Option<String> {
     Some(match verb {
-        UserVerb::Create { id, name, user_type, audience, fields } => record!("Create",
-            "id": id, "name": name, "user_type": user_type, "audience": audience, "fields": fields),
+        UserVerb::Create { id, name, user_type, audience, like, fields } => {
+            let record = record!("Create",
+                "id": id, "name": name, "user_type": user_type, "audience": audience, "fields": fields);
+            with_flag(record, "like", like)
+        }
         UserVerb::Edit { id, name, user_type, fields } => {
             record!("Edit", "id": id, "name": name, "user_type": user_type, "fields": fields)
         }
@@ -257,7 +265,9 @@ fn user(verb: &UserVerb) -> Option<String> {
         UserVerb::Invite { .. } => return None,
         // The key would put an unsalted hash of the user's ID into the request ID.
         UserVerb::Erase { .. } => return None,
-        UserVerb::List(_) | UserVerb::Show { .. } | UserVerb::Scopes { .. } => return None,
+        // The command does not depend on the time or on the current state.
+        UserVerb::Move { .. } => return None,
+        UserVerb::List { .. } | UserVerb::Show { .. } | UserVerb::Scopes { .. } => return None,
     })
 }
 
@@ -269,6 +279,8 @@ fn permission_set(verb: &SetVerb) -> Option<String> {
             record!("Edit", "set": set, "name": name, "description": description, "grants": grants)
         }
         SetVerb::Remove { set, force } => record!("Remove", "set": set, "force": force),
+        // The command does not depend on the time or on the current state.
+        SetVerb::Transfer(_) => return None,
         SetVerb::List(_) | SetVerb::Show { .. } | SetVerb::Modules(_) => return None,
     })
 }
@@ -281,6 +293,8 @@ fn role(verb: &RoleVerb) -> Option<String> {
         RoleVerb::Edit { role, name, description, rights } => record!("Edit",
             "role": role, "name": name, "description": description, "rights": rights),
         RoleVerb::Remove { role, force } => record!("Remove", "role": role, "force": force),
+        // The command does not depend on the time or on the current state.
+        RoleVerb::Transfer(_) => return None,
         RoleVerb::List(_) | RoleVerb::Show { .. } | RoleVerb::Privileges(_) => return None,
     })
 }

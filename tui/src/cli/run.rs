@@ -244,7 +244,7 @@ pub(super) fn can_be_proposed(subcommand: &Subcommand) -> bool {
         | Subcommand::Review(_)
         | Subcommand::Suggest(_) => true,
         Subcommand::User(verb) => {
-            !matches!(verb, UserVerb::List(_) | UserVerb::Show { .. } | UserVerb::Scopes { .. })
+            !matches!(verb, UserVerb::List { .. } | UserVerb::Show { .. } | UserVerb::Scopes { .. })
         }
         Subcommand::Credential(verb) => {
             !matches!(verb, CredentialVerb::List(_) | CredentialVerb::Show { .. })

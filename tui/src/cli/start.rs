@@ -52,6 +52,7 @@ pub fn main() -> ExitCode {
         columns,
         again: cli.common.target_flags(),
         verdict: Exit::Done,
+        on_batch: None,
     };
     let ended = match &cli.verb {
         None | Some(Verb::Tour) => {
@@ -122,6 +123,7 @@ fn refuse(error: &clap::Error) -> ! {
             columns: None,
             again: String::new(),
             verdict: Exit::Usage,
+            on_batch: None,
         };
         report_error(&trouble, &mut out);
         std::process::exit(error.exit_code());

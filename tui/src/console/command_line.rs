@@ -108,7 +108,9 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
         }
         Ok(Response::Answer(Answer::Lines(lines, exit))) => {
             let tone = if exit == Exit::Done { Tone::Good } else { Tone::Bad };
+            let is_saved = matches!(&*asked.request.command.subcommand, Subcommand::WhoCan(args) if args.out.is_some());
             match lines.as_slice() {
+                [.., line] if is_saved => model.notify(tone, line.as_str()),
                 [line] if key != answers::ANSWER => model.notify(tone, line.as_str()),
                 [] => model.notify(tone, "done"),
                 _ => answers::show(

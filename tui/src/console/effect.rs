@@ -1,8 +1,11 @@
 //! The input and output of `update`. A `Msg` reports something that happened outside the model; an
 //! `Effect` is something that the runtime must do.
 
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use std::ops::Range;
+
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::report::list::{Item, ListQuery};
+use bailiwick_policy::report::overview::ChangeSummary;
 use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AttachmentsRequest, AuditEntry, AuditQuery, AuditReply,
@@ -14,6 +17,7 @@ use bailiwick_rpc::api::{
     SchedulesReply, SchedulesRequest, SubmitRequest, UsageReply, UsageRequest, VersionReport,
     WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
+use bailiwick_rpc::call::{SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest};
 use crossterm::event::Event;
 
 use super::query::Ticket;
@@ -41,12 +45,18 @@ pub enum Read {
     Audit(AuditQuery),
     /// The audit log entries about an object and its relations.
     History(AuditQuery),
+    /// The audit log entries that gave or took a right.
+    RightHistory(String, AuditQuery),
+    Summaries(SummariesRequest),
     /// An entry of the audit with all its changes.
     AuditEntry(Revision),
 
     Lint(Option<OrgCode>),
     Matrix(MatrixRequest),
     Holders(HoldersRequest),
+    /// The tenures of a period, page by page, up to about this number.
+    Tenures(HoldersRequest, Range<Tick>, usize),
+    ZoneGroups(ZoneGroupsRequest),
     RevisionAt(RevisionAtRequest),
     DecisionHistory(DecisionHistoryRequest),
     Denials(DenialsRequest),
@@ -91,6 +101,9 @@ pub enum Response {
     Usage(UsageReply),
     Matrix(Box<MatrixReply>),
     Holders(Box<HoldersReply>),
+    Tenures(TenuresReply),
+    Summaries(Vec<ChangeSummary>),
+    ZoneGroups(ZoneGroupsReply),
     RevisionAt(Box<RevisionAtReply>),
     DecisionHistory(Box<DecisionHistoryReply>),
     Denials(Box<DenialsReply>),
@@ -188,6 +201,8 @@ pub enum Msg {
     Health(Health),
     /// A line of progress from `Effect::Run`.
     Progress(String),
+    /// The import of `Effect::Run` has applied this many batches.
+    Batches(usize),
     /// `Effect::Run` has ended; the error says why it failed.
     Ended(Result<Exit, String>),
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use bailiwick_policy::ids::GroupId;
 use bailiwick_policy::name::{fold, has_words};
 use bailiwick_policy::report::list::{GroupFilter, Item, List};
-use bailiwick_policy::selector::Selector;
+use bailiwick_policy::selector::{Selector, UserSelector};
 
 use super::model::Model;
 use super::places::is_within;
@@ -17,6 +17,11 @@ pub const STORE_COLUMNS: &str = "LABEL:VALUE name:TEXT code:CODE zone:CODE conce
     include descendants) group:ID|NAME (=ID explicit only, inherited) status:active|suspended. \
     Values can be A,B or PREFIX* or LOW..HIGH or * (any), and ! negates a term, as in \
     zip:75000..79999,733* !franchisee:*";
+
+/// The columns of a filter for users.
+pub const USER_COLUMNS: &str = "place:CODE store:CODE zone:CODE set:NAME group:NAME role:NAME name:TEXT \
+    email:TEXT type:owner|admin|standard status:active|suspended inactive:* (a set outside the \
+    user's places). Quote a value with spaces. Values can be A,B or PREFIX*, and ! negates a term";
 
 /// Splits a filter into the values of its columns and free text. `columns` names the columns that
 /// exist, as in `zone:CODE status:…`. A column without a value is an error: a blank behind the
@@ -32,7 +37,12 @@ pub fn split<'a>(
             .any(|(name, _)| name == column)
     };
     let (mut found, mut words) = (BTreeMap::new(), Vec::new());
-    for word in text.split_whitespace() {
+    let mut is_quoted = false;
+    let ends_word = |character: char| {
+        is_quoted ^= character == '"';
+        character.is_whitespace() && !is_quoted
+    };
+    for word in text.split(ends_word).filter(|word| !word.is_empty()) {
         match word.split_once(':') {
             None => words.push(word),
             Some((column, _)) if !known(column) => {
@@ -41,7 +51,7 @@ pub fn split<'a>(
             Some((column, "")) => {
                 return Err(format!("missing value after `{column}:`; use {columns}"));
             }
-            Some((column, value)) => _ = found.insert(column, value),
+            Some((column, value)) => _ = found.insert(column, value.trim_matches('"')),
         }
     }
     Ok((found, words.join(" ")))
@@ -66,6 +76,14 @@ pub fn parse_tills(text: &str) -> Result<(List, String), String> {
         }
         _ => (selector.narrow(list), String::new()),
     })
+}
+
+/// Parses a filter of users.
+pub fn parse_users(text: &str) -> Result<(List, String), String> {
+    if text.trim().is_empty() {
+        return Ok((List::Users, String::new()));
+    }
+    Ok((text.parse::<UserSelector>().map_err(|error| error.to_string())?.list(), String::new()))
 }
 
 fn selector(text: &str) -> Result<Option<Selector>, String> {

@@ -218,7 +218,7 @@ static FILTER: Binding = Binding::new(
     "filter",
     "/",
     "Filter",
-    "Filter the list by text or by column, as in `zone:north`",
+    "Filter the list by text, or by COLUMN:VALUE",
     |model, _| {
         model.is_filtering = true;
         model.filters.entry(model.view).or_default().select();

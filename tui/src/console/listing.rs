@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::name::fold;
-use bailiwick_policy::report::list::{Anchor, Item, ListQuery, Window};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, Window};
 
 /// Rows asked for at once.
 pub const PAGE_ROWS: usize = 100;
@@ -260,7 +260,10 @@ impl Listing {
     /// Where the cursor goes when the list is read from its start: to the row whose key matches the
     /// filter text best. If the filter was cleared, the cursor stays on its row.
     fn first_place(&self, here: Option<&Item>) -> usize {
-        let text = fold(&self.query.text);
+        let text = fold(match self.query.list.as_selection() {
+            Some((List::Users, selector)) => selector,
+            _ => &self.query.text,
+        });
         if text.is_empty() {
             return here
                 .filter(|_| self.outdated)

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::ids::{GroupId, OrgCode, ResourceId, Revision};
 use bailiwick_policy::object::Org;
-use bailiwick_policy::report::list::{Item, ListQuery};
+use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{At, Receipt, WhoAmI};
 use crossterm::event::{Event, KeyCode};
 use ratatui::layout::Rect;
@@ -125,10 +125,10 @@ pub struct Model {
     pub open_tab: records::OpenTab,
     pub till_stores: tills::TillStores,
     pub marks: BTreeMap<View, marks::Marks>,
-    /// The query for all stores that are to be marked, while it is in progress.
-    pub marking: Option<ListQuery>,
     pub grants: grants::Grants,
     pub matrices: matrices::Matrices,
+    /// The position in the matrix of zones.
+    pub zone_groups: super::widgets::grid::Viewport,
     pub who_can: who_can::WhoCan,
     pub rights: rights::RightsGrid,
     pub review: reviews::rights::OpenReview,
@@ -139,6 +139,7 @@ pub struct Model {
     pub audit: audit::Audit,
     pub answers: answers::Output,
     pub jobs: answers::Output,
+    pub import: import::Wizard,
     /// The command lines whose answers are awaited, by their queries.
     pub asked: BTreeMap<QueryKey, Asked>,
     /// The forms that staged edits come from, and the one that was left last. If an edit is refused

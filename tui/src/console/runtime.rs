@@ -221,13 +221,14 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                 }
                 Effect::Run(asking) => {
                     let (progress, ended) = (answers.clone(), answers.clone());
-                    let emit = move |line| drop(progress.send(Msg::Progress(line)));
                     // The command line's output can't move between threads, so it gets a thread of
                     // its own. It stops when the console has ended.
                     let running = spawn_blocking(move || {
+                        let emit = |line| drop(progress.send(Msg::Progress(line)));
+                        let on_batch = |applied| drop(progress.send(Msg::Batches(applied)));
                         Handle::current().block_on(async {
                             tokio::select! {
-                                result = run_confirmed(&*api, &asking, emit) => result,
+                                result = run_confirmed(&*api, &asking, emit, &on_batch) => result,
                                 () = ended.closed() => Ok(Exit::Failed),
                             }
                         })
@@ -340,6 +341,15 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::History(query) => {
             crate::cli::audit::history::read(api, query).await.map(Box::new).map(Response::History)
         }
+        Read::RightHistory(right, query) => crate::cli::audit::rights::read(api, &right, query)
+            .await
+            .map(Box::new)
+            .map(Response::History),
+        Read::Summaries(request) => api.call(request).await.map(Response::Summaries),
+        Read::Tenures(request, period, limit) => {
+            crate::cli::tenures::read(api, request, period, limit).await.map(Response::Tenures)
+        }
+        Read::ZoneGroups(request) => api.call(request).await.map(Response::ZoneGroups),
         Read::AuditEntry(revision) => api
             .call(AuditEntryRequest::new(revision))
             .await

@@ -65,16 +65,17 @@ views! {
         Scopes => catalogue::SCOPES, Entities => catalogue::ENTITIES;
     "6" "Matrix":
         GroupMatrix => matrices::GROUPS, SetMatrix => matrices::SETS, UserMatrix => matrices::USERS,
-        ControlMatrix => matrices::CONTROLS, RoleMatrix => matrices::ROLES;
+        ControlMatrix => matrices::CONTROLS, RoleMatrix => matrices::ROLES,
+        ZoneMatrix => zone_groups::SCREEN;
     "7" "Checks":
         Denies => denies::SCREEN, Explain => explain::SCREEN, WhoCan => who_can::SCREEN,
-        Answers => answers::ANSWERS;
+        Answers => answers::ANSWERS, Lint => lint::SCREEN;
     "8" "Cluster": Cluster => cluster::SCREEN, Orgs => orgs::SCREEN;
     "9" "Audit": Audit => audit::SCREEN;
     "0" "Tasks": Proposals => proposals::SCREEN, Jobs => answers::JOBS,
         Schedules => schedules::SCREEN, Reviews => reviews::SCREEN;
     none: Grants => grants::SCREEN, Endpoints => endpoints::SCREEN, Pending => pending::SCREEN,
-        Rights => rights::SCREEN, Review => reviews::rights::SCREEN;
+        Rights => rights::SCREEN, Review => reviews::rights::SCREEN, Import => import::SCREEN;
 }
 
 impl View {

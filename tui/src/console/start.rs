@@ -2,7 +2,8 @@
 //! terminal, and prints what would be lost with the console.
 
 use std::io::{BufWriter, IsTerminal, stdin, stdout};
-use std::sync::Arc;
+use std::path::Path;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bailiwick_client::home::{self, Lookup};
@@ -13,6 +14,7 @@ use futures::future::ready;
 use futures::stream::{self, Stream, StreamExt};
 use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
+use terminal_colorsaurus::{QueryOptions, ThemeMode, theme_mode};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::keys::Keymap;
@@ -20,7 +22,7 @@ use super::model::Model;
 use super::runtime::run;
 use super::sign_in::{self, SignIn};
 use super::terminal::{SUSPEND, SystemHost, give_back, restore_on_panic, take};
-use super::theme::{Theme, ThemeName};
+use super::theme::{Background, Theme, ThemeName};
 use crate::api::Api;
 use crate::cli::exit::CliError;
 
@@ -59,8 +61,9 @@ pub struct Opening {
 pub async fn start<A: Api>(api: A, opening: Opening) -> Result<Option<SignIn>, CliError> {
     let Opening { org, environment, flags, read_only, tour, needs_sign_in, failed_sign_in } =
         opening;
-    let (theme, keymap) = configured(&home::environment)?;
-    let mut model = Model::new(org, &environment, read_only, Theme::new(theme), keymap);
+    let (theme, background, keymap) = configured(&home::environment)?;
+    let theme = Theme::new(theme, background.unwrap_or_else(|| detect_background(theme)));
+    let mut model = Model::new(org, &environment, read_only, theme, keymap);
     (model.flags, model.tour) = (flags, tour.then_some(0));
     model.sign_in.is_required = needs_sign_in;
     match failed_sign_in {
@@ -121,14 +124,40 @@ fn signals() -> std::io::Result<impl Stream<Item = SignalKind>> {
 }
 
 /// Reads the theme and the keys from the user's configuration, which is the same for every cluster.
-fn configured(lookup: Lookup<'_>) -> Result<(ThemeName, Keymap), CliError> {
+fn configured(lookup: Lookup<'_>) -> Result<(ThemeName, Option<Background>, Keymap), CliError> {
     // Without a home folder there is no configuration, and no file has the empty path.
     let path = Profiles::path(lookup).unwrap_or_default();
     let console =
         Profiles::read(&path, lookup).map_err(|error| CliError::Local(error.to_string()))?.console;
     let keymap = Keymap::remapped(&console.keys)
         .map_err(|why| CliError::Local(format!("`{}`: [console.keys]: {why}", path.display())))?;
-    Ok((console.theme.unwrap_or_else(|| theme_of_terminal(lookup)), keymap))
+    let background = configured_background(&path);
+    // `light` and `dark` leave the number of colours to the terminal.
+    let theme =
+        console.theme.filter(|_| background.is_none()).unwrap_or_else(|| theme_of_terminal(lookup));
+    Ok((theme, background, keymap))
+}
+
+/// Reads `theme` again as text, because [`ThemeName`] is released and has no variants for these.
+fn configured_background(path: &Path) -> Option<Background> {
+    let file: toml::Table = std::fs::read_to_string(path).ok()?.parse().ok()?;
+    match file.get("console")?.get("theme")?.as_str()? {
+        "light" => Some(Background::Light),
+        "dark" => Some(Background::Dark),
+        _ => None,
+    }
+}
+
+/// Asks the terminal for its background, or else reads `COLORFGBG`.
+fn detect_background(theme: ThemeName) -> Background {
+    // A second console, after a sign-in, could not read the answer: crossterm would get it.
+    static IS_LIGHT: LazyLock<bool> = LazyLock::new(|| match theme_mode(QueryOptions::default()) {
+        Ok(mode) => mode == ThemeMode::Light,
+        Err(_) => home::environment("COLORFGBG")
+            .is_some_and(|it| it.ends_with(";7") || it.ends_with(";15")),
+    });
+    let has_colours = matches!(theme, ThemeName::Default | ThemeName::Sixteen);
+    if has_colours && *IS_LIGHT { Background::Light } else { Background::Dark }
 }
 
 fn theme_of_terminal(lookup: Lookup<'_>) -> ThemeName {
@@ -178,17 +207,21 @@ mod tests {
         let read = |text: &str| {
             std::fs::write(&file, text).expect("written");
             configured(&lookup)
-                .map(|(theme, keymap)| (theme, keymap.key(None, "dump")))
+                .map(|(theme, background, keymap)| (theme, background, keymap.key(None, "dump")))
                 .map_err(|error| error.to_string())
         };
         assert_eq!(
             read("[console]\ntheme = \"ascii\"\nkeys.dump = \"ctrl-d\""),
-            Ok((ThemeName::Ascii, "ctrl-d".to_owned()))
+            Ok((ThemeName::Ascii, None, "ctrl-d".to_owned()))
+        );
+        assert_eq!(
+            read("[console]\ntheme = \"light\""),
+            Ok((ThemeName::Sixteen, Some(Background::Light), "D".to_owned()))
         );
         for (wrong, told) in [
             (
                 "[console]\ntheme = \"pink\"",
-                "line 2: unknown variant `pink`, expected one of `default`, `16`, `mono`, `ascii`",
+                "line 2: unknown variant `pink`, expected one of `dark`, `default`, `light`, `16`, `mono`, `ascii`",
             ),
             ("[console]\ncolour = 1", "line 2: unknown field `colour`, expected `theme` or `keys`"),
             (

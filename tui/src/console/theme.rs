@@ -47,21 +47,31 @@ pub struct Theme {
     pub frame_on: Style,
 }
 
+/// The background of the terminal.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Background {
+    #[default]
+    Dark,
+    Light,
+}
+
 impl Theme {
-    pub fn new(name: ThemeName) -> Self {
-        // Okabe and Ito's colours, lightened where they stand on a dark ground, each with one of
-        // the sixteen.
-        let colour = |rgb: u32, of_sixteen: Color| match name {
-            ThemeName::Default => Color::from_u32(rgb),
-            ThemeName::Sixteen => of_sixteen,
-            ThemeName::Monochrome | ThemeName::Ascii => Color::Reset,
+    pub fn new(name: ThemeName, background: Background) -> Self {
+        // Okabe and Ito's colours, lightened for a dark background and darkened for a light one.
+        // Each comes with one of the sixteen.
+        let colour = |dark: (u32, Color), light: (u32, Color)| {
+            let (rgb, of_sixteen) = if background == Background::Light { light } else { dark };
+            match name {
+                ThemeName::Default => Color::from_u32(rgb),
+                ThemeName::Sixteen => of_sixteen,
+                ThemeName::Monochrome | ThemeName::Ascii => Color::Reset,
+            }
         };
-        let [dim, accent, bad] = [
-            colour(0x8a8f98, Color::Reset),
-            colour(0xa5a8f5, Color::LightBlue),
-            colour(0xeb6e32, Color::LightRed),
-        ];
-        let [on_bad, on_cursor] = [colour(0x141414, Color::Black), colour(0xf0f2f5, Color::White)];
+        let dim = colour((0x8a8f98, Color::Reset), (0x5f6670, Color::Reset));
+        let accent = colour((0xa5a8f5, Color::LightBlue), (0x4547b8, Color::Blue));
+        let bad = colour((0xeb6e32, Color::LightRed), (0xb53a00, Color::Red));
+        let on_bad = colour((0x141414, Color::Black), (0xffffff, Color::White));
+        let on_cursor = colour((0xf0f2f5, Color::White), (0x14171c, Color::White));
         // Each role has a colour, and shapes: beside the colour, or in place of it.
         let is_plain = matches!(name, ThemeName::Monochrome | ThemeName::Ascii);
         let role = |colour: Color, beside: Modifier, alone: Modifier| {
@@ -79,23 +89,35 @@ impl Theme {
             title: role(Color::Reset, bold, bold),
             key: role(accent, bold, bold),
             accent: role(accent, bold, bold),
-            header: role(colour(0xf0f2f5, Color::Reset), none, reversed)
-                .bg(colour(0x242933, Color::Reset)),
+            header: role(
+                colour((0xf0f2f5, Color::Reset), (0x14171c, Color::Reset)),
+                none,
+                reversed,
+            )
+            .bg(colour((0x242933, Color::Reset), (0xeceff4, Color::Reset))),
             cursor: role(on_cursor, bold, reversed)
-                .bg(colour(0x2d425c, Color::Blue))
+                .bg(colour((0x2d425c, Color::Blue), (0xcfe0f7, Color::Blue)))
                 .remove_modifier(Modifier::DIM | Modifier::CROSSED_OUT),
             cursor_off: Style::new().add_modifier(underlined),
             marked: role(accent, none, bold),
-            changed: role(colour(0xcc79a7, Color::LightMagenta), bold, bold | underlined),
-            read: role(colour(0x56b4e9, Color::Cyan), bold, none),
-            write: role(colour(0xe8d44d, Color::LightYellow), bold, bold),
-            good: role(colour(0x2fbf9a, Color::Green), none, none),
-            warn: role(colour(0xe69f00, Color::Yellow), none, bold),
+            changed: role(
+                colour((0xcc79a7, Color::LightMagenta), (0xa1306f, Color::Magenta)),
+                bold,
+                bold | underlined,
+            ),
+            read: role(colour((0x56b4e9, Color::Cyan), (0x0063a3, Color::Blue)), bold, none),
+            write: role(
+                colour((0xe8d44d, Color::LightYellow), (0x756000, Color::Magenta)),
+                bold,
+                bold,
+            ),
+            good: role(colour((0x2fbf9a, Color::Green), (0x00704f, Color::Green)), none, none),
+            warn: role(colour((0xe69f00, Color::Yellow), (0x935700, Color::Red)), none, bold),
             bad: role(bad, bold, bold | reversed),
             production: role(on_bad, bold, bold | reversed).bg(bad),
             environment: role(on_bad, bold, bold).bg(accent),
             disabled: role(dim, faint | Modifier::CROSSED_OUT, faint | Modifier::CROSSED_OUT),
-            frame: role(colour(0x545a66, Color::Reset), faint, faint),
+            frame: role(colour((0x545a66, Color::Reset), (0xaab0ba, Color::Reset)), faint, faint),
             frame_on: role(accent, none, bold),
         }
     }

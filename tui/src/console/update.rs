@@ -63,6 +63,7 @@ pub fn update(model: &mut Model, msg: Msg) -> Effects {
         Msg::Written { id, written } => pipeline::on_written(model, id, written, &mut fx),
         Msg::Outcome { id, result } => pipeline::on_outcome(model, id, result, &mut fx),
         Msg::Progress(line) => model.jobs.lines.push((Tone::Plain, line)),
+        Msg::Batches(applied) => super::screens::import::on_batches(model, applied),
         Msg::Ended(result) => answers::on_ended(model, result),
         Msg::Health(health) => on_health(model, health),
     }

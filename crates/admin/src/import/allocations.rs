@@ -47,7 +47,7 @@ pub(super) async fn check_inherited(
 }
 
 /// Finds a group by its ID, or else by its case-folded name.
-fn find_group<'a>(groups: &'a [(GroupId, String)], text: &str) -> Option<&'a GroupId> {
+pub(super) fn find_group<'a>(groups: &'a [(GroupId, String)], text: &str) -> Option<&'a GroupId> {
     let by_name = || {
         let folded = fold(text);
         groups.iter().find(|(_, name)| *name == folded)

@@ -4,14 +4,17 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Field, PutMode};
-use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::limits::IMPORT_ROWS_MAX;
+use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::limits::{IMPORT_ROWS_MAX, SCHEDULE_BYTES_MAX};
+use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::api::encode_command;
 
 use super::error::ImportError;
-use super::parse::Rows;
+use super::parse::{ParsedFile, Rows};
 use super::users::{self, status};
+use super::{openapi, openings};
 use crate::submit::BATCH_BYTES_MAX;
 
 /// One atomic part of an import.
@@ -20,6 +23,38 @@ pub struct Batch {
     pub command: Command,
     /// The indexes of its rows.
     pub rows: Range<usize>,
+}
+
+impl ParsedFile {
+    /// The batches that import the file, in order. A store, its labels and its access group are in
+    /// the same one.
+    pub fn batches(&self, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
+        let end = self.rows.len();
+        let last = openapi::removals(&self.pruned, org)
+            .into_iter()
+            .chain(openings::till_commands(&self.openings, org));
+        let last = last.map(|command| Batch { command, rows: end..end });
+        let (Rows::Stores(rows), false) =
+            (&self.rows, self.labels.is_empty() && self.openings.is_empty())
+        else {
+            return Ok(batches(&self.rows, org)?.into_iter().chain(last).collect());
+        };
+        let command = |range: Range<usize>| {
+            let labelled = rows.iter().zip(&self.labels).skip(range.start).take(range.len());
+            let attachments = labelled
+                .map(|(row, edits)| AttachmentEdit::Labels {
+                    target: ObjectId::Store(org.clone(), row.code.clone()),
+                    edits: edits.clone(),
+                })
+                .collect();
+            let allocation =
+                openings::allocation(self.openings.get(range.clone()).unwrap_or_default(), org);
+            let commands = [self.rows.command(org, range)].into_iter().chain(allocation).collect();
+            Compound { org: org.clone(), commands, attachments }.into_command()
+        };
+        // A batch can then be scheduled, although its JSON form escapes every quote.
+        Ok(split(rows.len(), SCHEDULE_BYTES_MAX / 2, &command)?.into_iter().chain(last).collect())
+    }
 }
 
 /// Returns the batches in order. Fails only if a single row is too large.

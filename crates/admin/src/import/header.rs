@@ -7,6 +7,7 @@ use super::layout::{Layout, OptionSyntax};
 use super::providers::{self, FOREIGN, OBJECT_ID, Provider};
 use super::rows::users::{ACTIVE, EXTERNAL_ID, SIGN_IN_NAME, is_user_file};
 use super::spelling::{closest, did_you_mean, have_same_letters, letters};
+use super::survey;
 use super::table::Column;
 use crate::export::user_sets::SET_COLUMNS;
 
@@ -81,6 +82,10 @@ impl Header {
             .map(|column| column.name)
             .filter(|name| self.index_of(name).is_none() && !layout.ignores(name))
             .filter(|name| self.provider.is_none() || !FOREIGN.contains(name))
+            .filter(|name| {
+                *name != super::openings::GROUP
+                    || !super::openings::lists_inherited_groups(&self.names)
+            })
             .collect();
         let hint = |name: &String| {
             if is_user_file(columns) && SET_COLUMNS.contains(&name.as_str()) {
@@ -142,8 +147,10 @@ impl Header {
         if !theirs.is_empty() || is_foreign || is_external_id {
             return theirs;
         }
-        let names = [column.name].into_iter().chain(column.alias);
-        first_readable(names.map(|name| find_column(&self.names, name)), ignored)
+        let names = [column.name].into_iter().chain(column.alias).filter(|_| !column.needs_mapping);
+        let guess =
+            layout.survey.map(|kind| Vec::from_iter(survey::guess(kind, column.name, &self.names)));
+        first_readable(names.map(|name| find_column(&self.names, name)).chain(guess), ignored)
     }
 
     fn find_theirs(&self, column: &str, ignored: &[usize]) -> Vec<usize> {

@@ -6,20 +6,15 @@ mod columns;
 mod tests;
 
 use std::collections::HashMap;
-use std::ops::Range;
 
-use bailiwick_policy::codec::Compound;
-use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::labels::{LabelEdits, LabelValue, Labels, edited, size_in_bytes};
-use bailiwick_policy::limits::{LABELS_BYTES_MAX, SCHEDULE_BYTES_MAX};
+use bailiwick_policy::limits::LABELS_BYTES_MAX;
 use bailiwick_policy::name::abbreviate;
-use bailiwick_policy::stored::AttachmentEdit;
 use serde::{Deserialize, Serialize};
 
 use self::columns::LabelColumn;
-use super::batch::{self, Batch};
 use super::error::{ImportError, RowError, RowErrorCode};
-use super::parse::{ParsedFile, Rows};
+use super::parse::ParsedFile;
 use super::table::{Record, Table};
 use super::{ImportKind, Layout};
 use crate::backend::Reader;
@@ -51,31 +46,6 @@ impl LabelOptions {
         }
         let message = format!("applies only to stores, not to {}", kind.noun());
         Err(ImportError::InvalidOption { option: self.flag(), message })
-    }
-}
-
-impl ParsedFile {
-    /// The batches that import the file, in order. A store and its labels are in the same one.
-    pub fn batches(&self, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
-        let (Rows::Stores(rows), false) = (&self.rows, self.labels.is_empty()) else {
-            let (mut batches, end) = (batch::batches(&self.rows, org)?, self.rows.len());
-            let removals = super::openapi::removals(&self.pruned, org).into_iter();
-            batches.extend(removals.map(|command| Batch { command, rows: end..end }));
-            return Ok(batches);
-        };
-        let command = |range: Range<usize>| {
-            let labelled = rows.iter().zip(&self.labels).skip(range.start).take(range.len());
-            let attachments = labelled
-                .map(|(row, edits)| AttachmentEdit::Labels {
-                    target: ObjectId::Store(org.clone(), row.code.clone()),
-                    edits: edits.clone(),
-                })
-                .collect();
-            let commands = vec![self.rows.command(org, range)];
-            Compound { org: org.clone(), commands, attachments }.into_command()
-        };
-        // A batch can then be scheduled, although its JSON form escapes every quote.
-        batch::split(rows.len(), SCHEDULE_BYTES_MAX / 2, &command)
     }
 }
 

@@ -4,6 +4,7 @@ use bailiwick_policy::name::abbreviate;
 use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
 
+use super::ImportKind;
 use super::error::ImportError;
 use super::labels::LabelOptions;
 use super::limits::Limits;
@@ -37,6 +38,8 @@ pub struct Layout {
     /// Applies only to stores.
     pub labels: LabelOptions,
     pub syntax: OptionSyntax,
+    /// Guesses the columns of this kind of file, and reads it even if some are missing.
+    pub survey: Option<ImportKind>,
 }
 
 /// The options of a user import.
@@ -55,6 +58,8 @@ pub enum OptionSyntax {
     #[default]
     Flags,
     QueryParameters,
+    /// The fields of the console's form.
+    Form,
 }
 
 impl OptionSyntax {
@@ -63,6 +68,14 @@ impl OptionSyntax {
         match self {
             Self::Flags => format!("--{flag}"),
             Self::QueryParameters => flag.replace('-', "_"),
+            Self::Form => match flag {
+                "map" | "ignore" | "label" => "Columns".to_owned(),
+                "default" => "Defaults".to_owned(),
+                _ => {
+                    flag.get(..1).unwrap_or_default().to_uppercase()
+                        + flag.get(1..).unwrap_or_default()
+                }
+            },
         }
     }
 
@@ -74,6 +87,7 @@ impl OptionSyntax {
         match self {
             Self::Flags if value.chars().all(is_plain) => format!("`{name} {value}`"),
             Self::Flags => format!("`{name} '{}'`", value.replace('\'', "'\\''")),
+            Self::Form => format!("`{value}` under {name}"),
             Self::QueryParameters => {
                 let value = percent_encoding::utf8_percent_encode(&value, QUERY_VALUE);
                 format!("`{name}={value}`")

@@ -81,6 +81,7 @@ pub fn parse_prefix(text: &str) -> Result<String, &'static str> {
 pub(super) fn parse(bytes: &[u8], layout: &Layout) -> ParsedFile {
     let empty = || ParsedFile {
         labels: Vec::new(),
+        openings: Vec::new(),
         kind: ImportKind::OpenApi,
         rows: Rows::Endpoints(Vec::new()),
         lines: Vec::new(),

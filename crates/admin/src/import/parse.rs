@@ -11,6 +11,7 @@ use bailiwick_policy::object::Endpoint;
 
 use super::error::{RowError, RowErrorCode};
 use super::notes::{DefaultNote, Notes};
+use super::openings::Opening;
 use super::providers::{self, FOREIGN};
 use super::rows::users::{ACTIVE, GROUPS, PLACES, UserImport};
 use super::rows::{AllocationImport, Cells, Row};
@@ -58,6 +59,8 @@ pub struct ParsedFile {
     pub lines: Vec<u64>,
     /// The labels of each row of a store file; empty if the file has none.
     pub(super) labels: Vec<LabelEdits>,
+    /// The access group and the tills of each row of a store file; empty if it has neither.
+    pub(super) openings: Vec<Opening>,
     /// The operation of each row of an OpenAPI document, such as `GET /orders`.
     pub operations: Vec<String>,
     /// The endpoints that the import removes, because their document no longer has them.
@@ -142,6 +145,7 @@ fn parse_as<R: Row>(
     let mut file = ParsedFile {
         kind,
         labels: Vec::new(),
+        openings: Vec::new(),
         rows: wrap(collector.rows),
         lines: collector.lines,
         operations: Vec::new(),
@@ -154,6 +158,7 @@ fn parse_as<R: Row>(
         origin: table.origin.clone(),
     };
     super::labels::read(&table, layout, &mut file);
+    super::openings::read(&table, &mut file);
     file
 }
 

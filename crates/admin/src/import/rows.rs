@@ -115,6 +115,8 @@ impl Row for StoreRow {
         optional("time_zone"),
         optional("language"),
         optional("currency"),
+        Column { needs_mapping: true, ..optional(super::openings::GROUP) },
+        Column { needs_mapping: true, ..optional(super::openings::TILLS) },
     ];
     const KEY: &'static [&'static str] = &["code"];
     const KEY_COLUMN: &'static str = "code";

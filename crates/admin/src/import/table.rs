@@ -27,12 +27,21 @@ pub struct Column {
     pub alias: Option<&'static str>,
     /// Whether its cells are numbers, which a spreadsheet may reformat without harm.
     pub numeric: bool,
+    /// Whether it is read only if it is mapped. Released versions ignore a header of this name.
+    pub needs_mapping: bool,
 }
 
 impl Column {
     /// A column that every file must have.
     pub const fn required(name: &'static str) -> Self {
-        Self { name, required: true, alternative: None, alias: None, numeric: false }
+        Self {
+            name,
+            required: true,
+            alternative: None,
+            alias: None,
+            numeric: false,
+            needs_mapping: false,
+        }
     }
 
     /// A column that a file may omit.
@@ -92,7 +101,7 @@ impl Table {
         columns: &[Column],
         layout: &Layout,
     ) -> Result<Self, Vec<RowError>> {
-        if !header.errors.is_empty() {
+        if !header.errors.is_empty() && layout.survey.is_none() {
             return Err(header.errors);
         }
         let default =
@@ -193,7 +202,10 @@ impl Table {
         }
         // A formula may have been filled down below the data.
         let is_blank = |index: usize| row.get(index).is_none_or(|cell| cell.trim().is_empty());
-        if row.len() >= names.len() && self.header.indexes.iter().all(|(_, index)| is_blank(*index))
+        let read = &self.header.indexes;
+        if row.len() >= names.len()
+            && !read.is_empty()
+            && read.iter().all(|(_, index)| is_blank(*index))
         {
             self.blank_rows += 1;
             return;

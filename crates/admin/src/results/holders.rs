@@ -173,7 +173,7 @@ impl WhoCanReport {
 }
 
 /// Describes the sources of a grant, as in `Desk (access control) via Returns (user group)`.
-fn describe(sources: &[Source]) -> String {
+pub(super) fn describe(sources: &[Source]) -> String {
     let mut text = String::new();
     for source in sources {
         if !text.is_empty() {

@@ -24,5 +24,7 @@ pub mod reviews;
 pub mod schedules;
 pub mod schema;
 pub mod suggest;
+pub mod tenures;
 pub mod time;
 pub mod usage;
+pub mod zone_groups;

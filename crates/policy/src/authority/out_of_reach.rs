@@ -7,19 +7,36 @@ use std::sync::Arc;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::command::Actor;
-use crate::model::ids::{ControlId, ObjectId};
+use crate::model::ids::{ControlId, ObjectId, SetId, Tick};
 use crate::model::object::{ControlGrant, User, UserType};
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
 use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
+use crate::model::temporary_places::has_time_left;
 
 /// Maximum number of users and user groups that are looked at. The warnings of a larger change are
 /// examples anyway.
 const CHANGES_MAX: usize = 100;
 /// Maximum number of places or rights that a warning names.
 const ITEMS_NAMED: usize = 3;
+
+/// The permission sets that a user has directly, at places where the user does not act now or later.
+pub(crate) fn inactive_sets<'a>(
+    org: &'a OrgState,
+    user: &'a User,
+    clock: Tick,
+) -> Vec<(&'a SetId, &'a Place)> {
+    if user.user_type == UserType::Owner || user.more().sets.is_empty() {
+        return Vec::new();
+    }
+    let temporary = org.temporary_places(&user.id).iter().map(|it| &it.place);
+    let own = PlaceSet::new(org, user.more().places.iter().chain(temporary));
+    let sets = user.more().sets.iter().filter(|grant| has_time_left(grant.bounds, clock));
+    let placed = sets.flat_map(|grant| grant.places.iter().map(move |place| (&grant.set, place)));
+    placed.filter(|(_, place)| !own.may_meet(place)).collect()
+}
 
 /// Returns warnings about controls without effect that the changes assign. If there are many, only
 /// the first ones. They name no user whom the actor doesn't see.
@@ -102,7 +119,10 @@ pub(crate) fn warn_of_lost_places(
             .collect();
         (!rights.is_empty()).then(|| {
             let (lost, rights) = (first_few(lost), first_few(rights));
-            format!("`{id}` no longer acts at {lost}, so these stop applying there: {rights}")
+            let is_movable = new.more().sets.iter().any(|set| stops(&set.places, set.bounds));
+            let fix =
+                if is_movable { "; to take the sets along, move the user instead" } else { "" };
+            format!("`{id}` no longer acts at {lost}, so these stop applying there: {rights}{fix}")
                 .into()
         })
     };

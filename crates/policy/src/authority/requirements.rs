@@ -15,6 +15,7 @@ use crate::model::mutation::Mutation;
 use crate::model::object::{ControlGrant, CredentialKind, User, UserGroup};
 use crate::model::permission::Action;
 use crate::model::place::{Place, cover};
+use crate::model::reassignment::{Reassignment, Transferable};
 use crate::model::scopes::{self, tighter};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
@@ -103,6 +104,7 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
             };
             Requirements::All(vec![assignment, Requirements::AdminAt(request.places())])
         }
+        Mutation::Reassign { request, .. } => of_reassignment(request),
         Mutation::Review { request, .. } => super::reviews::requirements(org, request),
         Mutation::Propose { .. }
         | Mutation::Compound { .. }
@@ -141,6 +143,25 @@ pub(crate) fn of_any_outcome<'a>(org: &'a OrgState, mutation: &'a Mutation) -> R
             each(places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)))
         }
         _other => Requirements::Holds(Vec::new()),
+    }
+}
+
+fn of_reassignment(request: &Reassignment) -> Requirements<'_> {
+    match request {
+        Reassignment::Move { users, from, to } => Requirements::All(vec![
+            Requirements::AdminAt(vec![from.clone(), to.clone()]),
+            Requirements::Manages(users.iter().collect(), None),
+        ]),
+        Reassignment::Copy { row, like } => Requirements::All(vec![
+            Requirements::MakesUsers(std::slice::from_ref(row)),
+            Requirements::Manages(vec![like], None),
+        ]),
+        // The holders can be anywhere.
+        Reassignment::Transfer { users, .. } if users.is_empty() => Requirements::Owner,
+        Reassignment::Transfer { kind, users, .. } => {
+            let or = (*kind == Transferable::UserGroup).then_some(AdminModule::UserGroups);
+            Requirements::Manages(users.iter().collect(), or)
+        }
     }
 }
 

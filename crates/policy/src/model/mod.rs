@@ -41,6 +41,7 @@ pub mod proposal;
 #[doc(hidden)]
 pub mod provider_session;
 pub mod reach;
+pub mod reassignment;
 
 pub mod review;
 pub mod schedule;

@@ -3,7 +3,7 @@
 
 mod days;
 
-pub use self::days::{Direction, date_of, describe_day, describe_end};
+pub use self::days::{Direction, date_of, describe_day, describe_end, parse_period};
 use crate::model::ids::Tick;
 
 const SECOND_MS: u64 = 1_000;

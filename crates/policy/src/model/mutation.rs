@@ -16,6 +16,7 @@ use crate::model::group_sets::AssignGroupSets;
 use crate::model::ids::{ObjectId, OrgCode, RequestId, ReviewId, Revision, Tick, UserId};
 use crate::model::object::Proposal;
 use crate::model::provider_session::ProviderSession;
+use crate::model::reassignment::Reassignment;
 use crate::model::review::ReviewCommand;
 use crate::model::schedule::{Failure, ScheduleId};
 use crate::model::sign_in::SignInCommand;
@@ -52,6 +53,8 @@ pub enum Mutation {
     AssignGroupSets { org: OrgCode, request: AssignGroupSets },
     /// Makes an assignment, and widens its users' own places while it lasts.
     Widen { org: OrgCode, request: Widening },
+    /// Moves users, copies a user, or transfers the holders of a bundle.
+    Reassign { org: OrgCode, request: Reassignment },
     /// Schedules a change. The time zone is only displayed.
     Schedule { org: OrgCode, scheduled: Deferred, due: Tick, time_zone: Option<Arc<str>> },
     /// Cancels a pending schedule, or dismisses a failed one.

@@ -40,6 +40,7 @@ pub(super) fn plan(
         Mutation::EraseUser { org, id } => erasure::plan(draft, org, id),
         Mutation::AssignGroupSets { org, request } => group_sets::assign(draft, org, request),
         Mutation::Widen { org, request } => widening::plan(draft, org, request),
+        Mutation::Reassign { org, request } => super::reassignment::plan(draft, org, request),
         Mutation::Schedule { org, scheduled, due, time_zone } => {
             schedules::create(draft, submission, origin, org, scheduled, *due, time_zone.as_ref())
         }

@@ -38,6 +38,7 @@ mod policy_files;
 mod proposals;
 mod provision;
 mod quotas;
+mod reassignment;
 mod removals;
 mod reviews;
 mod roles;

@@ -5,6 +5,9 @@
 //! applications, stores and tills. A user may be permitted in only a part of the place, so `users`
 //! also checks the places that the user's assignments name.
 
+mod affected;
+#[doc(hidden)]
+pub mod period;
 mod sources;
 mod users;
 
@@ -156,7 +159,7 @@ pub fn holders(
     // One subject more than requested shows whether another page follows.
     let found = search.subjects(&kinds, page.after.as_deref(), wanted + 1)?;
 
-    let describer = Describer::new(state, org, viewer, request, within);
+    let describer = Describer::new(state, org, Some(viewer), request, within);
     let (mut rows, mut places) = (Vec::new(), 0);
     for subject in found.iter().take(wanted) {
         let row = match subject {

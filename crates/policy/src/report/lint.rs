@@ -27,7 +27,7 @@ use crate::plan::{endpoint_id, unallocated};
 use crate::report::impact::counted;
 
 pub use applications::applications;
-pub use directories::{DirectoryLintCode, directories};
+pub use directories::directories;
 pub use issuers::issuers;
 pub use people::{people, standard_sets, unknown_modules};
 pub use scopes::scopes;
@@ -153,6 +153,26 @@ codes! {
         IssuerEmailAssumed = "issuer_email_assumed",
         /// The node that answers cannot fetch an issuer's keys.
         IssuerKeysUnavailable = "issuer_keys_unavailable",
+    }
+}
+
+codes! {
+    /// Further kinds of finding. [`LintCode`] is released, so it cannot gain variants.
+    NewerLintCode {
+        /// A credential is valid, but the user who created it is inactive or removed (UM-23).
+        CredentialCreatorInactive = "credential_creator_inactive",
+        /// Every active owner is linked to a directory.
+        OwnersAllLinked = "owners_all_linked",
+        /// A linked user group has members whom its directory does not manage.
+        MemberUnlinked = "member_unlinked",
+        /// A user has a permission set outside their own places (UM-2).
+        SetInactive = "set_inactive",
+    }
+}
+
+impl NewerLintCode {
+    fn at(self, place: String, text: impl Into<String>) -> Finding {
+        Finding { code: self.as_str().into(), place, text: text.into() }
     }
 }
 

@@ -30,3 +30,5 @@ pub mod usage;
 pub mod what_can;
 pub mod who_can;
 pub mod whoami;
+#[doc(hidden)]
+pub mod zone_groups;

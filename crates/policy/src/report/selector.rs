@@ -2,11 +2,12 @@
 //! `zone:south postal_code:75000..79999,733* !franchisee:*`.
 //!
 //! `parse` reads the text, `pattern` compares one value, and `matcher` resolves the keys in an
-//! organisation and tests its stores.
+//! organisation and tests its stores. `users` has the keys by which users are filtered.
 
 mod matcher;
 mod parse;
 mod pattern;
+mod users;
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,6 +16,8 @@ use std::sync::Arc;
 pub(crate) use matcher::Matcher;
 pub use matcher::select_stores;
 use pattern::Pattern;
+pub(crate) use users::UserMatcher;
+pub use users::UserSelector;
 
 use crate::model::codec::{decode_selector, encode_selector};
 use crate::model::labels::LabelKey;
@@ -32,9 +35,9 @@ pub struct Selector {
 pub struct SelectorError(String);
 
 #[derive(Clone, Debug)]
-struct Term {
+struct Term<C = Condition> {
     is_negated: bool,
-    condition: Condition,
+    condition: C,
 }
 
 #[derive(Clone, Debug)]

@@ -13,13 +13,14 @@ use super::impact::counted;
 use crate::model::access::Grant;
 use crate::model::command::{Assign, Command, Field, GroupRef, PutMode, Verb};
 use crate::model::credential::Principal;
-use crate::model::ids::{ObjectId, OrgCode, StoreCode, Tick};
+use crate::model::ids::{ObjectId, OrgCode, StoreCode, Tick, UserId};
 use crate::model::moment::{describe_day, describe_end, moment};
 use crate::model::mutation::Mutation;
 use crate::model::name::Name;
 use crate::model::object::CredentialKind;
 use crate::model::permission::ModuleGrant;
 use crate::model::place::{Bounds, Place};
+use crate::model::reassignment::{Reassignment, Transferable};
 use crate::model::stored::{AttachmentEdit, AttachmentKind, Delta};
 use crate::model::temporary_places::Widening;
 
@@ -109,6 +110,7 @@ impl Writer<'_> {
                 };
                 format!("{}, and let them act{there}", self.basic(&request.assignment(org)))
             }
+            Mutation::Reassign { org, request } => self.reassignment(org, request),
             Mutation::Schedule { scheduled, due, time_zone, .. } => {
                 let due = self.vocabulary.due_time(*due, time_zone.as_deref());
                 format!("{} on {due}", self.mutation(&scheduled.mutation))
@@ -124,6 +126,30 @@ impl Writer<'_> {
             }
             Mutation::PruneAudit { floor, .. } => {
                 format!("delete the audit log before revision {}", floor.revision)
+            }
+        }
+    }
+
+    fn reassignment(&self, org: &OrgCode, request: &Reassignment) -> String {
+        let named = |users: &[UserId]| listed(users, "user", |user| self.name(Kind::User, user));
+        match request {
+            Reassignment::Move { users, from, to } => {
+                format!("move {} from {} to {}", named(users), self.place(from), self.place(to))
+            }
+            Reassignment::Copy { row, like } => {
+                let (org, rows) = (org.clone(), vec![(**row).clone()]);
+                let creation = self.basic(&Command::PutUsers { org, mode: PutMode::Create, rows });
+                format!("{creation} with the rights of {}", self.name(Kind::User, like))
+            }
+            Reassignment::Transfer { kind, from, to, users } => {
+                let kind = match kind {
+                    Transferable::PermissionSet => Kind::Set,
+                    Transferable::UserGroup => Kind::UserGroup,
+                    Transferable::Role => Kind::Role,
+                };
+                let who = if users.is_empty() { "everyone".to_owned() } else { named(users) };
+                let (from, to) = (self.name(kind, from), self.name(kind, to));
+                format!("transfer {who} from {} {from} to {to}", kind.noun())
             }
         }
     }
@@ -281,13 +307,17 @@ impl Writer<'_> {
             Command::EditApplication { application, .. } => {
                 format!("edit application {}", self.name(Kind::Application, application))
             }
-            Command::RotateKey { application, overlap_ms, .. } => {
+            Command::RotateKey { application, overlap_ms, key, .. } => {
+                let lifetime = key
+                    .lasts_ms
+                    .map(|ms| format!(", valid for {},", duration(ms)))
+                    .unwrap_or_default();
                 let old = match overlap_ms {
                     None | Some(0) => "revoke the old keys now".to_owned(),
                     Some(ms) => format!("keep the old keys valid for {}", duration(*ms)),
                 };
                 format!(
-                    "issue a new key for {} and {old}",
+                    "issue a new key for {}{lifetime} and {old}",
                     self.name(Kind::Application, application)
                 )
             }
@@ -405,14 +435,18 @@ impl Writer<'_> {
         }
     }
 
-    /// Places after a blank; nothing if there are none.
-    fn places(&self, places: &[Place]) -> String {
-        let name = |place: &Place| match place {
+    fn place(&self, place: &Place) -> String {
+        match place {
             Place::Org => "the organisation".to_owned(),
             Place::Zone(code) => format!("zone {}", self.name(Kind::Zone, code)),
             Place::Concept(code) => format!("concept {}", self.name(Kind::Concept, code)),
             Place::Store(code) => self.name(Kind::Store, code),
-        };
+        }
+    }
+
+    /// Places after a blank; nothing if there are none.
+    fn places(&self, places: &[Place]) -> String {
+        let name = |place: &Place| self.place(place);
         match places {
             [] => String::new(),
             [Place::Org] => " in the whole organisation".to_owned(),

@@ -54,6 +54,7 @@ mod places;
 mod platform;
 mod previews;
 mod queries;
+mod reassignment;
 mod rejections;
 mod rejections_ac;
 mod rejections_app;

@@ -1111,7 +1111,8 @@ fn um_2_changing_a_users_places_warns_of_the_rights_that_stop_applying() {
         people().ok(edit).warnings.iter().map(ToString::to_string).collect::<Vec<_>>()
     };
     let both = "`user:nor` no longer acts at zone:North, so these stop applying there: access \
-                control `orders`, permission set `care`";
+                control `orders`, permission set `care`; to take the sets along, move the user \
+                instead";
     assert_eq!(warnings("nor", &["zone:South"]), [both]);
     assert_eq!(warnings("nor", &["store:north-1"]), [both]);
     assert_eq!(warnings("nor", &["org"]), [""; 0]);

@@ -1,12 +1,14 @@
 //! Request types for the reads whose methods in the older services take plain arguments.
 
 use bailiwick_policy::ids::{ApplicationId, ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::report::holders::period::Tenure;
 use bailiwick_policy::report::list::ListQuery;
-use bailiwick_policy::report::overview::Notice;
+use bailiwick_policy::report::overview::{ChangeSummary, Notice};
+use bailiwick_policy::report::zone_groups::ZoneGroups;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use crate::api::{At, AuditQuery, CheckRequest, RowFault};
+use crate::api::{At, AuditQuery, CheckRequest, HoldersRequest, RowFault};
 
 macro_rules! requests {
     ($($(#[$attribute:meta])* $name:ident { $($field:ident: $kind:ty),* })*) => {$(
@@ -68,6 +70,13 @@ requests! {
     RetentionReply { days: Option<u32>, pruned_before: Option<Revision> }
     /// Returns the status of every member. With `hashes`, each member hashes its whole state.
     StatusRequest { hashes: bool }
+    /// Describes audit log entries in one sentence each. Those that the caller doesn't see are left out.
+    SummariesRequest { org: Option<OrgCode>, revisions: Vec<Revision> }
+    /// Lists everyone who was permitted at any time from `from` to just before `until`. The `at` of
+    /// `holders` is ignored.
+    TenuresRequest { holders: HoldersRequest, from: Tick, until: Tick }
+    /// A page of tenures, by subject and then oldest first. `revision` ends the period.
+    TenuresReply { rows: Vec<Tenure>, next: Option<String>, revision: Revision }
     /// Has every member verify the hash chain of its audit log.
     #[derive(Default)]
     VerifyAuditRequest {}
@@ -77,6 +86,10 @@ requests! {
     /// Describes the caller's credential.
     #[derive(Default)]
     WhoAmIRequest {}
+    /// Counts the stores that the caller sees by zone and access group.
+    ZoneGroupsRequest { org: Option<OrgCode>, at: At }
+    /// The counts, and the revision that they are from.
+    ZoneGroupsReply { counts: ZoneGroups, revision: Revision }
 }
 
 /// The revision at which rows were validated, and the invalid ones.
@@ -84,3 +97,6 @@ pub type FaultsReply = (Revision, Vec<RowFault>);
 
 /// The reply to a [`SkippedRequest`], newest first.
 pub type SkippedReply = Vec<Skipped>;
+
+/// The reply to a [`SummariesRequest`].
+pub type SummariesReply = Vec<ChangeSummary>;

@@ -113,17 +113,17 @@ impl<'de> Deserialize<'de> for ShortText {
     }
 }
 
-/// A selector of stores, such as `zone:south postal_code:75000..79999,733* !franchisee:*`.
+/// A selector of stores, such as `zone:south postal_code:75000..79999,733* !franchisee:*`, or of users.
 #[derive(Clone, Debug)]
-pub struct Where(pub Selector);
+pub struct Where<S = Selector>(pub S);
 
-impl<'de> Deserialize<'de> for Where {
+impl<'de, S: std::str::FromStr<Err: std::fmt::Display>> Deserialize<'de> for Where<S> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         String::deserialize(deserializer)?.parse().map(Self).map_err(D::Error::custom)
     }
 }
 
-impl JsonSchema for Where {
+impl<S> JsonSchema for Where<S> {
     fn inline_schema() -> bool {
         true
     }
@@ -135,7 +135,7 @@ impl JsonSchema for Where {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "type": "string",
-            "description": "A selector of stores, such as `zone:south zip:75000..79999,733*`.",
+            "description": "A selector, such as `zone:south !status:suspended`.",
             "minLength": 1,
             "maxLength": SELECTOR_CHARS_MAX,
         })

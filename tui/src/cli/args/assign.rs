@@ -30,7 +30,7 @@ pub struct When {
 /// An assignment of roles or members, which has no places.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Bundles {
-    /// User, application or user group to change
+    /// User, application or user group to change; several users are separated by commas
     #[arg(value_name = "ID")]
     pub holder: String,
     /// Roles or members, by ID or name
@@ -44,7 +44,7 @@ pub struct Bundles {
 /// An assignment of permission sets or access controls, at places.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Placed {
-    /// User or user group to change
+    /// User or user group to change; several users are separated by commas
     #[arg(value_name = "ID")]
     pub holder: String,
     /// Permission sets or access controls, by ID or name
@@ -88,4 +88,16 @@ pub struct BundlesAddition {
     /// concept:CODE or store:CODE (repeatable)
     #[arg(long, value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
     pub widen_to: Vec<Place>,
+}
+
+/// The arguments that give the holders of one bundle another one instead.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct Transfer {
+    /// The one to take away, by ID or name
+    pub from: String,
+    /// The one to give instead, at the same places and for the same periods
+    pub to: String,
+    /// Transfer only this user (repeatable) [default: every holder]
+    #[arg(long = "user", value_name = "ID", value_delimiter = ',')]
+    pub users: Vec<String>,
 }

@@ -3,7 +3,7 @@
 use bailiwick_policy::permission::ModuleGrant;
 use clap::{Args, Subcommand};
 
-use super::Listing;
+use super::{Listing, Transfer};
 use crate::parse::parse_module_grant;
 
 /// Subcommands of `permission-set`.
@@ -54,6 +54,11 @@ pub enum SetVerb {
         #[arg(long = "grant", value_name = "GRANT", value_parser = parse_module_grant)]
         grants: Vec<ModuleGrant>,
     },
+    /// Give the holders of a permission set another one instead, in one change
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview permission-set transfer 'Membercare Explore' 'Returns desk'"
+    )]
+    Transfer(Transfer),
     /// Remove a custom permission set
     #[command(
         after_help = "Example:\n  bailiwick --dev preview permission-set remove 'Returns desk' --force"
@@ -135,6 +140,9 @@ pub enum RoleVerb {
         #[command(flatten)]
         rights: RightsEdit,
     },
+    /// Give the holders of a role another one instead, in one change
+    #[command(after_help = "Example:\n  bailiwick --dev preview role transfer exporter auditor")]
+    Transfer(Transfer),
     /// Remove a custom role
     #[command(after_help = "Example:\n  bailiwick --dev preview role remove exporter --force")]
     Remove {

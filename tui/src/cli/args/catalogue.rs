@@ -223,6 +223,9 @@ pub enum GroupVerb {
         /// Access group ID or name
         group: String,
     },
+    /// Count the stores of each zone by access group, and mark those that differ from their zone
+    #[command(after_help = "Example:\n  bailiwick --dev access-group zones")]
+    Zones,
     /// Export the stores that use an access group as CSV, showing whether it is allocated or
     /// inherited
     #[command(

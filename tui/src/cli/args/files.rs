@@ -169,6 +169,9 @@ pub struct Import {
     /// The digest of the preview that the dry run showed.
     #[arg(skip)]
     pub expect: Option<String>,
+    /// In the console's wizard, which guesses the columns: the user's corrections.
+    #[arg(skip)]
+    pub corrections: Option<Vec<(String, bailiwick_admin::import::ColumnUse)>>,
 }
 
 /// The output file and delimiter of a CSV export.

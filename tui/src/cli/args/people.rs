@@ -4,7 +4,7 @@ use bailiwick_policy::object::Audience;
 use clap::Subcommand;
 
 use super::Listing;
-use super::assign::{Bundles, BundlesAddition, Placed};
+use super::assign::{Bundles, BundlesAddition, Placed, Transfer};
 use crate::parse::parse_audience;
 
 /// Subcommands of `user-group`.
@@ -47,6 +47,11 @@ pub enum UserGroupVerb {
         #[arg(long)]
         description: Option<String>,
     },
+    /// Move the members of a user group to another one, in one change
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview user-group transfer 'Service desk' Returns"
+    )]
+    Transfer(Transfer),
     /// Remove a user group
     #[command(
         after_help = "Example:\n  bailiwick --dev preview user-group remove 'Service desk' --force"

@@ -93,7 +93,11 @@ pub struct WhoCan {
     /// List only subjects of this kind
     #[arg(long, value_enum, value_name = "KIND")]
     pub kind: Option<SubjectOf>,
-    /// Maximum number of subjects [default: all]
+    /// List everyone who was permitted at any time in a period, with when and who granted it:
+    /// FROM..TO with dates (both included), timestamps or durations before now, or a month
+    #[arg(long, value_name = "FROM..TO")]
+    pub during: Option<String>,
+    /// Maximum number of subjects, or of rows with --during [default: all]
     #[arg(long, value_name = "N")]
     pub limit: Option<usize>,
     /// Print CSV, with one row for each subject, grant and place

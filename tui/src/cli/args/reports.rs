@@ -41,7 +41,7 @@ pub struct AuditFilter {
 pub enum AuditVerb {
     /// List audit log entries, newest first
     #[command(
-        after_help = "Examples:\n  bailiwick --dev audit list --object store:north-7 --since 7d\n  bailiwick --dev audit list --by ada\n  bailiwick --dev audit list --follow --json\n  bailiwick --dev audit list --follow --json --from dev.1.41"
+        after_help = "Examples:\n  bailiwick --dev audit list --object store:north-7 --since 7d\n  bailiwick --dev audit list --by ada\n  bailiwick --dev audit list --right 'view module:Member Care/Customer PII' --since 30d\n  bailiwick --dev audit list --follow --json\n  bailiwick --dev audit list --follow --json --from dev.1.41"
     )]
     List {
         /// The filter.
@@ -56,6 +56,10 @@ pub enum AuditVerb {
             conflicts_with_all = ["follow", "from"]
         )]
         text: String,
+        /// List the changes that gave or took a right: `METHOD /path`, `ACTION
+        /// module:MODULE/SUB-MODULE`, `ACTION entity:ID` or `scope:SCOPE`
+        #[arg(long, value_name = "RIGHT", conflicts_with_all = ["follow", "from", "text", "by", "actor", "object"])]
+        right: Option<String>,
         /// Maximum number of entries [default: 50, or unlimited with --follow or --from]
         #[arg(long, value_name = "N")]
         limit: Option<usize>,

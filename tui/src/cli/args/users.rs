@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bailiwick_policy::object::{Audience, UserType};
 use bailiwick_policy::place::Place;
+use bailiwick_policy::selector::UserSelector;
 use clap::{Args, Subcommand};
 
 use super::assign::{Bundles, BundlesAddition, Placed, SetsAddition};
@@ -53,12 +54,25 @@ pub struct UserFields {
     pub service_account: Option<bool>,
 }
 
+const USER_LIST_HELP: &str = "\
+A selector has terms, separated by spaces, that must all match:
+  place:CODE     one of the user's places lies there; also store:, zone: and concept:
+  set:NAME       the user has the permission set, by name or ID; also group: and role:
+  inactive:*     the user has a permission set outside their own places
+  KEY:A,B*       id, name, email, type or status is A, or starts with B
+  !TERM          the term does not match
+  TEXT           the ID, name, email, a place or a permission set contains it
+
+Examples:
+  bailiwick --dev user list hale
+  bailiwick --dev user list --where 'zone:north set:\"MemberCare Create\"'";
+
 /// Subcommands of `user`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum UserVerb {
     /// Create a user
     #[command(
-        after_help = "Examples:\n  bailiwick --dev user create bob --name 'Bob Hale' --email bob@harbour.example --place zone:north\n  bailiwick --dev user create deploy --type admin --place org --service-account"
+        after_help = "Examples:\n  bailiwick --dev user create bob --name 'Bob Hale' --email bob@harbour.example --place zone:north\n  bailiwick --dev user create deploy --type admin --place org --service-account\n  bailiwick --dev user create cleo --like bob"
     )]
     Create {
         /// User ID
@@ -72,13 +86,24 @@ pub enum UserVerb {
         /// Audience: employee or customer; cannot be changed later [default: employee]
         #[arg(long, value_name = "AUDIENCE", value_parser = parse_audience)]
         audience: Option<Audience>,
+        /// Copy this user's permission sets, groups and roles, and their places unless --place is
+        /// given
+        #[arg(long, value_name = "USER")]
+        like: Option<String>,
         /// The optional fields.
         #[command(flatten)]
         fields: Box<UserFields>,
     },
     /// List users
-    #[command(after_help = "Example:\n  bailiwick --dev user list hale")]
-    List(Listing),
+    #[command(after_help = USER_LIST_HELP)]
+    List {
+        /// The text and the row limit.
+        #[command(flatten)]
+        listing: Listing,
+        /// Filter by a selector, such as `zone:north !status:suspended`
+        #[arg(long = "where", value_name = "SELECTOR")]
+        selector: Option<UserSelector>,
+    },
     /// Show a user with their groups, permission sets and roles
     #[command(after_help = "Example:\n  bailiwick --dev user show bob")]
     Show {
@@ -101,6 +126,21 @@ pub enum UserVerb {
         /// The optional fields.
         #[command(flatten)]
         fields: Box<UserFields>,
+    },
+    /// Move users to another place, with the permission sets that they have there
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev user move bob --from-place zone:north --to-place zone:east\n  bailiwick --dev schedule --when 'next monday' user move bob --from-place zone:north --to-place zone:east"
+    )]
+    Move {
+        /// User IDs
+        #[arg(required = true, value_name = "ID", value_delimiter = ',')]
+        ids: Vec<String>,
+        /// The place that the users leave
+        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
+        from_place: Place,
+        /// Their new place
+        #[arg(long, value_name = "PLACE", value_parser = parse_place)]
+        to_place: Place,
     },
     /// Remove a user; the ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev preview user remove bob")]

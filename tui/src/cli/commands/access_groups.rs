@@ -1,10 +1,12 @@
 //! The `access-group` and `default` commands.
 
 use bailiwick_admin::results::item::DefaultGroup;
+use bailiwick_admin::results::zone_groups::{ZoneGroupCount, ZoneGroupReport};
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::command::{Command, GroupRef};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_rpc::call::ZoneGroupsRequest;
 
 use super::bundle;
 use crate::api::Api;
@@ -50,6 +52,10 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a GroupVer
             let org = context.org().await?;
             let id = bundle::group_id(context, &org, group, context.at()).await?;
             read::show(context, ObjectId::Group(org, id)).await
+        }),
+        GroupVerb::Zones => Action::query(async {
+            let request = ZoneGroupsRequest::new(Some(context.org().await?), context.at());
+            Ok(ZoneGroupReport::from(context.api.call(request).await?))
         }),
         GroupVerb::Stores { group, out } => Action::Download(Download::Export(Export::Stores {
             selector: None,
@@ -108,5 +114,25 @@ impl Render for DefaultGroup {
             None => "none: all requests from stores without an allocated access group are denied"
                 .to_owned(),
         });
+    }
+}
+
+impl Render for ZoneGroupReport {
+    fn render(&self, text: &mut Text) {
+        let cells = |row: &ZoneGroupCount| {
+            let note = if row.exception { "differs from the zone" } else { "" };
+            vec![
+                row.zone.clone().unwrap_or_default(),
+                row.zone_name.clone(),
+                row.group_name.clone(),
+                row.stores.to_string(),
+                note.to_owned(),
+            ]
+        };
+        if self.rows.is_empty() {
+            text.note("no stores");
+        } else {
+            text.table(&["zone", "name", "group", "stores", "note"], self.rows.iter().map(cells));
+        }
     }
 }

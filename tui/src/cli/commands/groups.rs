@@ -6,10 +6,13 @@ use bailiwick_policy::command::{Command, Reference, Verb};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::{Item, List};
 
 use super::bundle::{self, Kind};
-use super::{assignments, nothing_to_change, optional_description, remove_bundle, require_names};
+use super::{
+    assignments, nothing_to_change, optional_description, remove_bundle, require_names, transfer,
+};
 use crate::api::Api;
 use crate::cli::action::Action;
 use crate::cli::args::{Bundles, ControlsVerb, GroupSetsVerb, MembersVerb, Placed, UserGroupVerb};
@@ -41,6 +44,9 @@ pub(crate) fn action<'a, A: Api>(
                 org: context.org().await?,
             })
         }),
+        UserGroupVerb::Transfer(args) => {
+            Action::command(transfer(context, Transferable::UserGroup, args))
+        }
         UserGroupVerb::Remove { group, force } => {
             Action::command(remove_bundle(context, Kind::UserGroup, group, *force))
         }
@@ -113,7 +119,7 @@ async fn assign_members<A: Api>(
     let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
     require_names(verb, &args.bundles, "user")?;
     let (mut users, mut applications) = (Vec::new(), Vec::new());
-    for member in &args.bundles {
+    for member in args.bundles.iter().flat_map(|members| members.split(',')) {
         match member.trim().strip_prefix("application:") {
             Some(id) => applications.push(build::value("application", id)?),
             None => users.push(build::value("user", member.trim().trim_start_matches("user:"))?),

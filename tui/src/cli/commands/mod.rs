@@ -25,8 +25,10 @@ use std::time::Duration;
 use bailiwick_admin::results::item::ItemView;
 use bailiwick_policy::command::{Assign, Command, Verb};
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::reassignment::{Reassignment, Transferable};
 
 use self::bundle::Kind;
+use super::args::Transfer;
 use super::context::Context;
 use super::exit::CliError;
 use super::{build, read};
@@ -57,6 +59,17 @@ async fn remove_bundle<A: Api>(
     let org = context.org().await?;
     let target = bundle::find(context, &org, kind, name, context.at_for_change()).await?;
     Ok(Command::Remove { target, force })
+}
+
+/// Builds the command that transfers the holders of a bundle.
+async fn transfer<A: Api>(
+    context: &Context<'_, A>,
+    kind: Transferable,
+    args: &Transfer,
+) -> Result<Command, CliError> {
+    let (from, to) = (args.from.trim().into(), args.to.trim().into());
+    let users = args.users.iter().map(|id| users::user_id(id)).collect::<Result<_, _>>()?;
+    Ok(Reassignment::Transfer { kind, from, to, users }.into_command(context.org().await?))
 }
 
 /// Assigns each of the bundles at the same places and for the same period.

@@ -1,11 +1,13 @@
 //! The `role` and `endpoint-privilege` commands (APP-6, APP-10, APP-11).
 
 use bailiwick_policy::command::{Command, Reference};
+use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::List;
 
 use super::bundle::Kind;
 use super::{
-    list_edit, nothing_to_change, optional_description, remove_bundle, show_bundle, values,
+    list_edit, nothing_to_change, optional_description, remove_bundle, show_bundle, transfer,
+    values,
 };
 use crate::api::Api;
 use crate::cli::action::Action;
@@ -44,6 +46,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a RoleVerb
                 rights,
             })
         }),
+        RoleVerb::Transfer(args) => Action::command(transfer(context, Transferable::Role, args)),
         RoleVerb::Remove { role, force } => {
             Action::command(remove_bundle(context, Kind::Role, role, *force))
         }

@@ -3,11 +3,12 @@
 use bailiwick_admin::results::item::{HoldingGroup, ItemView, Related};
 use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::List;
 use bailiwick_rpc::api::At;
 
 use super::bundle::{self, Kind};
-use super::{nothing_to_change, optional_description, remove_bundle};
+use super::{nothing_to_change, optional_description, remove_bundle, transfer};
 use crate::api::Api;
 use crate::cli::action::Action;
 use crate::cli::args::SetVerb;
@@ -38,6 +39,9 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a SetVerb)
                 org: context.org().await?,
             })
         }),
+        SetVerb::Transfer(args) => {
+            Action::command(transfer(context, Transferable::PermissionSet, args))
+        }
         SetVerb::Remove { set, force } => {
             Action::command(remove_bundle(context, Kind::Set, set, *force))
         }

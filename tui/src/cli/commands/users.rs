@@ -4,11 +4,16 @@ use std::path::Path;
 use std::time::Duration;
 
 use bailiwick_admin::results::item::{ItemView, Related};
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow, Verb};
-use bailiwick_policy::ids::{ObjectId, UserId};
+use bailiwick_policy::ids::{ObjectId, OrgCode, UserId};
+use bailiwick_policy::limits::COMPOUND_PARTS_MAX;
 use bailiwick_policy::object::Profile;
 use bailiwick_policy::permission::Permission;
+use bailiwick_policy::place::Place;
+use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::selector::UserSelector;
 use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::token::Token;
 
@@ -16,7 +21,7 @@ use super::{assignments, ms, nothing_to_change, require_names};
 use crate::api::Api;
 use crate::cli::action::{Action, Plan};
 use crate::cli::args::Smtp;
-use crate::cli::args::{Bundles, Placed, RolesVerb, SetsVerb, UserFields, UserVerb};
+use crate::cli::args::{Bundles, Placed, RolesVerb, SetsVerb, UserFields, UserVerb, WidenWhen};
 use crate::cli::attachments::Edits;
 use crate::cli::build::{self, text_field};
 use crate::cli::context::Context;
@@ -28,16 +33,26 @@ use crate::parse::parse_designation;
 
 pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a UserVerb) -> Action<'a> {
     match verb {
-        UserVerb::Create { id, name, user_type, audience, fields } => Action::command(async {
-            let mut row = row(id, fields)?;
-            row.name = Some(build::value("--name", name.as_deref().unwrap_or(id))?);
-            (row.user_type, row.audience) = (*user_type, *audience);
-            let org = context.org().await?;
-            let edits = edits(Edits::of_new(ObjectId::User(org.clone(), row.id.clone())), fields)?;
-            let command =
-                Command::PutUsers { org: org.clone(), mode: PutMode::Create, rows: vec![row] };
-            edits.after(context, org, Some(command)).await
-        }),
+        UserVerb::Create { id, name, user_type, audience, like, fields } => {
+            Action::command(async {
+                let mut row = row(id, fields)?;
+                row.name = Some(build::value("--name", name.as_deref().unwrap_or(id))?);
+                (row.user_type, row.audience) = (*user_type, *audience);
+                let org = context.org().await?;
+                let edits =
+                    edits(Edits::of_new(ObjectId::User(org.clone(), row.id.clone())), fields)?;
+                let command = match like {
+                    Some(like) => Reassignment::Copy { row: Box::new(row), like: user_id(like)? }
+                        .into_command(org.clone()),
+                    None => Command::PutUsers {
+                        org: org.clone(),
+                        mode: PutMode::Create,
+                        rows: vec![row],
+                    },
+                };
+                edits.after(context, org, Some(command)).await
+            })
+        }
         UserVerb::Edit { id, name, user_type, fields } => Action::plan(async {
             let mut row = row(id, fields)?;
             (row.name, row.user_type) = (build::optional("--name", name.as_deref())?, *user_type);
@@ -66,32 +81,39 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a UserVerb
             let command = edits.after(context, org, changes_user.then_some(command)).await?;
             Ok(Plan { reads, ..Plan::from(vec![command]) })
         }),
+        UserVerb::Move { ids, from_place, to_place } => Action::command(async {
+            let users = ids.iter().map(|id| user_id(id)).collect::<Result<_, _>>()?;
+            let (from, to) = (from_place.clone(), to_place.clone());
+            Ok(Reassignment::Move { users, from, to }.into_command(context.org().await?))
+        }),
         UserVerb::Remove { id, force } => Action::command(async {
             Ok(Command::Remove { target: object_id(context, id).await?, force: *force })
         }),
         UserVerb::Erase { id } => {
             Action::command(async { erase::command(context, user_id(id)?).await })
         }
-        UserVerb::Sets(verb) => match verb {
-            SetsVerb::Set(args) => Action::command(assign_sets(context, Verb::Set, args)),
-            SetsVerb::Add(args) => Action::command(async {
-                let command = assign_sets(context, Verb::Add, &args.assignment).await?;
-                widening::to_own_places(context, command, args.widen_places).await
-            }),
-            SetsVerb::Remove(args) => Action::command(assign_sets(context, Verb::Remove, args)),
-        },
-        UserVerb::Roles(verb) => match verb {
-            RolesVerb::Set(args) => Action::command(assign_roles(context, Verb::Set, args)),
-            RolesVerb::Add(args) => Action::command(async {
-                let command = assign_roles(context, Verb::Add, &args.assignment).await?;
-                widening::to_places(context, command, &args.widen_to).await
-            }),
-            RolesVerb::Remove(args) => Action::command(assign_roles(context, Verb::Remove, args)),
-        },
+        UserVerb::Sets(verb) => Action::commands(match verb {
+            SetsVerb::Set(args) => assign_sets(context, Verb::Set, args, None),
+            SetsVerb::Add(args) => {
+                assign_sets(context, Verb::Add, &args.assignment, args.widen_places)
+            }
+            SetsVerb::Remove(args) => assign_sets(context, Verb::Remove, args, None),
+        }),
+        UserVerb::Roles(verb) => Action::commands(match verb {
+            RolesVerb::Set(args) => assign_roles(context, Verb::Set, args, &[]),
+            RolesVerb::Add(args) => {
+                assign_roles(context, Verb::Add, &args.assignment, &args.widen_to)
+            }
+            RolesVerb::Remove(args) => assign_roles(context, Verb::Remove, args, &[]),
+        }),
         UserVerb::Invite { id, lasts, code_out, send, smtp } => {
             Action::secret(invite(context, id, *lasts, code_out.as_deref(), send.then_some(smtp)))
         }
-        UserVerb::List(listing) => Action::query(read::list(context, List::Users, listing)),
+        UserVerb::List { listing, selector } => Action::query(read::list(
+            context,
+            selector.as_ref().map_or(List::Users, UserSelector::list),
+            listing,
+        )),
         UserVerb::Show { id } => Action::query(show(context, id)),
         UserVerb::Scopes { id } => Action::query(async {
             who_can::scopes(context, format!("user:{}", user_id(id)?)).await
@@ -99,8 +121,8 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a UserVerb
     }
 }
 
-fn user_id(id: &str) -> Result<UserId, CliError> {
-    build::value("user", id.trim_start_matches("user:"))
+pub(super) fn user_id(id: &str) -> Result<UserId, CliError> {
+    build::value("user", id.trim().trim_start_matches("user:"))
 }
 
 async fn object_id<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ObjectId, CliError> {
@@ -153,7 +175,8 @@ async fn assign_sets<A: Api>(
     context: &Context<'_, A>,
     verb: Verb,
     args: &Placed,
-) -> Result<Command, CliError> {
+    widen: Option<WidenWhen>,
+) -> Result<Vec<Command>, CliError> {
     let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
     require_names(verb, &args.bundles, "permission set")?;
     let (mut names, mut permissions) = (Vec::new(), Vec::new());
@@ -164,7 +187,13 @@ async fn assign_sets<A: Api>(
         }
     }
     let sets = assignments(&names, &args.places.places, bounds);
-    Ok(Command::AssignSets { org, user: user_id(&args.holder)?, verb, sets, permissions })
+    let mut commands = Vec::new();
+    for user in args.holder.split(',') {
+        let (org, sets, permissions) = (org.clone(), sets.clone(), permissions.clone());
+        let command = Command::AssignSets { org, user: user_id(user)?, verb, sets, permissions };
+        commands.push(widening::to_own_places(context, command, widen).await?);
+    }
+    Ok(combined(&org, commands))
 }
 
 /// Reads a user with the permission sets of their groups, which are stored with the groups.
@@ -181,11 +210,32 @@ async fn assign_roles<A: Api>(
     context: &Context<'_, A>,
     verb: Verb,
     args: &Bundles,
-) -> Result<Command, CliError> {
+    widen_to: &[Place],
+) -> Result<Vec<Command>, CliError> {
     let (org, bounds) = (context.org().await?, context.bounds(args.when).await?);
     require_names(verb, &args.bundles, "role")?;
     let roles = assignments(&args.bundles, &[], bounds);
-    Ok(Command::AssignUserRoles { org, user: user_id(&args.holder)?, verb, roles })
+    let mut commands = Vec::new();
+    for user in args.holder.split(',') {
+        let command = Command::AssignUserRoles {
+            org: org.clone(),
+            user: user_id(user)?,
+            verb,
+            roles: roles.clone(),
+        };
+        commands.push(widening::to_places(context, command, widen_to).await?);
+    }
+    Ok(combined(&org, commands))
+}
+
+/// Combines the commands for several users into as few changes as possible.
+fn combined(org: &OrgCode, commands: Vec<Command>) -> Vec<Command> {
+    let compound = |part: &[Command]| Compound {
+        org: org.clone(),
+        commands: part.to_vec(),
+        attachments: Vec::new(),
+    };
+    commands.chunks(COMPOUND_PARTS_MAX).map(|part| compound(part).into_command()).collect()
 }
 
 async fn invite<A: Api>(

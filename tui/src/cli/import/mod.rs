@@ -6,12 +6,13 @@ mod progress;
 mod result;
 mod resume;
 mod send;
+pub(crate) mod trial;
 
 use std::fs;
 use std::path::Path;
 
 use bailiwick_admin::import::openapi::DOCUMENT_BYTES_MAX;
-use bailiwick_admin::import::{self, Batch, ImportKind, Layout, ParsedFile};
+use bailiwick_admin::import::{self, Batch, ImportKind, Layout, OptionSyntax, ParsedFile};
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::submit::{TOO_LARGE, can_be_previewed};
 use bailiwick_policy::command::Command;
@@ -116,6 +117,11 @@ impl<'a> Source<'a> {
             openapi: (&args.openapi).into(),
             users: args.users.into(),
             labels: (&args.labels).into(),
+            syntax: if args.corrections.is_some() {
+                OptionSyntax::Form
+            } else {
+                OptionSyntax::Flags
+            },
             ..Layout::from(&args.layout)
         };
         if args.kind == ImportKind::OpenApi

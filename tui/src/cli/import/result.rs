@@ -65,7 +65,7 @@ pub(crate) struct InvalidFile {
     message: &'static str,
     count: usize,
     #[serde(rename = "faults")]
-    errors: Vec<LocatedError>,
+    pub(super) errors: Vec<LocatedError>,
     /// How the header was understood.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     assumed: Vec<String>,
@@ -77,9 +77,9 @@ pub(crate) struct InvalidFile {
 #[derive(Serialize)]
 pub(super) struct LocatedError {
     file: String,
-    line: u64,
-    column: String,
-    cause: String,
+    pub line: u64,
+    pub column: String,
+    pub cause: String,
 }
 
 impl LocatedError {

@@ -106,6 +106,7 @@ fn layout(job: &Job) -> Result<Layout, ParseError> {
         users: job.users,
         labels: job.labels.clone(),
         syntax: OptionSyntax::Flags,
+        survey: None,
         delimiter: job.delimiter.and_then(|delimiter| u8::try_from(delimiter).ok()),
         encoding: job.encoding.as_deref().map(parse_encoding).transpose()?,
         sheet: job.sheet.clone(),

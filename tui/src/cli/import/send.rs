@@ -81,6 +81,9 @@ pub(super) async fn submit_remaining<A: Api>(
         let line =
             format!("batch {number} of {total}: {}, revision {revision}", counted(rows, "row"));
         progress.batch(&line, rows, out)?;
+        if let Some(on_batch) = out.on_batch {
+            on_batch(number);
+        }
         last = Some((receipt, revision));
     }
     progress.end();

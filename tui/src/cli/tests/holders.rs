@@ -220,3 +220,18 @@ fn denials_name_their_revision_and_are_filtered_by_time() {
         );
     }
 }
+
+#[test]
+fn a_period_lists_a_right_that_has_ended_and_the_audit_log_is_searched_by_it() {
+    let fake = staffed().later(5 * DAY_MS);
+    fake.apply_time_limits();
+    assert_eq!(subjects(&fake, ""), ["user:ada", "user:lee"]);
+    assert_eq!(subjects(&fake, "--during 2023-11"), ["user:ada", "user:kit", "user:lee"]);
+    assert_eq!(subjects(&fake, "--during 2023-11-18.."), ["user:ada", "user:lee"]);
+    assert_eq!(bailiwick(&fake, &format!("{WHO_CAN} --during soon")).exit, Exit::Usage);
+
+    let right = "edit module:Member Care/Customer Profile";
+    let log = super::in_acme::done(&fake, &format!("audit list --right '{right}'")).stdout;
+    assert!(log.contains("Kit Arden got it at Hexham through Care"), "{log}");
+    assert!(log.contains("Kit Arden lost it at Hexham"), "{log}");
+}

@@ -26,10 +26,12 @@ mod people;
 mod pipelines;
 mod proposing;
 mod questions;
+mod reassignment;
 mod reports;
 mod request_ids;
 mod reviews;
 mod schedules;
+mod store_sheets;
 mod strict_input;
 mod temporary_places;
 mod terminal;
@@ -185,6 +187,7 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
         columns: None,
         again: String::new(),
         verdict: Exit::Done,
+        on_batch: None,
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()

@@ -227,6 +227,7 @@ fn um_23_a_code_invites_once_and_becomes_a_credential_kept_in_a_profile() {
             columns: None,
             again: String::new(),
             verdict: Exit::Done,
+            on_batch: None,
         };
         let context = Context {
             api: &fake,

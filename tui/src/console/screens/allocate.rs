@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 
 use bailiwick_policy::command::{Field, GroupRef, PutMode, StoreRow};
 use bailiwick_policy::ids::{OrgCode, StoreCode};
-use bailiwick_policy::limits::{ALLOCATE_STORES_MAX, PAGE_ROWS_MAX};
+use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
 use bailiwick_policy::name::search_form;
 use bailiwick_policy::object::GroupKind;
-use bailiwick_policy::report::list::ListQuery;
 use bailiwick_policy::state::Via;
 
 use super::access_groups::{MAKE_DEFAULT, OBSERVE, default_word};
-use super::marks::{self, MARK, RANGE, UNMARK, chosen, in_reach, staged};
+use super::marks::{self, MARK, MARK_ALL, MARKS_MAX, RANGE, UNMARK, chosen, in_reach, staged};
 use super::prelude::*;
 use super::{Draw, access_groups, grants, labels, panes, stores};
 use crate::console::effect::Effects;
@@ -22,11 +21,8 @@ use crate::console::places;
 use crate::console::stage::GroupLabel;
 use crate::console::widgets::canvas::width;
 
-const ALL: QueryKey = QueryKey::Data(View::Allocate, 0);
 /// All stores that a selector matches, if the list does not hold them all.
 const MATCHING: QueryKey = QueryKey::Data(View::Allocate, u8::MAX);
-/// Maximum number of marked stores: ten allocations of the largest size.
-const MARKS_MAX: usize = 20_000;
 
 pub static SCREEN: Screen = Screen {
     title: "Allocate",
@@ -78,12 +74,9 @@ pub static SCREEN: Screen = Screen {
         ],
         empty: ("No active groups", "Press 2, then n to create one."),
     }],
-    awaits: |model| model.marking.as_ref().map(|_| ALL),
+    awaits: marks::awaits,
     queries,
-    respond: |model, key, read, result| match key {
-        ALL => mark_loaded_stores(model, result),
-        _ => (BLANK.respond)(model, key, read, result),
-    },
+    respond: marks::respond,
     refresh_derived: marks::refresh,
     close: |model| marks::cancel_range(model) || (RECORDS.close)(model),
     trail: BLANK.trail,
@@ -103,8 +96,7 @@ const KEYS: &[Binding] = &[
     .when(has_stores),
     MAKE_DEFAULT,
     UNMARK,
-    Binding::new("mark-all", "*", "Mark all", "Mark all stores that match the filter", mark_all)
-        .when(has_valid_filter),
+    MARK_ALL,
     RANGE,
     Binding::change(
         "inherit",
@@ -153,7 +145,9 @@ pub const SUSPEND: Binding = Binding::change(
     "Suspend or resume the selection and everything below it",
     |model, _| {
         let marks = model.marks(model.view);
-        if !marks.is_empty() {
+        if !marks.is_empty() && model.view == View::Users {
+            super::users::toggle_marked(model);
+        } else if !marks.is_empty() {
             let active = marks.values().filter_map(stores::as_store).all(|store| !store.active);
             let title = if active { "resume {}" } else { "suspend {}" };
             stage_chosen(model, title, |org, stores| Command::SetStoresActive {
@@ -186,38 +180,12 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
         let read = Read::ListAll(list.query.clone(), model.at(), MARKS_MAX);
         queries.push(Query::read(MATCHING, read, Fresh::OnChange));
     }
-    queries.extend(
-        model.marking.clone().map(|query| {
-            Query::read(ALL, Read::ListAll(query, model.at(), MARKS_MAX), Fresh::Once)
-        }),
-    );
+    queries.extend(marks::query(model));
     // To tell which marks a filter by a place hides, the places below it must be known.
     if !model.marks(View::Allocate).is_empty() && model.filter_text(View::Allocate).contains(':') {
         queries.extend(places::queries(model));
     }
     Ok(queries)
-}
-
-fn mark_loaded_stores(model: &mut Model, result: Result<Response, CallError>) {
-    model.marking = None;
-    match result {
-        Ok(Response::ListAll(rows, more)) => {
-            let marks = model.marks.entry(View::Allocate).or_default();
-            let before = marks.rows.len();
-            // An open range would take them back.
-            marks.range = None;
-            marks.rows.extend(rows.into_iter().map(|row| (row.key(), row)));
-            let added = counted((marks.rows.len() - before) as u64, "store");
-            let (tone, rest) = if more {
-                (Tone::Warn, format!("; more than {MARKS_MAX} match, so narrow the filter"))
-            } else {
-                (Tone::Plain, String::new())
-            };
-            model.notify(tone, format!("{added} marked{rest}"));
-        }
-        Ok(_) => {}
-        Err(error) => model.notify(Tone::Bad, format!("cannot mark the stores: {error}")),
-    }
 }
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
@@ -228,24 +196,6 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     ];
     panes(model, canvas, lists, [5, 2], both);
     footer(model, canvas, foot);
-}
-
-fn mark_all(model: &mut Model, _: &mut Effects) {
-    // The filter may change before the answer is there.
-    let Ok((list, text)) = parse_stores(model.filter_text(View::Allocate)) else { return };
-    let query = ListQuery {
-        org: model.org.clone(),
-        list,
-        text,
-        anchor: Default::default(),
-        limit: PAGE_ROWS_MAX,
-    };
-    model.requests.forget(ALL);
-    model.marking = Some(query);
-}
-
-fn has_valid_filter(model: &Model) -> Result<(), &'static str> {
-    parse_stores(model.filter_text(View::Allocate)).map(|_| ()).map_err(|_| "the filter is invalid")
 }
 
 /// Allocates the group under the cursor, or else one from a picker.
@@ -294,9 +244,6 @@ fn open(model: &mut Model, _: &mut Effects) {
 }
 
 fn has_stores(model: &Model) -> Result<(), &'static str> {
-    if model.marking.is_some() {
-        return Err("stores are still being marked");
-    }
     in_reach(model)?;
     chosen(model).next().map(|_| ()).ok_or("no store selected")
 }

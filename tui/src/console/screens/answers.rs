@@ -173,9 +173,13 @@ fn draw_jobs(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 const KEYS: &[Binding] = &[
-    Binding::new("import", "i", "Import", "Import a file, starting with a dry run", |model, _| {
-        import_form(model)
-    })
+    Binding::new(
+        "import",
+        "i",
+        "Import",
+        "Import a CSV file or a workbook, step by step",
+        |model, _| super::import::open_form(model, None),
+    )
     .when(none_runs),
     Binding::change(
         "commit",
@@ -203,26 +207,6 @@ const KEYS: &[Binding] = &[
         |model, _| export_form(model),
     ),
 ];
-
-fn import_form(model: &mut Model) {
-    let note = "Type: stores, tills, zones, concepts, users, endpoints or allocations. Map \
-        matches fields to columns, as in code=Store No.";
-    let lines = [
-        ("type", "stores"),
-        ("file", ""),
-        ("--map", ""),
-        ("--reason", ""),
-        ("--default", ""),
-        ("--ignore", ""),
-        ("--label", ""),
-        ("--sheet", ""),
-    ];
-    let build = |[kind, file, maps, reason, defaults, ignored, labels, sheet]: [FormEntry; 8]| {
-        let args = Import { labels: transfer::label_flags(&labels), ..import_args(&kind)? };
-        transfer::invocation(args, [file, maps, reason, defaults, ignored, sheet])
-    };
-    Form::command("Import a file", note, &["import"], lines, build).open(model);
-}
 
 fn resume_form(model: &mut Model) {
     let note = "Enter the type and ID of an import started on this machine.";
@@ -349,6 +333,9 @@ pub fn on_tried(
 pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, fx: &mut Effects) {
     model.jobs = Output { is_running: true, ..command.clone().into() };
     if let Subcommand::Import(args) = &mut *command.subcommand {
+        if args.corrections.is_some() {
+            super::import::on_started(model);
+        }
         (args.dry_run, args.sha256, args.expect) = (false, Some(tried.sha256), tried.digest);
     }
     fx.push(Effect::Run(request(model, command)));
@@ -360,6 +347,7 @@ pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, fx: &mut Ef
 
 pub fn on_ended(model: &mut Model, result: Result<Exit, String>) {
     model.jobs.is_running = false;
+    super::import::on_ended(model, &result);
     let (what, look) = if model.jobs.is_import() {
         ("the import", "open Jobs (`:jobs`) for details")
     } else if model.jobs.is_upgrade() {

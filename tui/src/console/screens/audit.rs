@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::report::attachments::subjects;
+use bailiwick_policy::report::overview::ChangeSummary;
 use bailiwick_rpc::api::{AuditEntry, AuditQuery, AuditReply, HistoryEvent};
+use bailiwick_rpc::call::SummariesRequest;
 
 use super::answers::sheet::{Sheet, output_style, padded};
+use super::panes;
 use super::prelude::*;
-use super::{home, panes};
 use crate::cli::audit::proposed;
 use crate::console::effect::Effects;
 use crate::console::filter::split;
@@ -20,6 +22,7 @@ use crate::time::{moment, parse_past, parse_past_until};
 const ENTRIES: QueryKey = QueryKey::Data(View::Audit, 0);
 const ENTRY: QueryKey = QueryKey::Data(View::Audit, 1);
 const OLDER: QueryKey = QueryKey::Data(View::Audit, 2);
+const SUMMARIES: QueryKey = QueryKey::Data(View::Audit, 3);
 /// Entries asked for at once.
 const PAGE: usize = 100;
 /// Maximum number of entries held. Older ones can be seen with a filter.
@@ -33,8 +36,8 @@ const EMPTY_PAGES_MAX: usize = 10;
 const LINES_MAX: usize = 300;
 const MINUTE_MS: u64 = 60_000;
 /// The columns of the filter, with their possible values.
-const COLUMNS: &str =
-    "by:PERSON actor:CREDENTIAL object:KIND:ID since:2h|3d|2026-11-22 until:2h|2026-11-22";
+const COLUMNS: &str = "by:PERSON actor:CREDENTIAL object:KIND:ID since:2h|3d|2026-11-22 until:2h|2026-11-22 \
+    right:scope:SCOPE|\"POST /path\"|\"view module:MODULE/SUB-MODULE\" (who got or lost it)";
 
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
@@ -45,6 +48,8 @@ pub struct Audit {
     loaded: AuditReply,
     /// What the loaded entries did to the relations of the filter's object.
     events: BTreeMap<Revision, Vec<HistoryEvent>>,
+    /// The sentence of each entry that has been asked for, if it has one.
+    summaries: BTreeMap<Revision, Option<ChangeSummary>>,
     /// The number of older pages without an entry since the last one with some, or since Enter.
     empty_pages: usize,
     /// The last entry that was read with all its changes, and the lines about them.
@@ -91,8 +96,16 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
         return Ok(Vec::new());
     }
     let (query, AuditReply { entries, next, .. }) = (filter(model)?, &model.audit.loaded);
-    let mut queries = vec![Query::read(ENTRIES, read_of(query.clone()), Fresh::OnChange)];
-    queries.extend(home::summary_query(model));
+    let (columns, _) = split(model.filter_text(View::Audit), COLUMNS)?;
+    let read_of = |query: AuditQuery| match columns.get("right") {
+        Some(right) => Read::RightHistory((*right).to_owned(), query),
+        None if query.object.is_some() => Read::History(query),
+        None => Read::Audit(query),
+    };
+    // A search by right goes through the whole period.
+    let fresh = if columns.contains_key("right") { Fresh::Once } else { Fresh::OnChange };
+    let mut queries = vec![Query::read(ENTRIES, read_of(query.clone()), fresh)];
+    queries.extend(summaries_query(model));
     let is_near_end = model.cursor(View::Audit).at + MARGIN_ROWS >= entries.len();
     if next.is_some()
         && is_near_end
@@ -109,8 +122,24 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     Ok(queries)
 }
 
-fn read_of(query: AuditQuery) -> Read {
-    if query.object.is_some() { Read::History(query) } else { Read::Audit(query) }
+/// The query for the missing sentences of the page with the cursor, and of those beside it.
+fn summaries_query(model: &Model) -> Option<Query> {
+    let first = (model.cursor(View::Audit).at / PAGE).saturating_sub(1) * PAGE;
+    let near = rows(model).iter().skip(first).take(3 * PAGE).map(|entry| entry.revision);
+    let missing: Vec<_> =
+        near.filter(|it| !model.audit.summaries.contains_key(it)).take(PAGE).collect();
+    let request = SummariesRequest::new(Some(model.org.clone()?), missing);
+    (!request.revisions.is_empty())
+        .then(|| Query::read(SUMMARIES, Read::Summaries(request), Fresh::Once))
+}
+
+fn summary<'a>(model: &'a Model, entry: &AuditEntry) -> Option<&'a ChangeSummary> {
+    model.audit.summaries.get(&entry.revision)?.as_ref()
+}
+
+/// The name of an entry's actor.
+fn actor<'a>(model: &'a Model, entry: &'a AuditEntry) -> &'a str {
+    summary(model, entry).map_or(&entry.actor_label, |summary| &summary.actor)
 }
 
 fn command_line(model: &Model) -> Option<Vec<String>> {
@@ -163,8 +192,13 @@ fn filter(model: &Model) -> Result<AuditQuery, String> {
         Tick(model.wall_ms / MINUTE_MS * MINUTE_MS),
         Tick(model.wall_ms.next_multiple_of(MINUTE_MS)),
     );
+    let is_other = |column: &&str| !matches!(*column, "right" | "since" | "until");
+    if columns.contains_key("right") && (!query.text.is_empty() || columns.keys().any(is_other)) {
+        return Err("`right:` can be combined only with `since:` and `until:`".to_owned());
+    }
     for (column, value) in columns {
         match column {
+            "right" => {}
             "by" => query.actor = Some(format!("user:{}", value.trim_start_matches("user:"))),
             "actor" => query.actor = Some(value.to_owned()),
             "object" => {
@@ -199,7 +233,17 @@ pub fn rows(model: &Model) -> &[AuditEntry] {
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let (query, mut reply, events) = match (read, result) {
         (Read::Audit(query), Ok(Response::Audit(reply))) => (query, reply, Vec::new()),
-        (Read::History(query), Ok(Response::History(reply))) => {
+        (Read::Summaries(request), Ok(Response::Summaries(found))) => {
+            model
+                .audit
+                .summaries
+                .extend(request.revisions.iter().map(|revision| (*revision, None)));
+            return model
+                .audit
+                .summaries
+                .extend(found.into_iter().map(|it| (it.revision, Some(it))));
+        }
+        (Read::History(query) | Read::RightHistory(_, query), Ok(Response::History(reply))) => {
             let reply = *reply;
             (query, reply.page, reply.events)
         }
@@ -218,6 +262,8 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
     let held = is_held(model);
     if !held {
         model.audit.events.clear();
+        model.audit.summaries.clear();
+        model.requests.forget(SUMMARIES);
     }
     for of_entry in events.chunk_by(|a, b| a.revision == b.revision) {
         model.audit.events.extend(of_entry.first().map(|it| (it.revision, of_entry.to_vec())));
@@ -340,8 +386,7 @@ fn is_part(entry: &&AuditEntry) -> bool {
     entry.changes_total > entry.changes.len() as u64
 }
 
-/// What an entry did. The overview has a sentence for each of the latest entries. Any other entry
-/// is described by its command and some of its objects.
+/// What an entry did. Without a sentence, it is described by its command and some of its objects.
 fn describe(model: &Model, entry: &AuditEntry) -> String {
     match model.audit.events.get(&entry.revision).map(Vec::as_slice) {
         Some([only]) => return only.text.clone(),
@@ -350,9 +395,8 @@ fn describe(model: &Model, entry: &AuditEntry) -> String {
         }
         Some([]) | None => {}
     }
-    let mut latest = home::summary(model).into_iter().flat_map(|reply| &reply.changes);
-    if let Some(change) = latest.find(|change| change.revision == entry.revision) {
-        return change.action.clone();
+    if let Some(summary) = summary(model, entry) {
+        return summary.action.clone();
     }
     if let Some(operation) = cluster_operation(&entry.command).filter(|_| entry.changes_total == 0)
     {
@@ -391,7 +435,7 @@ fn row(model: &Model, entry: &AuditEntry) -> Row {
     vec![
         Cell::from(format!("r{}", entry.revision)),
         Cell::age(model, entry.at.0),
-        Cell::from(entry.actor_label.as_str()),
+        Cell::from(actor(model, entry)),
         Cell::new(format!("{undone}{}{reason}", describe(model, entry)), style),
     ]
     .into()
@@ -436,7 +480,7 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let inner = padded(canvas.titled(area, &title, "", pane(model) > 0), 1);
     let mut sheet = Sheet::new(inner.width);
     let when = ago(model.wall_ms, entry.at.0);
-    sheet.field("by", &format!("{}, {when}", entry.actor_label), theme.title);
+    sheet.field("by", &format!("{}, {when}", actor(model, entry)), theme.title);
     if let Some(reason) = &entry.reason {
         sheet.field("reason", &format!("“{reason}”"), theme.text);
     }

@@ -11,9 +11,57 @@ use bailiwick_policy::stored::Stored;
 
 use super::grants::{EDIT, NEW, NEW_LIKE, OPEN, Sheet, TICKS, staged_id};
 use super::prelude::*;
+use crate::cli::args::{RoleVerb, SetVerb, Transfer, UserGroupVerb};
+use crate::console::filter::parse_users;
 use crate::parse::id_text;
 
 const BUNDLES: Screen = Screen { keys: &[OPEN, NEW, NEW_LIKE, EDIT, REMOVE], ..RECORDS };
+
+/// A screen of bundles that users can hold.
+const HELD_BUNDLES: Screen = Screen {
+    keys: &[OPEN, NEW, NEW_LIKE, TRANSFER, EDIT, REMOVE],
+    tabs: &[ABOUT, HOLDERS, GRANTS, HISTORY],
+    // The keys act on the bundle, also while one of its holders is selected.
+    item: record,
+    ..RECORDS
+};
+
+const HOLDERS: Tab = Tab::Rows {
+    name: "Holders",
+    list: |chosen| {
+        let bundle = chosen.first()?;
+        let key = if matches!(bundle, Item::Set { .. }) { "set" } else { "role" };
+        parse_users(&format!("{key}:{}", bundle.key())).ok().map(|(list, _)| list)
+    },
+    fields: &[
+        field("name", 14, 26, 0),
+        field("id", 10, 24, 2),
+        field("type", 8, 8, 3),
+        field("places", 12, 60, 1),
+    ],
+    empty: ("No user has it", "Assign it in Users."),
+};
+
+/// Gives the holders of the selected set, user group or role another one.
+pub const TRANSFER: Binding = Binding::change_record(
+    "transfer",
+    "m",
+    "Move holders",
+    "Move all holders to another one, in one change",
+    |model, _| Picker::open_for_row(model, "Move the holders to", model.view, transfer),
+);
+
+fn transfer(model: &mut Model, to: &Item) {
+    let (view, to) = (model.view, to.key());
+    ask(model, &[view.screen().noun, "transfer", IT, &to], |from| {
+        let args = Transfer { from, to: to.clone(), users: Vec::new() };
+        match view {
+            View::Sets => Subcommand::PermissionSet(SetVerb::Transfer(args)),
+            View::Roles => Subcommand::Role(RoleVerb::Transfer(args)),
+            _ => Subcommand::UserGroup(UserGroupVerb::Transfer(args)),
+        }
+    });
+}
 
 /// What users may do to the sub-modules of the back office.
 pub static SETS: Screen = Screen {
@@ -26,7 +74,7 @@ pub static SETS: Screen = Screen {
         field("users", 5, 8, 1),
         field("description", 12, 60, 3),
     ],
-    ..BUNDLES
+    ..HELD_BUNDLES
 };
 
 /// Sets of scopes, which user groups have.
@@ -55,7 +103,7 @@ pub static ROLES: Screen = Screen {
         field("users", 5, 8, 3),
         field("description", 12, 60, 4),
     ],
-    ..BUNDLES
+    ..HELD_BUNDLES
 };
 
 /// Whether a bundle belongs to the platform, and so can't be changed.

@@ -72,7 +72,7 @@ pub static SCREEN: Screen = Screen {
         ),
         Binding::change(
             "unlink-all",
-            "T",
+            "ctrl-t",
             "",
             "Unlink all of the directory's users and user groups",
             |model, _| unlink_all(model),

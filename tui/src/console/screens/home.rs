@@ -12,9 +12,9 @@ use bailiwick_rpc::api::{
 };
 
 use super::allocate::stage_opposite;
+use super::cluster;
 use super::prelude::*;
-use super::{answers, cluster};
-use crate::cli::args::{Lint, OrgVerb};
+use crate::cli::args::OrgVerb;
 use crate::console::mouse::Target;
 use page::Page;
 use pane::Link;
@@ -181,8 +181,7 @@ fn open(model: &mut Model) {
     match selected(model) {
         Some(Link::Screen(view, filter)) => show_filtered(model, view, &filter),
         Some(Link::Lint) => {
-            let lint = Subcommand::Lint(Lint { all: false, what: None });
-            answers::ask(model, Invocation::shown_as(lint, &["lint"]));
+            go(model, View::Lint);
         }
         None => {}
     }

@@ -3,9 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::report::list::{Anchor, ListQuery};
+
 use super::prelude::*;
 use crate::console::effect::Effects;
 use crate::console::navigation::step;
+
+/// Maximum number of records that one key marks: ten allocations of the largest size.
+pub const MARKS_MAX: usize = 20_000;
 
 /// The marked records of a view.
 #[derive(Clone, Debug, Default)]
@@ -14,11 +20,17 @@ pub struct Marks {
     pub rows: BTreeMap<String, Item>,
     /// Where a range was started, and the keys of the records that only the range marks.
     pub range: Option<(String, BTreeSet<String>)>,
+    /// The query for all records that are to be marked, while it is in progress.
+    loading: Option<ListQuery>,
 }
 
 pub const MARK: Binding =
     Binding::new("mark", "space", "Mark", "Mark or unmark the row, and move down", toggle_mark)
         .when(|model| is_in_list(model).and_then(|()| in_reach(model)));
+
+pub const MARK_ALL: Binding =
+    Binding::new("mark-all", "*", "Mark all", "Mark all rows that match the filter", mark_all)
+        .when(|model| matching(model).map(drop).ok_or("the filter is invalid"));
 
 pub const RANGE: Binding =
     Binding::new("range", "v", "Range", "Start or end a range of marks", |model, _| {
@@ -58,12 +70,65 @@ fn toggle_mark(model: &mut Model, _: &mut Effects) {
     step(model, 1);
 }
 
+fn matching(model: &Model) -> Option<ListQuery> {
+    let (list, text) = (model.view.screen().list)(model.filter_text(model.view)).ok()?;
+    Some(ListQuery {
+        org: model.org.clone(),
+        list,
+        text,
+        anchor: Anchor::Start,
+        limit: PAGE_ROWS_MAX,
+    })
+}
+
+fn mark_all(model: &mut Model, _: &mut Effects) {
+    // The filter may change before the answer is there.
+    model.marks.entry(model.view).or_default().loading = matching(model);
+    model.requests.forget(QueryKey::Data(model.view, 0));
+}
+
+/// The query for the records that are being marked.
+pub fn query(model: &Model) -> Option<Query> {
+    let read = Read::ListAll(model.marks.get(&model.view)?.loading.clone()?, model.at(), MARKS_MAX);
+    Some(Query::read(QueryKey::Data(model.view, 0), read, Fresh::Once))
+}
+
+pub fn awaits(model: &Model) -> Option<QueryKey> {
+    query(model).map(|query| query.key)
+}
+
+/// Marks the records that [`query`] has loaded, and keeps any other answer.
+pub fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
+    let QueryKey::Data(view, 0) = key else { return (BLANK.respond)(model, key, read, result) };
+    let (marks, noun) = (model.marks.entry(view).or_default(), view.screen().noun);
+    match (marks.loading.take(), result) {
+        (Some(_), Ok(Response::ListAll(rows, more))) => {
+            let before = marks.rows.len();
+            // An open range would take them back.
+            marks.range = None;
+            marks.rows.extend(rows.into_iter().map(|row| (row.key(), row)));
+            let added = counted((marks.rows.len() - before) as u64, noun);
+            let (tone, rest) = if more {
+                (Tone::Warn, format!("; more than {MARKS_MAX} match, so narrow the filter"))
+            } else {
+                (Tone::Plain, String::new())
+            };
+            model.notify(tone, format!("{added} marked{rest}"));
+        }
+        (_, Ok(_)) => {}
+        (_, Err(error)) => model.notify(Tone::Bad, format!("cannot mark the {noun}s: {error}")),
+    }
+}
+
 fn is_in_list(model: &Model) -> Result<(), &'static str> {
     if pane(model) > 0 { Err("press left to return to the list") } else { Ok(()) }
 }
 
-/// Fails if the start of a range isn't loaded: the marks then aren't what the operator means.
+/// Fails if the marks are incomplete, as they are if the start of a range isn't loaded.
 pub fn in_reach(model: &Model) -> Result<(), &'static str> {
+    if awaits(model).is_some() {
+        return Err("rows are still being marked");
+    }
     let range = model.marks.get(&model.view).and_then(|marks| marks.range.as_ref());
     let reaches = |from: &str| {
         model

@@ -16,7 +16,9 @@ pub mod explain;
 pub mod getting_started;
 pub mod grants;
 pub mod home;
+pub mod import;
 pub mod labels;
+pub mod lint;
 pub mod marks;
 pub mod matrices;
 pub mod orgs;
@@ -33,6 +35,7 @@ pub mod tree;
 mod user_forms;
 pub mod users;
 pub mod who_can;
+pub mod zone_groups;
 
 /// What screens are made with.
 mod prelude {

@@ -81,7 +81,7 @@ const KEYS: &[Binding] = &[
         .when(not_sent),
     Binding::change(
         "schedule",
-        "t",
+        "@",
         "Schedule",
         "Schedule the change for a later time",
         schedule::open_form,

@@ -22,21 +22,30 @@ pub static SCREEN: Screen = Screen {
             "Approve",
             "Preview and approve another user's proposal",
             |model, _| approve(model),
-        ),
+        )
+        .when(|model| {
+            if is_own(model)? { Err("someone else must approve your proposal") } else { Ok(()) }
+        }),
         Binding::change_record(
             "decline",
             "d",
             "Decline",
             "Decline the proposal, with a reason",
             |model, _| decline(model),
-        ),
+        )
+        .when(|model| {
+            if is_own(model)? { Err("withdraw your own proposal instead") } else { Ok(()) }
+        }),
         Binding::change_record(
             "withdraw",
             "u",
             "Withdraw",
             "Withdraw your own proposal",
             |model, _| withdraw(model),
-        ),
+        )
+        .when(|model| {
+            if is_own(model)? { Ok(()) } else { Err("only its proposer can withdraw it") }
+        }),
     ],
     list: |text| only(List::Proposals, text),
     empty: (
@@ -146,6 +155,17 @@ fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLin
     };
     lines.extend(pending::section(theme, "Changes".to_owned(), changes));
     lines
+}
+
+/// Whether the signed-in person made the selected proposal.
+fn is_own(model: &Model) -> Result<bool, &'static str> {
+    let (Some(Item::Proposal { proposal }), Some(who)) = (record(model), &model.who) else {
+        return Err("no row selected");
+    };
+    Ok(match &proposal.user {
+        Some(user) => who.user.as_deref() == Some(user.as_str()),
+        None => who.credential == proposal.maker.as_str(),
+    })
 }
 
 fn proposal_id(item: &Item) -> Option<RequestId> {

@@ -325,6 +325,9 @@ fn permission_sets(model: &Model, item: &Item) -> Cell {
     let sets: Vec<&str> = sets.into_iter().map(|set| super::users::set_name(model, set)).collect();
     match sets.as_slice() {
         _ if user.user_type == UserType::Owner => Cell::new("all rights", model.theme.dim),
+        _ if super::users::has_inactive_set(model, user) => {
+            Cell::new(format!("▲ {}", sets.join(", ")), model.theme.warn)
+        }
         [] => Cell::new("·", model.theme.dim),
         [set] => (*set).into(),
         _ => format!("{}: {}", sets.len(), sets.join(", ")).into(),

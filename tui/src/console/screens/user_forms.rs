@@ -16,7 +16,7 @@ use crate::cli::args::{
 use crate::console::abilities;
 use crate::console::widgets::form::fields::REVOKE_NOW;
 use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_switch, parse_user_type};
-use crate::time::parse_until;
+use crate::time::{parse_ahead, parse_until};
 
 /// The default of `user invite --lasts`.
 const INVITATION_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
@@ -43,6 +43,7 @@ pub fn new_user(model: &mut Model) {
             name: name.text,
             user_type: user_type.parse(parse_user_type)?,
             audience: None,
+            like: None,
             fields: user_fields(email.text, &places, external_id, &service)?,
         }))
     });
@@ -91,35 +92,98 @@ fn edit_linked_user(model: &mut Model) {
     });
 }
 
-pub fn give_set(model: &mut Model, set: &Item) {
-    let (title, note) = (format!("Assign {}", name_of(set)), "");
-    // The form starts with the user's own places.
-    let (set, places) = (set.key(), permanent_places(model));
-    let lines = [("--place", places.as_str()), ("--until", ""), ("--widen-places", "auto")];
-    let words = ["user", "sets", "add", IT, &set.clone()];
-    fill(model, &title, note, &words, lines, move |user, [places, until, widen]| {
-        let args = SetsAddition {
-            assignment: placed(user, &set, Some(&places), Some(&until))?,
-            widen_places: widen.parse(parse_widen_when)?,
-        };
-        Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Add(args))))
+pub fn copy_user(model: &mut Model) {
+    let note = "The new user gets the same permission sets, user groups and roles.";
+    let places = permanent_places(model);
+    let lines = [("id", ""), ("--name", ""), ("--email", ""), ("--place", places.as_str())];
+    let words = ["user", "create", "--like", IT];
+    fill(
+        model,
+        "New user with the same rights",
+        note,
+        &words,
+        lines,
+        |like, [id, name, email, places]| {
+            let places = places.parse_list(parse_place)?;
+            Ok(Subcommand::User(UserVerb::Create {
+                id: id.required()?,
+                name: name.text,
+                user_type: None,
+                audience: None,
+                like: Some(like),
+                fields: Box::new(UserFields { email: email.text, places, ..UserFields::default() }),
+            }))
+        },
+    );
+}
+
+pub fn move_users(model: &mut Model) {
+    let note = "Permission sets move along. To move later, schedule the change in its preview.";
+    let Some(Item::User { user }) = super::marks::chosen(model).next() else { return };
+    let more = user.more();
+    // A set that was left behind says where the user came from.
+    let left_behind =
+        more.sets.iter().flat_map(|set| &set.places).find(|place| !more.places.contains(place));
+    let left_behind = left_behind.filter(|_| super::users::has_inactive_set(model, user));
+    let from = left_behind.or(more.places.first()).map(Place::to_string).unwrap_or_default();
+    let lines = [("--from-place", from.as_str()), ("--to-place", "")];
+    fill_for_users(model, "Move", note, &["user", "move", IT], lines, |ids, [from, to]| {
+        Ok(Subcommand::User(UserVerb::Move {
+            ids: ids.split(',').map(str::to_owned).collect(),
+            from_place: from.parse_required(parse_place)?,
+            to_place: to.parse_required(parse_place)?,
+        }))
     });
+}
+
+pub fn give_set(model: &mut Model, set: &Item) {
+    let (title, set) = (format!("Assign {}", name_of(set)), set.key());
+    let (note, places, widen) = if model.marks(View::Users).is_empty() {
+        ("", permanent_places(model), "auto")
+    } else {
+        let places: Vec<String> =
+            abilities::own_places(model).iter().map(Place::to_string).collect();
+        ("Each user gets the set within their own places.", places.join(","), "never")
+    };
+    let lines =
+        [("--place", places.as_str()), ("--until", ""), ("--widen-places", widen), ("--from", "")];
+    let words = ["user", "sets", "add", IT, &set.clone()];
+    fill_for_users(
+        model,
+        &title,
+        note,
+        &words,
+        lines,
+        move |user, [places, until, widen, from]| {
+            let mut assignment = placed(user, &set, Some(&places), Some(&until))?;
+            assignment.when.from = from.parse(parse_ahead)?;
+            let args = SetsAddition { assignment, widen_places: widen.parse(parse_widen_when)? };
+            Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Add(args))))
+        },
+    );
 }
 
 pub fn take_set(model: &mut Model) {
     let Some(first) = first_held(model, "sets") else { return };
     let (title, note) = ("Remove a permission set", "");
     let lines = [("set", first.as_str()), ("--place", "")];
-    fill(model, title, note, &["user", "sets", "remove", IT], lines, |user, [set, places]| {
-        let args = placed(user, &set.required()?, Some(&places), None)?;
-        Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Remove(args))))
-    });
+    fill_for_users(
+        model,
+        title,
+        note,
+        &["user", "sets", "remove", IT],
+        lines,
+        |user, [set, places]| {
+            let args = placed(user, &set.required()?, Some(&places), None)?;
+            Ok(Subcommand::User(UserVerb::Sets(SetsVerb::Remove(args))))
+        },
+    );
 }
 
 pub fn join_group(model: &mut Model, group: &Item) {
     let group = group.key();
     let words = ["user-group", "members", "add", &group.clone(), IT];
-    fill(model, "Add to a user group", "", &words, ADDITION, move |user, entries| {
+    fill_for_users(model, "Add to a user group", "", &words, ADDITION, move |user, entries| {
         let args = addition(group.clone(), &user, entries)?;
         Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
     });
@@ -128,7 +192,7 @@ pub fn join_group(model: &mut Model, group: &Item) {
 pub fn give_user_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["user", "roles", "add", IT, &role.clone()];
-    fill(model, "Assign a role", "", &words, ADDITION, move |user, entries| {
+    fill_for_users(model, "Assign a role", "", &words, ADDITION, move |user, entries| {
         let args = addition(user, &role, entries)?;
         Ok(Subcommand::User(UserVerb::Roles(RolesVerb::Add(args))))
     });
@@ -304,6 +368,24 @@ pub fn give_application_role(model: &mut Model, role: &Item) {
         let args = bundle(application, &role, Some(&until))?;
         Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Add(args))))
     });
+}
+
+pub fn set_application_roles(model: &mut Model) {
+    let Some(Item::Application { application, .. }) = record(model) else { return };
+    let roles: Vec<&str> = application.roles.iter().map(|grant| grant.role.as_str()).collect();
+    let (roles, note) =
+        (roles.join(","), "The application gets exactly these roles, without time limits.");
+    fill(
+        model,
+        "Replace the roles",
+        note,
+        &["application", "roles", "set", IT],
+        [("roles", &roles)],
+        |holder, [roles]| {
+            let args = Bundles { holder, bundles: roles.list(), when: When::default() };
+            Ok(Subcommand::Application(ApplicationVerb::Roles(ApplicationRoles::Set(args))))
+        },
+    );
 }
 
 pub fn take_application_role(model: &mut Model) {

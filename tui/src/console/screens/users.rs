@@ -1,19 +1,26 @@
 //! Users, user groups and applications: which rights they have, where, and until when.
 
-use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::object::Audience;
+use bailiwick_policy::ids::UserId;
+use bailiwick_policy::limits::{IMPORT_ROWS_MAX, PAGE_ROWS_MAX};
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{Audience, User};
 use bailiwick_policy::report::list::{Anchor, ListQuery};
 
+use super::marks::{self, MARK, MARK_ALL, RANGE, UNMARK};
 use super::prelude::*;
 use super::records::group_sets;
 use super::{directories, user_forms as forms};
 use crate::console::effect::Effects;
+use crate::console::filter::{USER_COLUMNS, parse_users};
 use crate::console::{abilities, places};
 
 /// The tab of a group's members.
 const MEMBERS: u8 = 2;
 /// The permission sets, for their names. The lower numbers belong to the tabs.
 const SETS: QueryKey = QueryKey::Data(View::Users, u8::MAX);
+
+/// The users who have a permission set outside their own places.
+const WITH_INACTIVE_SETS: QueryKey = QueryKey::Data(View::Users, u8::MAX - 16);
 
 pub static USERS: Screen = Screen {
     title: "Users",
@@ -34,6 +41,22 @@ pub static USERS: Screen = Screen {
             pick_set,
         )
         .when(is_managed),
+        Binding::change(
+            "move-users",
+            "m",
+            "Move",
+            "Move the user to another place, with their permission sets",
+            |model, _| forms::move_users(model),
+        )
+        .when(is_managed),
+        Binding::change_record(
+            "edit",
+            "e",
+            "Edit",
+            "Edit the user's name, email, type, places and external ID",
+            EDIT.run,
+        ),
+        MARK,
         Binding::change(
             "join-group",
             "+",
@@ -58,13 +81,6 @@ pub static USERS: Screen = Screen {
             |model, _| forms::take_set(model),
         )
         .when(has_sets),
-        Binding::change_record(
-            "edit",
-            "e",
-            "Edit",
-            "Edit the user's name, email, type, places and external ID",
-            EDIT.run,
-        ),
         Binding::change(
             "invite",
             "K",
@@ -72,9 +88,20 @@ pub static USERS: Screen = Screen {
             "Invite the user: create a one-time `bailiwick login` code",
             |model, _| forms::invite(model),
         )
-        .when(is_managed),
+        .when(is_one_managed),
+        Binding::change(
+            "new-like",
+            "N",
+            "Clone",
+            "Create a user with the same rights as this one",
+            |model, _| forms::copy_user(model),
+        )
+        .when(is_one_managed),
         SUSPEND,
-        REMOVE.when(|model| is_managed(model).and_then(|()| is_local(model))),
+        REMOVE.when(|model| is_one_managed(model).and_then(|()| is_local(model))),
+        MARK_ALL,
+        RANGE,
+        UNMARK,
         Binding::change(
             "erase",
             "Z",
@@ -87,9 +114,17 @@ pub static USERS: Screen = Screen {
     noun: "user",
     new: forms::new_user,
     edit: forms::edit_user,
-    list: |text| only(List::Users, text),
+    filter: Some(USER_COLUMNS),
+    list: parse_users,
     fields: USER_FIELDS,
+    awaits: marks::awaits,
     queries: user_queries,
+    respond: marks::respond,
+    refresh_derived: |model| {
+        (RECORDS.refresh_derived)(model);
+        marks::refresh(model);
+    },
+    close: |model| marks::cancel_range(model) || (RECORDS.close)(model),
     tabs: SUBJECT_TABS,
     ..RECORDS
 };
@@ -130,7 +165,7 @@ pub static GROUPS: Screen = Screen {
         .when(is_local),
         Binding::change(
             "give-set",
-            "A",
+            "I",
             "Assign set",
             "Assign a permission set to the group's members at given places",
             pick_group_set,
@@ -138,12 +173,13 @@ pub static GROUPS: Screen = Screen {
         .when(is_employee_group),
         Binding::change(
             "take-set",
-            "T",
+            "ctrl-t",
             "Remove set",
             "Remove a permission set from the group",
             |model, _| forms::take_group_set(model),
         )
         .when(has_group_sets),
+        super::bundles::TRANSFER,
         EDIT,
         Binding::change_record(
             "remove",
@@ -214,6 +250,13 @@ pub static APPLICATIONS: Screen = Screen {
         )
         .when(has_roles),
         Binding::change_record(
+            "set-roles",
+            "=",
+            "",
+            "Replace all of the application's roles",
+            |model, _| forms::set_application_roles(model),
+        ),
+        Binding::change_record(
             "rotate-key",
             "K",
             "Rotate key",
@@ -255,6 +298,13 @@ fn user_queries(model: &Model) -> Result<Vec<Query>, String> {
         anchor: Anchor::Start,
         limit: PAGE_ROWS_MAX,
     };
+    let inactive = ListQuery { list: parse_users("inactive:*")?.0, ..sets.clone() };
+    queries.push(Query::read(
+        WITH_INACTIVE_SETS,
+        Read::ListAll(inactive, model.at(), PAGE_ROWS_MAX),
+        Fresh::OnChange,
+    ));
+    queries.extend(marks::query(model));
     queries.push(Query::read(
         SETS,
         Read::ListAll(sets, model.at(), PAGE_ROWS_MAX),
@@ -272,13 +322,51 @@ pub(super) fn set_name<'a>(model: &'a Model, id: &'a str) -> &'a str {
     places::loaded(model, SETS).into_iter().flatten().find_map(name).unwrap_or(id)
 }
 
-/// Whether the signed-in user may change the assignments of the selected user.
+/// Whether a user has a permission set outside their own places, where it has no effect.
+pub(super) fn has_inactive_set(model: &Model, user: &User) -> bool {
+    let all = places::loaded(model, WITH_INACTIVE_SETS).unwrap_or_default();
+    all.iter().any(|item| matches!(item, Item::User { user: it } if it.id == user.id))
+}
+
+/// Stages the suspension of the marked users, or resumes them if all are suspended.
+pub(super) fn toggle_marked(model: &mut Model) {
+    let Some(org) = model.org.clone() else { return };
+    let active = marks::chosen(model).all(|user| user.is_active() == Some(false));
+    let users: Vec<UserId> =
+        marks::chosen(model).filter_map(|user| user.key().parse().ok()).collect();
+    let staged = |users: &[UserId]| {
+        let title = format!(
+            "{} {}",
+            if active { "resume" } else { "suspend" },
+            counted(users.len() as u64, "user")
+        );
+        Staged::new(
+            title,
+            Mutation::SetUsersActive { org: org.clone(), users: users.to_vec(), active }
+                .into_command(),
+        )
+    };
+    if !pipeline::stage(model, users.chunks(IMPORT_ROWS_MAX).map(staged)).is_empty() {
+        model.marks.remove(&View::Users);
+    }
+}
+
+/// Whether the signed-in user may change the assignments of the marked or selected users.
 fn is_managed(model: &Model) -> Result<(), &'static str> {
-    let user = record(model).ok_or("no row selected")?;
-    if abilities::may_assign(model, user) {
+    marks::in_reach(model)?;
+    marks::chosen(model).next().ok_or("no row selected")?;
+    if marks::chosen(model).all(|user| abilities::may_assign(model, user)) {
         Ok(())
     } else {
         Err("only an owner may manage admins and owners")
+    }
+}
+
+fn is_one_managed(model: &Model) -> Result<(), &'static str> {
+    if model.marks(View::Users).is_empty() {
+        is_managed(model)
+    } else {
+        Err("this applies to one user: press u to clear the marks")
     }
 }
 
@@ -288,7 +376,7 @@ fn is_local(model: &Model) -> Result<(), &'static str> {
 }
 
 fn is_erasable(model: &Model) -> Result<(), &'static str> {
-    is_managed(model)?;
+    is_one_managed(model)?;
     let is_suspended = record(model).and_then(Item::is_active) == Some(false);
     if is_suspended { Ok(()) } else { Err("suspend the user first") }
 }

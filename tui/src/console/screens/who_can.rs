@@ -1,11 +1,12 @@
 //! Who can: everyone who may do something within a place, with where, through what and until when.
 //!
 //! `chooser` has the lists from which the question is put together, `found` the loaded rows, and
-//! `draw` the layout.
+//! `draw` the layout. `period` replaces the last two if the question is about a period.
 
 mod chooser;
 mod draw;
 mod found;
+mod period;
 
 use std::path::PathBuf;
 
@@ -16,6 +17,7 @@ use bailiwick_rpc::api::{
 
 use self::chooser::{Choice, Chooser, Topic};
 use self::found::{Found, Line};
+use self::period::Period;
 use super::explain;
 use super::prelude::*;
 use crate::cli::args::{self, Asked, Common, SubjectOf};
@@ -39,6 +41,8 @@ pub struct WhoCan {
     place: Option<Place>,
     /// `None` for the present.
     date: Option<Date>,
+    /// Takes the place of `date`.
+    period: Option<Period>,
     /// `None` for subjects of all kinds.
     kind: Option<SubjectOf>,
     chooser: Option<Chooser>,
@@ -82,8 +86,14 @@ pub static SCREEN: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new("open", "enter", "Explain", "Explain the selected subject's access", open_row)
-        .when(has_row),
+    Binding::new(
+        "open",
+        "enter",
+        "Explain",
+        "Explain the selected subject's access; in a period, list the changes of the right",
+        open_row,
+    )
+    .when(has_row),
     Binding::new("export", "X", "Save CSV", "Save the whole list as a CSV file", open_save_form)
         .when(has_answer),
     Binding::new(
@@ -94,7 +104,13 @@ const KEYS: &[Binding] = &[
         choose_access,
     ),
     Binding::new("pick-place", "f", "Place", "Choose the place to search in", choose_place),
-    Binding::new("pick-date", "@", "Date", "Show who had access on an earlier date", choose_date),
+    Binding::new(
+        "pick-date",
+        "@",
+        "Date",
+        "Show who had access on an earlier date, or during a period",
+        choose_date,
+    ),
     Binding::new(
         "pick-kind",
         "T",
@@ -166,7 +182,7 @@ fn past(model: &Model) -> Option<&RevisionAtReply> {
 
 /// The loaded rows, if they answer the current question.
 fn found(model: &Model) -> Option<&Found> {
-    let request = request(model)?;
+    let request = request(model).filter(|_| model.who_can.period.is_none())?;
     model.who_can.found.as_ref().filter(|found| found.answers(&request))
 }
 
@@ -180,6 +196,9 @@ fn selected(model: &Model) -> Option<&Line> {
 /// The query whose reply is needed next for the current question.
 fn pending_query(model: &Model) -> Option<QueryKey> {
     model.who_can.access.as_ref()?;
+    if model.who_can.period.is_some() {
+        return period::loaded(model).is_none().then_some(period::TENURES);
+    }
     if request(model).is_none() {
         return Some(REVISION);
     }
@@ -196,6 +215,9 @@ fn awaits(model: &Model) -> Option<QueryKey> {
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     if let Some(chooser) = &model.who_can.chooser {
         return Ok(chooser.queries(model));
+    }
+    if let Some(read) = period::read(model) {
+        return Ok(vec![Query::read(period::TENURES, read, Fresh::Once)]);
     }
     let mut queries = Vec::new();
     if let Some(date) = &model.who_can.date {
@@ -218,6 +240,9 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
     let (request, reply) = match (read, result) {
         (Read::Holders(request), Ok(Response::Holders(reply))) => (request, *reply),
+        (Read::Tenures(..), Ok(Response::Tenures(reply))) => {
+            return period::on_reply(model, read, reply);
+        }
         (_, result) => return (BLANK.respond)(model, key, read, result),
     };
     let cursor = model.cursor(View::WhoCan).at;
@@ -238,8 +263,13 @@ fn refresh_derived(model: &mut Model) {
         match choice {
             Choice::Access(access) => model.who_can.access = Some(access),
             Choice::Place(place) => model.who_can.place = place,
-            Choice::Date(date) => model.who_can.date = date,
+            Choice::Date(date) => (model.who_can.date, model.who_can.period) = (date, None),
+            Choice::Period(text, range) => {
+                model.who_can.period = Some(Period::new(text, range));
+                (model.who_can.date, model.who_can.found) = (None, None);
+            }
         }
+        model.requests.forget(period::TENURES);
         model.requests.forget(ROWS);
     }
     if model.who_can.chooser.is_none() {
@@ -250,19 +280,28 @@ fn refresh_derived(model: &mut Model) {
         if let Some(found) = &mut model.who_can.found {
             found.filter(&filter);
         }
+        if let Some(period) = &mut model.who_can.period {
+            period.filter(&filter);
+        }
     }
 }
 
 fn focus(model: &Model) -> Focus {
     Focus::Rows(match &model.who_can.chooser {
         Some(chooser) => chooser.entries().len(),
+        None if model.who_can.period.is_some() => {
+            period::loaded(model).map_or(0, |it| it.shown.len())
+        }
         None => found(model).map_or(0, Found::shown_count),
     })
 }
 
 fn has_row(model: &Model) -> Result<(), &'static str> {
     // A click on the selected entry of a chooser arrives as this action.
-    if selected(model).is_some() || model.who_can.chooser.is_some() {
+    if selected(model).is_some()
+        || period::loaded(model).is_some()
+        || model.who_can.chooser.is_some()
+    {
         Ok(())
     } else {
         Err("no subject selected")
@@ -270,12 +309,19 @@ fn has_row(model: &Model) -> Result<(), &'static str> {
 }
 
 fn has_answer(model: &Model) -> Result<(), &'static str> {
-    found(model).map(|_| ()).ok_or("there is no list to save yet")
+    revision(model).map(drop).ok_or("there is no list to save yet")
+}
+
+/// The revision of the loaded list, or the last one of its period.
+fn revision(model: &Model) -> Option<Revision> {
+    found(model).map(Found::revision).or(period::loaded(model).map(|it| it.report.revision))
 }
 
 fn open_row(model: &mut Model, _: &mut Effects) {
     if selected(model).is_some() {
         explain::open(model, View::Explain);
+    } else if model.who_can.chooser.is_none() {
+        period::open_changes(model);
     }
 }
 
@@ -303,10 +349,10 @@ fn next_kind(model: &mut Model, _: &mut Effects) {
 }
 
 fn open_save_form(model: &mut Model, _: &mut Effects) {
-    let Some(found) = found(model) else { return };
+    let Some(revision) = revision(model) else { return };
     let place = model.who_can.place.as_ref().and_then(|place| place.id.split_once(':'));
     let place = place.map(|(_, code)| format!("{}-", code.replace('/', "-"))).unwrap_or_default();
-    let file = format!("who-can-{place}r{}.csv", found.revision());
+    let file = format!("who-can-{place}r{revision}.csv");
     let note = "The file lists every subject with place, source and end date, whatever the filter.";
     Form::new("Save the list as CSV", note, &[("File", &file)], save).open(model);
 }
@@ -340,12 +386,14 @@ fn invocation(model: &Model, revision: Option<Revision>, file: Option<&str>) -> 
     words.extend(place.as_ref().map(|place| format!("--place={place}")));
     words.extend(state.kind.map(|kind| format!("--kind={}", kind.word())));
     words.extend(date.map(|date| format!("--as-of={date}")));
+    let during = state.period.as_ref().map(Period::flag);
+    words.extend(during.as_ref().map(|during| format!("--during={during}")));
     words.extend(revision.map(|revision| format!("--at=at_exactly={revision}")));
     words.extend(file.map(|file| format!("--out={file}")));
 
     let asked = Asked { action: Some(action), resource: Some(resource), place, ..Asked::default() };
     let out = file.map(PathBuf::from);
-    let args = args::WhoCan { asked, kind: state.kind, limit: None, csv: false, out };
+    let args = args::WhoCan { asked, kind: state.kind, during, limit: None, csv: false, out };
     let common = Common {
         as_of: date.and_then(|date| AsOf::parse(date).ok()),
         at: revision.map(At::AtExactly),

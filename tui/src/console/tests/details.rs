@@ -370,8 +370,11 @@ fn lists_export_and_import_their_own_kind() {
         driver.press("X ctrl-u").type_text(&file).press("enter");
         assert!(std::path::Path::new(&file).is_file(), "{}", driver.screen());
         open_tab(&mut driver.model, view);
-        driver.press("i").type_text(&file).press("enter enter enter");
-        assert_eq!(driver.model.view, View::Jobs, "{}", driver.screen());
-        assert_eq!(driver.model.jobs.words.get(1).map(String::as_str), Some(kind));
+        driver.press("i").type_text(&file).press("enter enter");
+        let screen = driver.screen();
+        assert!(
+            screen.contains(&format!("Import {kind} ›")) && screen.contains("✓ No errors"),
+            "{screen}"
+        );
     }
 }

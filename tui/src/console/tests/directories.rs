@@ -79,7 +79,7 @@ fn a_directory_is_created_linked_and_removed_by_keys() {
     let mut driver = at(driver.world.copy(), View::Directories);
     driver.press("d");
     assert_shows(&driver, &["unlink the directory's users"]);
-    driver.press("T");
+    driver.press("ctrl-t");
     assert_eq!(title(&driver), "Unlink user Mia Hart");
     driver.press("p enter y").seconds(1);
     assert!(driver.world.org(ORG).attachments.link(&mia()).is_none(), "{}", driver.screen());

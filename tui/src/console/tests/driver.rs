@@ -22,7 +22,7 @@ use crate::console::query::{QueryKey, Ticket};
 use crate::console::runtime::{request, text_of};
 use crate::console::screen::View;
 use crate::console::screens::view;
-use crate::console::theme::{Theme, ThemeName};
+use crate::console::theme::{Background, Theme, ThemeName};
 use crate::console::update::update;
 use crate::testing::Fake;
 
@@ -62,8 +62,13 @@ pub fn now<T>(call: impl Future<Output = T>) -> Option<T> {
 impl Driver {
     pub fn new(world: Fake, read_only: bool) -> Self {
         let org = ORG.parse().ok();
-        let model =
-            Model::new(org, "dev", read_only, Theme::new(ThemeName::Default), Keymap::default());
+        let model = Model::new(
+            org,
+            "dev",
+            read_only,
+            Theme::new(ThemeName::Default, Background::Dark),
+            Keymap::default(),
+        );
         let mut driver = Self {
             model,
             world,
@@ -207,10 +212,11 @@ impl Driver {
             }
             Effect::Run(asking) => {
                 let told = std::cell::RefCell::new(Vec::new());
-                let ended =
-                    now(run_confirmed(&self.world, &asking, |line| told.borrow_mut().push(line)))
-                        .expect("it answers at once");
-                told.into_inner().into_iter().for_each(|line| self.send(Msg::Progress(line)));
+                let emit = |line| told.borrow_mut().push(Msg::Progress(line));
+                let on_batch = |applied| told.borrow_mut().push(Msg::Batches(applied));
+                let ended = now(run_confirmed(&self.world, &asking, emit, &on_batch))
+                    .expect("it answers at once");
+                told.into_inner().into_iter().for_each(|msg| self.send(msg));
                 self.send(Msg::Ended(ended.map_err(|trouble| trouble.to_string())));
                 self.wake();
             }

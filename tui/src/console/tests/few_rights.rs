@@ -12,7 +12,7 @@ use crate::console::effect::{Effect, Read};
 
 /// The console of somebody who administers a place. In zone `north` lies zone `dales`, with the
 /// store `north-4`.
-fn admin_of(place: &str) -> Driver {
+pub fn admin_of(place: &str) -> Driver {
     let (world, org) = (retailer(), || id::<OrgCode>(ORG));
     let zone =
         ZoneRow { code: id("dales"), name: Some(id("The Dales")), parent: Field::To(id("north")) };

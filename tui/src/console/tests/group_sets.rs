@@ -25,13 +25,13 @@ fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
         |driver: &Driver| driver.world.org(ORG).attachments.group_sets(&id("pickers")).len();
 
     let mut driver = at(world, View::UserGroups, "pickers");
-    driver.press("A").type_text("store desk").seconds(1).press("enter");
+    driver.press("I").type_text("store desk").seconds(1).press("enter");
     driver.type_text("org").press("enter enter").press("p enter y").seconds(1);
     assert_eq!(count(&driver), 1, "{}", driver.screen());
 
     for (view, filter, expected) in [
         (View::UserGroups, "pickers", "store-desk · "),
-        (View::Users, "mia", "store-desk through pickers"),
+        (View::Users, "mia", "Store desk through pickers"),
     ] {
         let mut driver = at(driver.world.copy(), view, filter);
         driver.press("enter").seconds(1);
@@ -39,6 +39,6 @@ fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
     }
 
     let mut driver = at(driver.world.copy(), View::UserGroups, "pickers");
-    driver.press("T").press("enter enter").press("p enter y").seconds(1);
+    driver.press("ctrl-t").press("enter enter").press("p enter y").seconds(1);
     assert_eq!(count(&driver), 0, "{}", driver.screen());
 }

@@ -1,5 +1,4 @@
-//! Imports from the console: tried first, then sent. Faults of a file are shown before anything is
-//! sent.
+//! Imports that are typed as commands, and exports. An import starts with a dry run.
 
 use std::collections::VecDeque;
 
@@ -14,14 +13,14 @@ use crate::console::screens::answers;
 use crate::console::stage::Risk;
 use crate::console::widgets::dialog::Overlay;
 
-/// Fills in the form that `i` opens, up to the key that has the file tried.
+/// Types an import, up to the key that has the file tried.
 fn name_file(driver: &mut Driver, rows: &str) -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("stores.csv");
     std::fs::write(&file, rows).expect("written");
     driver.press("0 tab");
     assert_eq!(driver.model.view, View::Jobs);
-    driver.press("i enter").type_text(file.to_str().expect("a path")).press("enter enter");
+    driver.press("! ctrl-u").type_text(&format!("import stores {}", file.display()));
     folder
 }
 
@@ -62,26 +61,6 @@ fn a_file_is_tried_and_imported_only_when_that_is_confirmed() {
 }
 
 #[test]
-fn the_form_takes_defaults_and_ignored_columns() {
-    let mut driver = Driver::settled();
-    let _file = name_file(&mut driver, "code,name,concept\npier-1,Pier One,nowhere\n");
-    driver.press("tab").type_text("zone=north").press("tab").type_text("concept");
-    driver.press("enter enter enter enter y");
-    let org = driver.world.org(ORG);
-    let store = org.stores.get("pier-1").unwrap_or_else(|| panic!("{}", driver.screen()));
-    assert_eq!((store.zone.as_ref().map(|it| it.as_str()), &store.concept), (Some("north"), &None));
-}
-
-#[test]
-fn the_form_takes_the_sheet_of_a_workbook() {
-    let mut driver = Driver::settled();
-    let workbook = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/stores.xlsx");
-    driver.press("3 i").type_text(workbook).press("backtab").type_text("Open");
-    driver.press("enter enter y");
-    assert!(has_store(&driver, "0071"), "{}", driver.screen());
-}
-
-#[test]
 fn an_import_that_was_typed_is_confirmed_for_the_org_it_names_and_after_a_dry_run() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("stores.csv");
@@ -114,35 +93,6 @@ fn a_faulty_file_is_told_by_line_and_never_sent() {
     assert!(screen.contains("line 2") || screen.contains(":2"), "{screen}");
     driver.press("enter");
     assert!(driver.model.overlay.is_none() && !has_store(&driver, "pier-1"), "{}", driver.screen());
-}
-
-#[test]
-fn a_faulty_file_is_tried_again_without_typing_its_name_again() {
-    let mut driver = Driver::settled();
-    let folder = try_file(&mut driver, "code,name,zone\npier-1,Pier One,nowhere\n");
-    std::fs::write(folder.path().join("stores.csv"), "code,name,zone\npier-1,Pier One,north\n")
-        .expect("written");
-    driver.press("i enter enter enter enter enter y");
-    assert!(has_store(&driver, "pier-1"), "{}", driver.screen());
-    driver.press("i");
-    let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("{}", driver.screen()) };
-    assert_eq!(form.text(1), "", "the next import is another one");
-}
-
-#[test]
-fn an_import_and_another_form_keep_what_was_typed_in_each() {
-    let mut driver = Driver::settled();
-    let text = |driver: &Driver, at: usize| match &driver.model.overlay {
-        Some(Overlay::Form(form)) => form.text(at).to_owned(),
-        _ => panic!("a form: {}", driver.screen()),
-    };
-    let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
-    driver.press("4 n").type_text("nell").press("esc 0 tab i");
-    assert!(text(&driver, 1).ends_with("stores.csv"), "{}", driver.screen());
-    driver.press("esc enter y");
-    assert!(has_store(&driver, "pier-1"), "{}", driver.screen());
-    driver.press("4 n");
-    assert_eq!(text(&driver, 0), "nell");
 }
 
 #[test]
@@ -226,11 +176,9 @@ fn an_import_that_takes_access_starts_on_cancel() {
     let file = folder.path().join("one.csv");
     std::fs::write(&file, "store,access_group\neast-1,Pop-up\n").expect("written");
     driver
-        .press("0 tab i")
-        .type_text("allocations")
-        .press("enter")
-        .type_text(file.to_str().expect("a path"))
-        .press("enter enter enter enter");
+        .press("!")
+        .type_text(&format!("import allocations {}", file.display()))
+        .press("enter enter");
     let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else {
         panic!("{}", driver.screen())
     };

@@ -19,7 +19,7 @@ use crate::console::query::QueryKey;
 use crate::console::runtime::{Host, run, text_of};
 use crate::console::screen::View;
 use crate::console::terminal::SUSPEND;
-use crate::console::theme::{Theme, ThemeName};
+use crate::console::theme::{Background, Theme, ThemeName};
 use crate::testing::Fake;
 
 #[derive(Default)]
@@ -62,7 +62,7 @@ async fn console<F>(
 where
     F: Future<Output = ()>,
 {
-    let theme = Theme::new(ThemeName::Default);
+    let theme = Theme::new(ThemeName::Default, Background::Dark);
     let mut model = Model::new(ORG.parse().ok(), "dev", false, theme, Keymap::default());
     let mut terminal = Terminal::new(TestBackend::new(100, 30)).expect("a screen in memory");
     let mut host = Noted::default();
@@ -128,7 +128,7 @@ async fn an_import_goes_through_the_loop() {
         file.to_str().expect("a path").chars().flat_map(|letter| [letter, ' ']).collect();
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
-        press(&keys, &format!("0 tab i enter {path} enter enter enter enter y")).await;
+        press(&keys, &format!("0 tab i enter {path} enter enter right right enter y")).await;
         drop(keys);
     })
     .await;

@@ -32,9 +32,9 @@ const MATRICES: [&str; 10] = [
     "6 tab tab T",
     "6 tab tab tab",
     "6 tab tab tab T",
-    "6 backtab",
-    "6 backtab T",
-    "6 backtab T T",
+    "6 backtab backtab",
+    "6 backtab backtab T",
+    "6 backtab backtab T T",
 ];
 
 fn opened(world: Fake, keys: &str) -> Driver {
@@ -268,7 +268,7 @@ fn the_explanation_says_what_where_until_when_and_through_what() {
         sets: vec![Assign { bounds, ..Assign::new("store-desk").at(vec![id("store:north-4")]) }],
         permissions: Vec::new(),
     });
-    let mut driver = opened(world, "6 tab tab T");
+    let mut driver = opened(world, "6 tab tab % T");
     select(&mut driver, "tess", "Customer Profile").press("down enter");
     for fact in [
         "Access View, Edit",
@@ -313,7 +313,7 @@ fn a_matrix_is_limited_to_a_store_by_its_code() {
 
 #[test]
 fn a_set_that_a_user_lacks_is_not_assigned() {
-    let driver = opened(staffed(), "6 tab tab");
+    let driver = opened(staffed(), "6 tab tab down");
     assert_shows(&driver, "Not assigned");
     assert_hides(&driver, "No access");
 }
@@ -473,13 +473,13 @@ const EDITS: [[&str; 5]; 9] = [
         "down d",
         "Remove Customer Profile from Store desk",
     ],
-    ["6 tab tab", "mia", "Store desk", "space", "Take Store desk away from Mia Hart"],
-    ["6 tab tab", "tess", "Store desk", "space", "Give Tess Lowe Store desk at store:north-4"],
+    ["6 tab tab", "Store desk", "mia", "space", "Take Store desk away from Mia Hart"],
+    ["6 tab tab", "Store desk", "tess", "space", "Give Tess Lowe Store desk at store:north-4"],
     ["6 tab tab tab", "=orders", "=notes.mine", "down space", "Add notes.mine to Orders"],
     ["6 tab tab tab T", "pickers", "=orders", "space", "Take Orders away from Pickers"],
     ["6 tab tab tab T", "pickers", "=ORDERS_EDITOR", "space", "Give Pickers "],
-    ["6 backtab", "=sites", "ccadmin", "down down space", "Add "],
-    ["6 backtab T T", "=erp", "=sites", "space", " Sites"],
+    ["6 backtab backtab", "=sites", "ccadmin", "down down space", "Add "],
+    ["6 backtab backtab T T", "=erp", "=sites", "space", " Sites"],
 ];
 
 /// The objects that the edits change, without their timestamps.
@@ -534,7 +534,7 @@ fn one_change_across_all_matrices_equals_the_specific_commands() {
 
 #[test]
 fn a_set_is_given_at_the_place_of_the_matrix_but_not_taken_away_there() {
-    let mut driver = opened(staffed(), "6 tab tab @");
+    let mut driver = opened(staffed(), "6 tab tab % @");
     driver.type_text("north").press("enter");
     select(&mut driver, "mia,ravi", "Store desk").press("space");
     assert_shows(&driver, "remove the limit to a place first");
@@ -559,7 +559,7 @@ fn only_an_owner_stages_several_objects_as_one_change() {
             kind: CredentialKind::User { org: id(ORG), user: id(user) },
             secret: Secret::TokenHash([42; 32]),
         });
-        let mut driver = opened(world.acting_as(id("editor")), "6 tab tab");
+        let mut driver = opened(world.acting_as(id("editor")), "6 tab tab %");
         select(&mut driver, "mia,tess", "Store desk").press("space right space");
         assert_eq!(titles(&driver).len(), changes, "{}", driver.screen());
         for _ in 0..changes {
@@ -618,7 +618,7 @@ fn an_admin_is_not_offered_cells_that_would_be_refused() {
         kind: CredentialKind::User { org: id(ORG), user: id("ravi") },
         secret: Secret::TokenHash([42; 32]),
     });
-    let mut driver = opened(world.acting_as(id("editor")), "6 tab tab");
+    let mut driver = opened(world.acting_as(id("editor")), "6 tab tab %");
     select(&mut driver, "ravi,tess", "Data Import").press("space");
     assert_shows(&driver, "only owners can change admins and owners");
     driver.press("right space");
@@ -635,4 +635,13 @@ fn keys_for_the_preview_wait_until_it_has_all_staged_cells() {
     }
     driver.settle();
     assert_shows(&driver, "│ Change 2 grants of Pop-up and Self-checkout");
+}
+
+#[test]
+fn users_run_down_the_screen_until_the_matrix_is_transposed() {
+    let mut driver = opened(staffed(), "6 tab tab down");
+    assert_shows(&driver, "row 2 of 4 · column 1 of 18");
+    driver.press("%");
+    assert_shows(&driver, "row 1 of 18 · column 2 of 4");
+    assert_shows(&driver, "Ines Marlow × Store desk");
 }

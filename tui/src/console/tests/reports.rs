@@ -270,9 +270,9 @@ fn on_a_small_screen_the_chosen_remedy_is_in_view() {
     driver.press("7 x");
     assert!(driver.screen().contains("more lines (pgdn to scroll)"), "{}", driver.screen());
     driver.press("j");
-    assert!(driver.screen().contains("▸ allocate group `POS`"), "{}", driver.screen());
-    driver.press("pgdn k");
     assert!(driver.screen().contains("▸ set Points Data"), "{}", driver.screen());
+    driver.press("pgdn k");
+    assert!(driver.screen().contains("▸ allocate group `POS`"), "{}", driver.screen());
 }
 
 #[test]
@@ -283,7 +283,7 @@ fn a_remedy_is_seen_before_it_is_staged() {
     for key in ["a", "enter"] {
         driver.press("7 x pgdn pgdn").press(key);
         assert!(
-            driver.model.stage.edits.is_empty() && driver.screen().contains("▸ set Points Data"),
+            driver.model.stage.edits.is_empty() && driver.screen().contains("▸ allocate group"),
             "{}",
             driver.screen()
         );

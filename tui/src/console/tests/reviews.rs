@@ -73,7 +73,7 @@ fn a_zone_admin_runs_a_review_at_80_columns() {
     apply(&mut driver);
     let sets = |driver: &Driver, user: &str| driver.world.org(ORG).users[user].more().sets.len();
     assert_eq!([sets(&driver, "kit"), sets(&driver, "lee")], [0, 1], "{}", driver.screen());
-    driver.press("0 backtab").seconds(1).press("enter").seconds(1).press("A enter");
+    driver.press("0 backtab").seconds(1).press("enter").seconds(1).press("Y enter");
     apply(&mut driver);
     driver.press("0 backtab").seconds(1).press("enter").seconds(1).press("C");
     apply(&mut driver);

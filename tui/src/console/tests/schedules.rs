@@ -21,9 +21,9 @@ fn a_staged_change_is_scheduled_listed_and_cancelled() {
     driver.size(160, 40);
     let stores = driver.world.org(ORG).stores.clone();
     driver.press("3").seconds(1).press("space space A p").seconds(1);
-    driver.press("t").type_text("2020-01-01 10:00").press("enter enter");
+    driver.press("@").type_text("2020-01-01 10:00").press("enter enter");
     assert_shows(&driver, &["has passed"]);
-    driver.press("esc t").type_text("31 December 24:00").press("enter");
+    driver.press("esc @").type_text("31 December 24:00").press("enter");
     driver.type_text("Asia/Tokyo").press("enter").seconds(1);
     assert_shows(&driver, &["Schedule: Suspend 2 stores", "-01-01 00:00 Asia/Tokyo"]);
     driver.press("enter y").seconds(1);

@@ -9,12 +9,12 @@ use ratatui::style::{Color, Modifier};
 
 use super::driver::Driver;
 use crate::console::screens::view;
-use crate::console::theme::{Theme, ThemeName};
+use crate::console::theme::{Background, Theme, ThemeName};
 
 fn drawn(theme: ThemeName) -> Buffer {
     let mut driver = Driver::settled();
     driver.size(100, 20);
-    driver.model.theme = Theme::new(theme);
+    driver.model.theme = Theme::new(theme, Background::Dark);
     driver.press("2 end enter down w v down");
     let mut terminal = Terminal::new(TestBackend::new(100, 20)).expect("a screen in memory");
     terminal.draw(|frame| view(&driver.model, frame)).expect("it draws").buffer.clone()
@@ -85,9 +85,27 @@ fn the_default_theme_is_legible_on_a_light_terminal_too() {
             cell.bg
         )
     });
-    let changed = Theme::new(ThemeName::Default).changed.fg.expect("a colour");
+    let changed = Theme::new(ThemeName::Default, Background::Dark).changed.fg.expect("a colour");
     for ground in [Color::Rgb(255, 255, 255), Color::Rgb(0, 0, 0)] {
         assert!(contrast(changed, ground) >= 3.0, "{changed} on {ground}");
+    }
+}
+
+#[test]
+fn every_colour_of_the_light_theme_is_legible() {
+    let it = Theme::new(ThemeName::Default, Background::Light);
+    let backgrounds = [
+        Color::Rgb(255, 255, 255),
+        it.header.bg.expect("a colour"),
+        it.cursor.bg.expect("a colour"),
+    ];
+    for style in
+        [it.dim, it.key, it.changed, it.read, it.write, it.good, it.warn, it.bad, it.cursor]
+    {
+        let colour = style.fg.expect("a colour");
+        for (background, least) in backgrounds.into_iter().zip([4.5, 4.5, 4.0]) {
+            assert!(contrast(colour, background) >= least, "{colour} on {background}");
+        }
     }
 }
 

@@ -20,7 +20,7 @@ fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().expect("a valid value")
 }
 
-fn hire(world: &Fake, user: &str, name: &str, user_type: UserType, place: &str) {
+pub fn hire(world: &Fake, user: &str, name: &str, user_type: UserType, place: &str) {
     let row = UserRow {
         name: Some(id(name)),
         user_type: Some(user_type),
@@ -54,7 +54,7 @@ fn approvers() -> Fake {
     world
 }
 
-fn as_nora(world: Fake) -> Fake {
+pub fn as_nora(world: Fake) -> Fake {
     let kind = CredentialKind::User { org: id(ORG), user: id("nora") };
     let secret = Secret::TokenHash([9; 32]);
     world.given(Command::CreateCredential { id: id("nora"), label: id("nora"), kind, secret });
@@ -66,7 +66,7 @@ fn ask_for_approvers(driver: &mut Driver) {
 }
 
 #[track_caller]
-fn assert_shows(driver: &Driver, present: &[&str], absent: &[&str]) {
+pub fn assert_shows(driver: &Driver, present: &[&str], absent: &[&str]) {
     let screen = driver.screen();
     println!("{screen}");
     let text = screen.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -217,4 +217,26 @@ fn a_zone_admin_sees_their_own_denials_holders_and_audit_entries() {
         &["created Kit Arden", "allocated Self-checkout"],
         &["user:sid", "Sid", "south", "South"],
     );
+}
+
+#[test]
+fn job_who_could_approve_last_month() {
+    // Kit's three days in November are over.
+    let world = approvers().later(3 * DAY_MS + 61_000);
+    world.apply_time_limits();
+    let mut driver = Driver::over(world.later(17 * DAY_MS));
+    driver.size(160, 45);
+    driver.send(Msg::Clock { mono_ms: driver.now_ms, wall_ms: WALL_MS + 20 * DAY_MS });
+    ask_for_approvers(&mut driver);
+    assert_shows(&driver, &["3 users"], &["Kit Arden"]);
+    driver.press("@").type_text("November").press("enter");
+    assert_shows(&driver, &["4 subjects", "Kit Arden", "2026-11-22 2026-11-25"], &[]);
+
+    let file = driver.world.jobs.path().join("november.csv");
+    driver.press("X").type_text(&file.display().to_string()).press("enter");
+    assert!(std::fs::read_to_string(&file).expect("the file").contains("user:kit,Kit Arden"));
+
+    driver.press("enter");
+    assert_eq!(driver.model.view, View::Audit);
+    assert_shows(&driver, &["Kit Arden got it at", "Sid Marsh got it at"], &[]);
 }

@@ -72,6 +72,11 @@ impl Form {
         Entry { label, name: self.field(at).label, text: is_given.then(|| text.to_owned()) }
     }
 
+    /// The line with this label. If the form has none, it counts as empty.
+    pub fn entry_named(&self, label: &str) -> Entry {
+        self.entry(self.lines.iter().position(|(own, _)| *own == label).unwrap_or(usize::MAX))
+    }
+
     fn entries(&self) -> impl Iterator<Item = Entry> {
         (0..self.lines.len()).map(|at| self.entry(at))
     }
@@ -92,19 +97,13 @@ impl Form {
             if label == "--overlap" && text == REVOKE_NOW {
                 continue;
             }
-            if matches!(label, "--reactivate" | "--with-sets") {
+            if label == "--with-sets" {
                 words
                     .extend(parse_switch(&text).is_ok_and(|is_on| is_on).then(|| label.to_owned()));
-            } else if label == "--label" && noun == "import" {
-                words.extend(text.split(',').map(|part| match part.trim() {
-                    "*" => "--all-labels".to_owned(),
-                    header => format!("{label}={header}"),
-                }));
-            } else if matches!(label, "--map" | "--default" | "--ignore") {
-                // These flags take one value and are repeated.
-                words.extend(text.split(',').map(|map| format!("{label}={}", map.trim())));
             } else if label.starts_with("--") {
                 words.push(format!("{label}={text}"));
+            } else if label == "roles" {
+                positional.extend(text.split(',').map(str::to_owned));
             } else {
                 positional.push(text);
             }

@@ -97,6 +97,16 @@ fn label_of(view: View) -> String {
     }
 }
 
+/// An action's description, with its label from the key bar if that has other words.
+fn describe(action: &Binding) -> String {
+    let help = action.help.to_lowercase();
+    if action.label.to_lowercase().split_whitespace().all(|word| help.contains(word)) {
+        action.help.to_owned()
+    } else {
+        format!("{}: {}", action.label, action.help)
+    }
+}
+
 fn first_key(keys: &str) -> &str {
     keys.split_whitespace().next().unwrap_or_default()
 }
@@ -119,7 +129,7 @@ fn actions_here(model: &Model) -> Vec<Entry> {
         let note = reason.map_or_else(|| first_key(keys).to_owned(), |why| format!("({why})"));
         Entry {
             is_available: reason.is_none(),
-            ..Entry::new(row.help, note, move |model, fx| row.perform(model, fx))
+            ..Entry::new(describe(row), note, move |model, fx| row.perform(model, fx))
         }
     };
     rows.map(entry).collect()
@@ -133,7 +143,7 @@ fn actions_elsewhere(model: &Model) -> Vec<Entry> {
         for (is_own, row, keys) in model.keymap.of_view(view) {
             let is_generic = row.moves || matches!(row.name, "open" | "filter");
             if is_own && !is_generic && row.is_offered(model, view) {
-                let label = format!("{}: {}", label_of(view), row.help);
+                let label = format!("{}: {}", label_of(view), describe(row));
                 let run = move |model: &mut Model, fx: &mut Effects| run_in(model, view, row, fx);
                 entries.push(Entry::new(label, first_key(keys), run));
             }

@@ -19,9 +19,12 @@ use crate::console::theme::Theme;
 /// while so many rows are scrolled.
 const MEASURED_ROWS: usize = 16;
 
+/// A column with a fixed title.
+pub type Column = ColumnOf<'static>;
+
 #[derive(Clone, Copy, Debug)]
-pub struct Column {
-    pub title: &'static str,
+pub struct ColumnOf<'a> {
+    pub title: &'a str,
     /// The smallest width, in columns of the terminal. It is less where its own texts leave room
     /// that those of other columns need.
     pub min: u16,
@@ -33,12 +36,12 @@ pub struct Column {
     pub right: bool,
 }
 
-pub const fn text(title: &'static str, min: u16, max: u16, priority: u8) -> Column {
-    Column { title, min, max, priority, right: false }
+pub const fn text(title: &str, min: u16, max: u16, priority: u8) -> ColumnOf<'_> {
+    ColumnOf { title, min, max, priority, right: false }
 }
 
-pub const fn figure(title: &'static str, min: u16, priority: u8) -> Column {
-    Column { title, min, max: min, priority, right: true }
+pub const fn figure(title: &str, min: u16, priority: u8) -> ColumnOf<'_> {
+    ColumnOf { title, min, max: min, priority, right: true }
 }
 
 /// A column, and what it shows of a row.
@@ -130,14 +133,14 @@ pub struct Table<'a> {
     /// What stands on the right of the title.
     pub note: String,
     pub focused: bool,
-    pub columns: &'a [Column],
+    pub columns: &'a [ColumnOf<'a>],
     /// The column that it is sorted by, and whether backwards.
     pub order: Option<(usize, bool)>,
 }
 
 impl<'a> Table<'a> {
     /// A table with a cursor.
-    pub fn new(title: &'a str, columns: &'a [Column], focused: bool) -> Self {
+    pub fn new(title: &'a str, columns: &'a [ColumnOf<'a>], focused: bool) -> Self {
         Self { title, note: String::new(), focused, columns, order: None }
     }
 
@@ -254,7 +257,7 @@ impl<'a> Table<'a> {
     }
 
     fn titles(&self, theme: &Theme) -> Vec<Cell> {
-        let title = |(at, column): (usize, &Column)| match self.order {
+        let title = |(at, column): (usize, &ColumnOf<'_>)| match self.order {
             Some((by, backwards)) if by == at => Cell::new(
                 format!("{}{}", column.title, if backwards { "↓" } else { "↑" }),
                 theme.accent,
@@ -333,17 +336,17 @@ pub fn first_shown(top: usize, cursor: usize, len: usize, height: usize) -> usiz
 /// Columns of the terminal that the heading and the widest cell of each column need. Figures and
 /// times need the column's smallest width at least: they change by themselves, and mustn't move the
 /// columns behind them.
-fn wanted(columns: &[Column], titles: &[Cell], rows: &[(usize, Row)]) -> Vec<u16> {
+fn wanted(columns: &[ColumnOf<'_>], titles: &[Cell], rows: &[(usize, Row)]) -> Vec<u16> {
     let rows = || {
         rows.iter()
             .map(|(_, row)| row.cells.as_slice())
             .filter(|cells| cells.len() > 1)
             .chain([titles])
     };
-    let needs = |column: &Column, cell: &Cell| {
+    let needs = |column: &ColumnOf<'_>, cell: &Cell| {
         width(&cell.text).max(if column.right || cell.value.is_some() { column.min } else { 0 })
     };
-    let widest = |(at, column): (usize, &Column)| {
+    let widest = |(at, column): (usize, &ColumnOf<'_>)| {
         rows().filter_map(|cells| cells.get(at)).map(|cell| needs(column, cell)).max().unwrap_or(0)
     };
     columns.iter().enumerate().map(widest).collect()
@@ -351,11 +354,11 @@ fn wanted(columns: &[Column], titles: &[Cell], rows: &[(usize, Row)]) -> Vec<u16
 
 /// The columns that fit: their index, left edge and width. Each one gets the width that it wants
 /// before any gets more.
-fn fit(columns: &[Column], wanted: &[u16], width: u16) -> Vec<(usize, u16, u16)> {
+fn fit(columns: &[ColumnOf<'_>], wanted: &[u16], width: u16) -> Vec<(usize, u16, u16)> {
     const GAP: u16 = 2;
-    let mut shown: Vec<(usize, &Column, u16)> =
+    let mut shown: Vec<(usize, &ColumnOf<'_>, u16)> =
         columns.iter().enumerate().map(|(at, column)| (at, column, column.min)).collect();
-    let taken = |shown: &[(usize, &Column, u16)]| {
+    let taken = |shown: &[(usize, &ColumnOf<'_>, u16)]| {
         shown.iter().map(|(.., wide)| wide + GAP).sum::<u16>().saturating_sub(GAP)
     };
     while taken(&shown) > width {
@@ -368,7 +371,7 @@ fn fit(columns: &[Column], wanted: &[u16], width: u16) -> Vec<(usize, u16, u16)>
     shown.iter_mut().for_each(|(at, _, wide)| *wide = wanted(*at).min(*wide));
     let mut spare = width.saturating_sub(taken(&shown));
     // The remaining width is handed out in turn to the columns that can still grow.
-    let limits: [fn(u16, &Column) -> u16; 3] =
+    let limits: [fn(u16, &ColumnOf<'_>) -> u16; 3] =
         [|wanted, _| wanted, |_, column| column.min, |_, column| column.max];
     for limit in limits {
         for _ in 0..width {
@@ -381,7 +384,7 @@ fn fit(columns: &[Column], wanted: &[u16], width: u16) -> Vec<(usize, u16, u16)>
         }
     }
     let mut left = 0;
-    let place = |(at, _, wide): (usize, &Column, u16)| {
+    let place = |(at, _, wide): (usize, &ColumnOf<'_>, u16)| {
         let (start, wide) = (left, wide.min(width.saturating_sub(left)));
         left = width.min(left + wide + GAP);
         (at, start, wide)

@@ -80,6 +80,7 @@ pub(super) fn note(table: &Table, columns: &[LabelColumn], layout: &Layout, note
         let all = match layout.syntax {
             OptionSyntax::Flags => "--all-labels",
             OptionSyntax::QueryParameters => "all_labels=true",
+            OptionSyntax::Form => return,
         };
         let one = layout.syntax.option("label", name);
         notes.hints.push(format!("to keep ignored columns as labels, add `{all}` or {one}"));

@@ -1,5 +1,6 @@
 //! Reads a table from CSV text.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use csv::{ReaderBuilder, StringRecord};
@@ -42,7 +43,9 @@ fn read_text(
         Some((delimiter, search.finish()?))
     });
     // With the wrong delimiter, a line inside a quoted cell can look like a header.
-    let Some((delimiter, mut candidate)) = candidates.min_by_key(|(_, found)| found.rank()) else {
+    let best = candidates
+        .min_by_key(|(_, found)| (found.rank(), layout.survey.map(|_| Reverse(found.width))));
+    let Some((delimiter, mut candidate)) = best else {
         let message = "the file is empty: expected a header row with column names; check the \
                        step that produced it";
         return Err(vec![RowError::new(1, "header", RowErrorCode::InvalidHeader, message)]);

@@ -189,7 +189,9 @@ impl<'a> Groups<'a> {
             (None, OptionSyntax::Flags) => {
                 "create it with `bailiwick user-group create`".to_owned()
             }
-            (None, OptionSyntax::QueryParameters) => "create it first".to_owned(),
+            (None, OptionSyntax::QueryParameters | OptionSyntax::Form) => {
+                "create it first".to_owned()
+            }
         };
         format!("user group `{}` not found: {remedy}", abbreviate(name))
     }

@@ -17,7 +17,7 @@ use crate::model::platform::{Platform, PlatformEndpoint};
 use crate::model::state::OrgState;
 
 /// The endpoint of a call. The org's own endpoint wins over one of the platform (APP-6).
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MatchedEndpoint<'a> {
     /// An endpoint of the org.
     Own(&'a Arc<Endpoint>),

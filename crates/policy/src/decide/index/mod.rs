@@ -43,6 +43,7 @@ use symbols::SymbolTable;
 
 pub use crate::decide::{decide, decide_batch};
 pub(crate) use check_till::Trace;
+pub(crate) use people::Touched;
 pub(crate) use usage_bits::Use;
 
 /// The part of a state that decisions read. Cheap to clone; a clone doesn't change when the

@@ -232,7 +232,8 @@ impl Touched {
         flips.filter_map(|(_, id)| Self::by_object(&state.get(id)?)).collect()
     }
 
-    fn users(&self, org: &OrgState, all: &mut BTreeSet<UserId>) {
+    /// Adds the affected users.
+    pub fn users(&self, org: &OrgState, all: &mut BTreeSet<UserId>) {
         let of_group = |group: &UserGroupId, all: &mut BTreeSet<UserId>| {
             all.extend(org.group_users.get(group).into_iter().flatten().cloned())
         };
@@ -254,7 +255,8 @@ impl Touched {
         }
     }
 
-    fn applications(&self, org: &OrgState, all: &mut BTreeSet<ApplicationId>) {
+    /// Adds the affected applications.
+    pub fn applications(&self, org: &OrgState, all: &mut BTreeSet<ApplicationId>) {
         match self {
             Self::Names => all.extend(org.applications.keys().cloned()),
             Self::Role(role) => {

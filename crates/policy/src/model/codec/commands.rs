@@ -22,6 +22,7 @@ use crate::model::name::abbreviate;
 use crate::model::object::{Meta, Object};
 use crate::model::outcome::{Change, Rejection, RejectionCode};
 use crate::model::provider_session::ProviderSession;
+use crate::model::reassignment::Reassignment;
 use crate::model::review::ReviewCommand;
 use crate::model::schedule::{NewSchedule, ScheduleCommand};
 use crate::model::sign_in::SignInCommand;
@@ -53,6 +54,7 @@ pub(super) enum Wrapped {
     RecordReview { id: ReviewId },
     SetAuditRetention { days: Option<u32> },
     PruneAudit { floor: Floor, newest: Tick },
+    Reassign(Reassignment),
 }
 
 /// Builds the command for a [`Mutation::Compound`] from other commands.
@@ -134,6 +136,7 @@ impl Mutation {
             Self::EraseUser { org, id } => (org, Wrapped::EraseUser { id }),
             Self::AssignGroupSets { org, request } => (org, Wrapped::AssignGroupSets(request)),
             Self::Widen { org, request } => (org, Wrapped::Widen(request)),
+            Self::Reassign { org, request } => (org, Wrapped::Reassign(request)),
             Self::Schedule { org, scheduled, due, time_zone } => {
                 let new = NewSchedule { due, time_zone, command: scheduled.into_sent() };
                 (org, Wrapped::Schedule(ScheduleCommand::Create(new)))
@@ -258,6 +261,7 @@ impl Decoder {
             Wrapped::EraseUser { id } => Mutation::EraseUser { org, id },
             Wrapped::AssignGroupSets(request) => Mutation::AssignGroupSets { org, request },
             Wrapped::Widen(request) => Mutation::Widen { org, request },
+            Wrapped::Reassign(request) => Mutation::Reassign { org, request },
             Wrapped::Schedule(ScheduleCommand::Create(NewSchedule { due, time_zone, command })) => {
                 Mutation::Schedule { org, scheduled: self.deferred(*command)?, due, time_zone }
             }

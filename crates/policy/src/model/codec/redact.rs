@@ -7,6 +7,7 @@ use super::commands::{Compound, EXTENDED, Wrapped, unwrap_compound, unwrap_lenie
 use super::objects;
 use crate::model::command::{Command, Field, UserRow};
 use crate::model::erasure::{Redactor, erased_name};
+use crate::model::reassignment::Reassignment;
 use crate::model::review::ReviewCommand;
 use crate::model::schedule::ScheduleCommand;
 use crate::model::stored::AttachmentEdit;
@@ -31,8 +32,13 @@ impl Redactor {
                     self.user_id(user)
                 }
                 Wrapped::SetUsersActive { users, .. }
-                | Wrapped::Widen(Widening::Members { users, .. }) => {
-                    users.iter_mut().for_each(|user| self.user_id(user))
+                | Wrapped::Widen(Widening::Members { users, .. })
+                | Wrapped::Reassign(
+                    Reassignment::Move { users, .. } | Reassignment::Transfer { users, .. },
+                ) => users.iter_mut().for_each(|user| self.user_id(user)),
+                Wrapped::Reassign(Reassignment::Copy { row, like }) => {
+                    self.user_row(row);
+                    self.user_id(like);
                 }
                 Wrapped::Schedule(ScheduleCommand::Create(new)) => self.command(&mut new.command),
                 Wrapped::Schedule(_) => {}

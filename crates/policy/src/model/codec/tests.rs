@@ -118,6 +118,8 @@ const COMMANDS: &[(&str, &str)] = &[
         ),
     ),
     (EXTENDED, r#"{"provision":{"remove_user":{"id":"ann"}}}"#),
+    (EXTENDED, r#"{"reassign":{"move":{"users":["ann"],"from":"store:a","to":"zone:b"}}}"#),
+    (EXTENDED, r#"{"reassign":{"transfer":{"kind":"role","from":"a","to":"b","users":[]}}}"#),
     (EXTENDED, r#"{"set_users_active":{"users":["ann"],"active":false}}"#),
     (
         EXTENDED,
@@ -282,7 +284,10 @@ fn the_released_types_read_the_same_json() {
         assert_eq!(stored.id().as_attachment(), Some((kind, attachment.target.clone())));
         assert_eq!((attachment.id(), attachment.to_object()), (stored.id(), stored));
     }
-    for (tag, json) in COMMANDS.iter().filter(|(_, json)| !json.contains("sign_in_with_session")) {
+    for (tag, json) in COMMANDS
+        .iter()
+        .filter(|(_, json)| !json.contains("sign_in_with_session") && !json.contains("reassign"))
+    {
         let command = apply(object(tag, json));
         let extended = command.as_extended().map(|it| it.into_command(&acme()));
         assert_eq!(extended.or(command.as_compound().map(|it| it.into_command())), Some(command));

@@ -1,6 +1,8 @@
 //! Days in everyday English, such as `next monday` and `26 March`. All days are in UTC.
 
-use super::{DAY_S, SECOND_MS, civil_from_days, days_from_civil};
+use std::ops::Range;
+
+use super::{DAY_S, SECOND_MS, civil_from_days, days_from_civil, parse_past, parse_past_until};
 use crate::model::ids::Tick;
 
 const DAY_MS: u64 = DAY_S.unsigned_abs() * SECOND_MS;
@@ -50,6 +52,55 @@ pub fn date_of(text: &str, now: Tick, direction: Direction) -> Option<String> {
     };
     let (year, month, day) = civil_from_days(day);
     Some(format!("{year:04}-{month:02}-{day:02}"))
+}
+
+/// Parses a past period: `FROM..TO`, or one day or month such as `March` or `2026-03`. A day or a
+/// month as `TO` is included, and an empty `TO` means now.
+pub fn parse_period(text: &str, now: Tick) -> Result<Range<Tick>, String> {
+    let invalid = |_| {
+        format!(
+            "invalid period `{text}`: expected FROM..TO with dates, timestamps or durations before \
+             now, or a month such as March"
+        )
+    };
+    // A day without a year is the last such day by `latest`.
+    let span = |text: &str, latest: Tick| {
+        if let Some(month) = month_of(text, latest) {
+            return Ok(month);
+        }
+        let is_date = text.contains(|it: char| it.is_ascii_digit());
+        let day = date_of(text, if is_date { latest } else { now }, Direction::Past);
+        let text = day.as_deref().unwrap_or(text);
+        Ok::<_, String>(parse_past(text)?.from(now)..parse_past_until(text)?.from(now))
+    };
+    let (from, to) = text.split_once("..").unwrap_or((text, text));
+    let end = if to.trim().is_empty() { now } else { span(to.trim(), now).map_err(invalid)?.end };
+    let start = span(from.trim(), Tick(end.0.saturating_sub(1)).min(now)).map_err(invalid)?.start;
+    if start > now {
+        return Err(format!("invalid period `{text}`: it starts in the future"));
+    }
+    if start >= end {
+        return Err(format!("invalid period `{text}`: expected FROM..TO, with FROM before TO"));
+    }
+    Ok(start..end)
+}
+
+/// The month `March`, `March 2026` or `2026-03`. Without a year, it is the last that has started.
+fn month_of(text: &str, now: Tick) -> Option<Range<Tick>> {
+    let text = text.to_ascii_lowercase();
+    let (this_year, this_month, _) = civil_from_days(day_of(now));
+    let (year, month) = match *text.split([' ', '-']).collect::<Vec<_>>().as_slice() {
+        [name] => {
+            let month = position(&MONTHS, name)? + 1;
+            (this_year - i64::from(month > this_month), month)
+        }
+        [name, year] if year.len() == 4 => (year.parse().ok()?, position(&MONTHS, name)? + 1),
+        [year, month] if year.len() == 4 => (year.parse().ok()?, month.parse().ok()?),
+        _ => return None,
+    };
+    let start =
+        |year, month| Some(Tick(u64::try_from(existing_day(year, (month, 1))?).ok()? * DAY_MS));
+    Some(start(year, month)?..start(year + month / 12, month % 12 + 1)?)
 }
 
 /// Describes a moment as `26 March`. The year is added unless the moment is within the coming
@@ -126,6 +177,28 @@ mod tests {
 
     /// Saturday, 26 December 2026, 11:00.
     const NOW: Tick = Tick(1_798_282_800_000);
+
+    #[test]
+    fn a_period_includes_its_last_day_or_month() {
+        let period =
+            |text| parse_period(text, NOW).map(|it| [it.start, it.end].map(super::super::moment));
+        for (text, start, end) in [
+            ("March", "2026-03-01T00", "2026-04-01T00"),
+            ("dec 2025", "2025-12-01T00", "2026-01-01T00"),
+            ("2026-02..2026-03", "2026-02-01T00", "2026-04-01T00"),
+            ("1 March..31 March", "2026-03-01T00", "2026-04-01T00"),
+            ("November..February", "2025-11-01T00", "2026-03-01T00"),
+            ("20 December..5 January", "2025-12-20T00", "2026-01-06T00"),
+            ("2026-03-03", "2026-03-03T00", "2026-03-04T00"),
+            ("monday..yesterday", "2026-12-21T00", "2026-12-26T00"),
+            ("2h..", "2026-12-26T09", "2026-12-26T11"),
+        ] {
+            assert_eq!(period(text), Ok([start, end].map(|it| format!("{it}:00:00Z"))), "{text}");
+        }
+        for text in ["", "..", "2h", "2026-13", "2026-04..2026-03", "2027-01..2027-02", "soon"] {
+            assert!(period(text).is_err_and(|error| error.starts_with("invalid period")), "{text}");
+        }
+    }
 
     #[test]
     fn a_day_is_found_in_the_given_direction() {

@@ -175,6 +175,17 @@ impl Mutation {
                 edit: Edit::Additive,
                 feature: Some(AttachmentKind::TemporaryPlaces.feature()),
             },
+            Self::Reassign { org, request } => Operation {
+                name: request.name(),
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: Urgency::Growth,
+                approval: Approval::Required,
+                nesting: Nesting::Compound,
+                // Rights that someone else assigns in the meantime must not be carried along.
+                edit: Edit::Replacing,
+                feature: Some(Feature::v3("moving or copying rights", "assign them one by one")),
+            },
             Self::Schedule { org, scheduled, .. } => {
                 let Operation { approval, feature, .. } = scheduled.mutation.operation();
                 Operation {
@@ -245,6 +256,7 @@ impl Mutation {
             | Self::EraseUser { .. }
             | Self::AssignGroupSets { .. }
             | Self::Widen { .. }
+            | Self::Reassign { .. }
             | Self::Schedule { .. }
             | Self::CancelSchedule { .. }
             | Self::RunSchedule { .. }
@@ -266,9 +278,10 @@ impl Mutation {
                     | Command::Invite { .. }
                     | Command::Remove { .. }
             ),
-            Self::SetUsersActive { .. } | Self::AssignGroupSets { .. } | Self::Widen { .. } => {
-                false
-            }
+            Self::SetUsersActive { .. }
+            | Self::AssignGroupSets { .. }
+            | Self::Widen { .. }
+            | Self::Reassign { .. } => false,
             Self::Apply { .. }
             | Self::Revert { .. }
             | Self::Propose { .. }

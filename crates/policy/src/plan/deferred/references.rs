@@ -9,6 +9,7 @@ use crate::model::intent::{BundleKind, Intent, ResolvedReference};
 use crate::model::mutation::Mutation;
 use crate::model::name::abbreviate;
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::reassignment::{Reassignment, Transferable};
 use crate::model::state::{OrgState, State};
 use crate::plan::{controls, roles, sets, user_groups};
 
@@ -63,7 +64,19 @@ fn of_mutation(mutation: &Mutation) -> References {
                 | &assigned(BundleKind::PermissionSet, &request.sets)
         }
         Mutation::Widen { org, request } => of_command(&request.assignment(org)),
-        Mutation::Apply { .. }
+        Mutation::Reassign { request: Reassignment::Transfer { kind, from, to, .. }, .. } => {
+            let kind = match kind {
+                Transferable::PermissionSet => BundleKind::PermissionSet,
+                Transferable::UserGroup => BundleKind::UserGroup,
+                Transferable::Role => BundleKind::Role,
+            };
+            &one(kind, from) | &one(kind, to)
+        }
+        Mutation::Reassign {
+            request: Reassignment::Move { .. } | Reassignment::Copy { .. },
+            ..
+        }
+        | Mutation::Apply { .. }
         | Mutation::Revert { .. }
         | Mutation::Provision { .. }
         | Mutation::SetUsersActive { .. }

@@ -1,9 +1,8 @@
 //! The smallest changes that would allow what was denied. Each is tried on a copy of the state
 //! before it is offered, so that none is offered in vain.
 //!
-//! No remedy creates an object: an unknown store, till or endpoint is usually a typing error.
+//! No remedy creates a store, a till or an endpoint: an unknown one is usually a typing error.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::Remedy;
@@ -11,16 +10,19 @@ use crate::decide::evaluate::people::named_place;
 use crate::decide::evaluate::{self, MatchedEndpoint, Trace, codes};
 use crate::decide::request::{Reason, Request, Subject, Verdict};
 use crate::model::access::{Class, Grant, Levels, Narrow};
+use crate::model::codec::Compound;
 use crate::model::command::{Actor, Command, Envelope, GroupRef};
-use crate::model::ids::{EndpointId, ObjectId, RequestId, ResourceId};
+use crate::model::ids::{ObjectId, RequestId, ResourceId};
+use crate::model::name::Name;
 use crate::model::object::{
     Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Secret, Store,
 };
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::Platform;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::Stored;
+use crate::model::stored::{Delta, Stored};
 use crate::plan::plan;
+use crate::report::impact::{self, Impact};
 
 /// Commands of a remedy at most: org, store, till, group and cell may each need one.
 const STEPS_MAX: usize = 5;
@@ -50,35 +52,34 @@ pub fn remedies(state: &State, request: &Request<'_>) -> Vec<Remedy> {
 /// How much a remedy changes. Remedies are sorted by the fields in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Size {
+    /// The rights that are lost, counted for each store, user and application.
+    lost: u64,
+    /// The rights that are gained, counted in the same way.
+    gained: u64,
     commands: usize,
-    /// The endpoints that the subject's store can no longer call.
-    closed: usize,
-    /// The endpoints that it can call in addition.
-    opened: usize,
 }
 
 impl Size {
-    fn new(commands: usize, before: &State, after: &State, request: &Request<'_>) -> Self {
-        let (before, after) = (granted(before, request), granted(after, request));
-        let (closed, opened) =
-            (before.difference(&after).count(), after.difference(&before).count());
-        Self { commands, closed, opened }
+    fn new(commands: usize, impact: &Impact) -> Self {
+        let stores =
+            impact.rows.iter().map(|row| (row.stores, row.endpoints_lost, row.endpoints_gained));
+        let all =
+            stores.chain(impact.people.iter().map(|row| (row.subjects, row.lost, row.gained)));
+        let (lost, gained) = all.fold((0, 0), |sums, (count, lost, gained)| {
+            (sums.0 + count * lost, sums.1 + count * gained)
+        });
+        Self { lost, gained, commands }
     }
 }
 
-/// The endpoints that the access group of the subject's store grants.
-fn granted<'a>(state: &'a State, request: &Request<'_>) -> BTreeSet<&'a EndpointId> {
-    let Some(org) = state.orgs.get(request.org) else { return BTreeSet::new() };
-    let Some((group, via)) = store_of(org, request).and_then(|store| org.effective_group(store))
-    else {
-        return BTreeSet::new();
-    };
-    let is_granted = |endpoint: &&Arc<Endpoint>| {
-        let decision =
-            evaluate::check_group(org, group, via, false, MatchedEndpoint::Own(endpoint));
-        decision.verdict() == Verdict::Permit
-    };
-    org.endpoints.values().filter(is_granted).map(|endpoint| &endpoint.id).collect()
+/// Says what a remedy grants besides the requested access, if anything.
+fn side_effects(impact: &Impact) -> String {
+    let endpoints = impact.rows.iter().map(|row| (row.endpoints_gained, "other endpoint"));
+    let most = endpoints.chain(impact.people.iter().map(|row| (row.gained, "other right"))).max();
+    match most {
+        Some((count @ 2.., noun)) => format!("; also grants {}", impact::counted(count - 1, noun)),
+        Some(_) | None => String::new(),
+    }
 }
 
 fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Remedy)> {
@@ -97,8 +98,15 @@ fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Rem
         if permits(&tried, request) {
             let steps = needed(&start, request, steps);
             let texts: Vec<&str> = steps.iter().map(|fix| fix.text.as_str()).collect();
-            let size = Size::new(steps.len(), &start, &tried, request);
-            let text = texts.join(", then ");
+            let mut after = start.clone();
+            let changes: Vec<Delta> =
+                steps.iter().filter_map(|fix| step(&mut after, fix)).flatten().collect();
+            let impact = impact::impact(&start, &after, &changes);
+            let size = Size::new(steps.len(), &impact);
+            // Whatever is resumed only gets back what it had.
+            let restores = steps.iter().all(|fix| matches!(fix.command, Command::Resume { .. }));
+            let text = texts.join(", then ")
+                + &if restores { String::new() } else { side_effects(&impact) };
             let commands = steps.into_iter().map(|fix| fix.command).collect();
             return Some((size, Remedy { text, commands }));
         }
@@ -108,7 +116,7 @@ fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Rem
 }
 
 /// Makes a change on a copy of the state. `None` if it would be refused.
-fn step(tried: &mut State, fix: &Fix) -> Option<()> {
+fn step(tried: &mut State, fix: &Fix) -> Option<Vec<Delta>> {
     let envelope = Envelope {
         request_id: RequestId::default(),
         actor: Actor::Credential(TRIED_BY.parse().ok()?),
@@ -120,7 +128,7 @@ fn step(tried: &mut State, fix: &Fix) -> Option<()> {
     };
     let plan = plan(tried, &envelope, tried.tick).ok()?;
     plan.changes.iter().for_each(|change| tried.apply(change));
-    Some(())
+    Some(plan.changes)
 }
 
 fn permits(state: &State, request: &Request<'_>) -> bool {
@@ -197,7 +205,8 @@ fn fixes(state: &State, request: &Request<'_>) -> Vec<Fix> {
             allocate(org, request).into_iter().chain(set_default(org, request)).collect()
         }
         Reason::ResourceNone | Reason::NeedsRead | Reason::NeedsWrite => {
-            edit_cell(org, request).into_iter().chain(allocate(org, request)).collect()
+            let all = [edit_cell(org, request), allocate(org, request), copy_group(org, request)];
+            all.into_iter().flatten().collect()
         }
         Reason::EndpointExcluded => {
             admit(org, request).into_iter().chain(allocate(org, request)).collect()
@@ -372,6 +381,56 @@ fn edit_cell(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     let grant = Grant { levels: group.levels(&resource, class) | least, resource, class, narrow };
     let text = format!("set {} {} to {}", grant.resource, grant.class, grant.levels);
     Some(put_cell(org, group, grant, Vec::new(), &text))
+}
+
+/// Gives the store a copy of its group that also grants the request, and as little else as a cell
+/// can.
+fn copy_group(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
+    let (store, endpoint) = (store_of(org, request)?, endpoint(org, request)?);
+    let (resource, class, needed) = cell(org, request)?;
+    let (present, _via) = org.effective_group(store)?;
+    let least = if needed.contains(Levels::R) { Levels::R } else { Levels::W };
+    let cell = match present.cell(&resource, class).filter(|cell| !cell.levels.is_empty()) {
+        Some(cell) => Grant { levels: cell.levels | least, ..cell.clone() },
+        None => Grant {
+            resource,
+            class,
+            levels: least,
+            narrow: Some(Narrow::Only(vec![endpoint.id.clone()])),
+        },
+    };
+    let others =
+        present.grants.iter().filter(|it| (&it.resource, it.class) != (&cell.resource, cell.class));
+    let name: Name = format!("{} with {}", present.name, cell.resource).parse().ok()?;
+    let added = if cell.narrow.is_some() {
+        format!("`{}`", endpoint.id)
+    } else {
+        format!("{least} on {} {class}", cell.resource)
+    };
+    let text = format!(
+        "create group `{name}` as a copy of `{}` with {added}, and allocate it to store `{}`",
+        present.name, store.code
+    );
+    let code = &store.org;
+    let commands = vec![
+        Command::CreateGroup {
+            org: code.clone(),
+            name: name.clone(),
+            description: "".into(),
+            grants: others.cloned().chain([cell.clone()]).collect(),
+        },
+        Command::Allocate {
+            org: code.clone(),
+            stores: vec![store.code.clone()],
+            tills: Vec::new(),
+            group: Some(GroupRef::from(name.as_str())),
+            observe: org.observes(store),
+        },
+    ];
+    Some(Fix {
+        command: Compound { org: code.clone(), commands, attachments: Vec::new() }.into_command(),
+        text,
+    })
 }
 
 /// Changes a narrowed cell so that it covers the endpoint.

@@ -19,7 +19,8 @@ use crate::report::who_can::{Able, SubjectlessRequest};
 pub(super) struct Describer<'a> {
     state: &'a State,
     org: &'a OrgState,
-    viewer: &'a Viewer,
+    /// `None` shows every name.
+    viewer: Option<&'a Viewer>,
     request: SubjectlessRequest<'a>,
     within: Place,
     endpoint: Option<MatchedEndpoint<'a>>,
@@ -37,7 +38,7 @@ impl<'a> Describer<'a> {
     pub fn new(
         state: &'a State,
         org: &'a OrgState,
-        viewer: &'a Viewer,
+        viewer: Option<&'a Viewer>,
         request: SubjectlessRequest<'a>,
         within: Place,
     ) -> Self {
@@ -270,7 +271,9 @@ impl<'a> Describer<'a> {
     /// The name of an object that the viewer sees, or else its ID.
     fn name(&self, id: &str, name: Option<&Name>, object: &ObjectId) -> String {
         match name {
-            Some(name) if visible(self.viewer, self.state, object) => name.as_str().to_owned(),
+            Some(name) if self.viewer.is_none_or(|it| visible(it, self.state, object)) => {
+                name.as_str().to_owned()
+            }
             _ => id.to_owned(),
         }
     }

@@ -1,34 +1,10 @@
 //! The lint of directories, and of what users leave behind when they lose access.
 
-use std::fmt;
-
-use serde::{Deserialize, Serialize};
-
-use super::{Finding, LintCode, finding, listed};
+use super::{Finding, LintCode, NewerLintCode, finding, listed};
 use crate::authority::visibility::Viewer;
 use crate::model::ids::{ObjectId, UserId};
 use crate::model::object::{Application, UserType};
-use crate::model::outcome::codes;
 use crate::model::state::{OrgState, State};
-
-codes! {
-    /// The kinds of finding about directories and leavers. [`LintCode`] is released, so it cannot
-    /// gain variants.
-    DirectoryLintCode {
-        /// A credential is valid, but the user who created it is inactive or removed (UM-23).
-        CredentialCreatorInactive = "credential_creator_inactive",
-        /// Every active owner is linked to a directory.
-        OwnersAllLinked = "owners_all_linked",
-        /// A linked user group has members whom its directory does not manage.
-        MemberUnlinked = "member_unlinked",
-    }
-}
-
-impl DirectoryLintCode {
-    fn at(self, place: String, text: impl Into<String>) -> Finding {
-        Finding { code: self.as_str().into(), place, text: text.into() }
-    }
-}
 
 /// Returns the findings about an organisation's directories and leavers.
 pub fn directories(state: &State, org: &OrgState) -> Vec<Finding> {
@@ -61,7 +37,7 @@ fn credentials_of_leavers(state: &State, org: &OrgState) -> Vec<Finding> {
              rotate or revoke it"
         );
         let place = format!("credential:{}", credential.id);
-        Some(DirectoryLintCode::CredentialCreatorInactive.at(place, text))
+        Some(NewerLintCode::CredentialCreatorInactive.at(place, text))
     })
     .collect()
 }
@@ -80,7 +56,7 @@ fn linked_owners(org: &OrgState) -> Option<Finding> {
                 one owner unlinked";
     owners
         .all(|owner| org.attachments.link(&owner).is_some())
-        .then(|| DirectoryLintCode::OwnersAllLinked.at(format!("org:{code}"), text))
+        .then(|| NewerLintCode::OwnersAllLinked.at(format!("org:{code}"), text))
 }
 
 fn unlinked_members(org: &OrgState, directory: &Application) -> Vec<Finding> {
@@ -95,7 +71,7 @@ fn unlinked_members(org: &OrgState, directory: &Application) -> Vec<Finding> {
                  linked to it: link or remove {named}",
                 directory.id
             );
-            found.push(DirectoryLintCode::MemberUnlinked.at(format!("user-group:{group}"), text));
+            found.push(NewerLintCode::MemberUnlinked.at(format!("user-group:{group}"), text));
         }
     }
     found

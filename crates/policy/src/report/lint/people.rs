@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, LintCode, dropped, finding, first_of};
+use super::{Finding, LintCode, NewerLintCode, dropped, finding, first_of};
 use crate::authority::delegation::exceeds_now;
+use crate::authority::out_of_reach::inactive_sets;
 use crate::authority::rights::{AdminRights, reserved};
 use crate::model::bundles::grants_of_set;
 use crate::model::ids::UserGroupId;
@@ -39,6 +40,16 @@ pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
             dropped(&gone, "permission sets")
                 .map(|text| finding(LintCode::SetTombstone, format!("user:{}", user.id), text)),
         );
+        let inactive = inactive_sets(org, user, state.clock).into_iter();
+        let inactive: Vec<String> = inactive.map(|(set, at)| format!("`{set}` at {at}")).collect();
+        if !inactive.is_empty() {
+            let text = format!(
+                "permission sets outside the user's own places have no effect: {}; move them to \
+                 the user's place, or remove them",
+                first_of(inactive)
+            );
+            found.push(NewerLintCode::SetInactive.at(format!("user:{}", user.id), text));
+        }
     }
     found.extend(unmakeable(state, org));
     for (group, sets) in org.attachments.all_group_sets() {

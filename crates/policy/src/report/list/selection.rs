@@ -1,10 +1,10 @@
-//! Lists of stores and tills that a selector narrows.
+//! Lists of stores, tills and users that a selector narrows.
 
 use super::{Item, List, ListQuery, Window, list, only};
 use crate::authority::visibility::{Sight, Viewer};
 use crate::limits::PAGE_ROWS_MAX;
 use crate::model::state::State;
-use crate::report::selector::{Matcher, Selector, SelectorError};
+use crate::report::selector::{Matcher, Selector, SelectorError, UserMatcher, UserSelector};
 
 /// Like [`list`], but reports an invalid selector instead of listing nothing.
 pub fn try_list(
@@ -15,12 +15,19 @@ pub fn try_list(
     let Some((inner, text)) = query.list.as_selection() else {
         return Ok(list(state, viewer, query));
     };
-    let selector: Selector = text.parse()?;
     let sight = Sight::new(state, viewer);
     let code = query.org.as_ref().or(viewer.org()).filter(|org| viewer.sees_org(org.as_str()));
-    let (Some(org), List::Stores { .. } | List::Tills { .. }) =
-        (code.and_then(|code| sight.state.orgs.get(code)), inner)
-    else {
+    let org = code.and_then(|code| sight.state.orgs.get(code));
+    let limit = query.limit.clamp(1, PAGE_ROWS_MAX);
+    if *inner == List::Users {
+        let selector: UserSelector = text.parse()?;
+        let Some(org) = org else { return Ok(Window::default()) };
+        let matcher = UserMatcher::new(&sight.state, org, &selector);
+        let matches = |item: &Item| matches!(item, Item::User { user } if matcher.matches(user));
+        return Ok(only(state, viewer, query, limit, inner, matches));
+    }
+    let selector: Selector = text.parse()?;
+    let (Some(org), List::Stores { .. } | List::Tills { .. }) = (org, inner) else {
         return Ok(Window::default());
     };
     let matcher = Matcher::new(&sight, org, &selector)?;
@@ -31,5 +38,5 @@ pub fn try_list(
         }
         _other => false,
     };
-    Ok(only(state, viewer, query, query.limit.clamp(1, PAGE_ROWS_MAX), inner, matches))
+    Ok(only(state, viewer, query, limit, inner, matches))
 }

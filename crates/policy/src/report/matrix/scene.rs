@@ -7,7 +7,7 @@ use std::slice;
 
 use super::{MatrixQuery, NamedPlace, Viewpoint};
 use crate::authority::visibility::{Sight, visible};
-use crate::model::ids::{ObjectId, OrgCode, StoreCode};
+use crate::model::ids::{ObjectId, OrgCode, StoreCode, UserId};
 use crate::model::object::{User, UserType};
 use crate::model::place::{Place, cover};
 use crate::model::platform::Platform;
@@ -78,6 +78,11 @@ impl<'a> Scene<'a> {
             }
             _ => place.covers(self.full_org, other) || other.covers(self.full_org, place),
         }
+    }
+
+    /// Whether the viewer sees any of these users.
+    pub fn sees_any(&self, users: Option<&imbl::OrdSet<UserId>>) -> bool {
+        users.into_iter().flatten().any(|user| self.sight.sees_user(user))
     }
 
     /// Whether any of the places overlaps the place that limits the matrix.

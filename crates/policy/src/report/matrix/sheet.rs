@@ -80,6 +80,11 @@ impl<'a> Entry<'a> {
         Self { kind, id: id.into(), name: name.into(), ..Self::default() }
     }
 
+    /// Ranks a bundle: custom ones come first, then the built-in ones that are assigned.
+    pub fn ranked(self, is_assigned: bool) -> Self {
+        Self { rank: if self.built_in { 2 - u8::from(is_assigned) } else { 0 }, ..self }
+    }
+
     /// The heading, without the fields that depend on the layout.
     pub fn heading(&self) -> Heading {
         Heading {

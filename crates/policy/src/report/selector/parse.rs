@@ -9,7 +9,18 @@ use crate::model::labels::{LABEL_PREFIX, LabelKey};
 use crate::model::name::{abbreviate, fold};
 use crate::report::list::GroupFilter;
 
-pub(super) fn terms(text: &str) -> Result<Vec<Term>, SelectorError> {
+/// The conditions of a selector for one kind of object.
+pub(super) trait Grammar: Sized {
+    /// What to write instead of an empty selector.
+    const ALL: &'static str;
+
+    fn text(text: String) -> Self;
+
+    /// `values` still have their quotes.
+    fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String>;
+}
+
+pub(super) fn terms<C: Grammar>(text: &str) -> Result<Vec<Term<C>>, SelectorError> {
     let error = |message: &str| Err(SelectorError(message.to_owned()));
     if text.chars().count() > SELECTOR_CHARS_MAX {
         return error(&format!(
@@ -25,7 +36,7 @@ pub(super) fn terms(text: &str) -> Result<Vec<Term>, SelectorError> {
     let terms: Result<Vec<_>, _> = words.into_iter().map(term).collect();
     let terms = terms.map_err(SelectorError)?;
     if terms.is_empty() {
-        return error("the selector is empty: use `code:*` to select all stores");
+        return error(&format!("the selector is empty: use {}", C::ALL));
     }
     Ok(terms)
 }
@@ -45,17 +56,17 @@ fn check_no_operator(words: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
-fn term(word: &str) -> Result<Term, String> {
+fn term<C: Grammar>(word: &str) -> Result<Term<C>, String> {
     let (is_negated, rest) = word.strip_prefix('!').map_or((false, word), |rest| (true, rest));
     let condition = match split_once(rest, ":") {
-        Some((key, values)) => condition(key, values)?,
-        None => text(rest)?,
+        Some((key, values)) => C::keyed(&unquote(key), alternatives(key, values)?)?,
+        None => C::text(text(rest)?),
     };
     Ok(Term { is_negated, condition })
 }
 
 /// Refuses the operators of other filter languages, which would otherwise silently match nothing.
-fn text(word: &str) -> Result<Condition, String> {
+fn text(word: &str) -> Result<String, String> {
     let word_shown = abbreviate(word);
     if split(word, |c| matches!(c, '=' | '<' | '>' | '*')).len() > 1 {
         return Err(format!(
@@ -67,11 +78,11 @@ fn text(word: &str) -> Result<Condition, String> {
         text if text.trim().is_empty() => {
             Err("a term is empty: write it without spaces, as in `!state:TX`".to_owned())
         }
-        text => Ok(Condition::Text(text)),
+        text => Ok(text),
     }
 }
 
-fn condition(key: &str, values: &str) -> Result<Condition, String> {
+fn alternatives<'a>(key: &str, values: &'a str) -> Result<Vec<&'a str>, String> {
     let key_shown = abbreviate(key);
     if let Some(key) = key.strip_prefix('-') {
         return Err(format!(
@@ -98,21 +109,33 @@ fn condition(key: &str, values: &str) -> Result<Condition, String> {
              alternatives, swap them"
         ));
     }
-    let (key, values) = (unquote(key), values.into_iter());
-    let field = match fold(&key).as_str() {
-        "status" => return values.map(status).collect::<Result<_, _>>().map(Condition::Status),
-        "group" => return values.map(group).collect::<Result<_, _>>().map(Condition::Group),
-        "code" => Field::Code,
-        "store" => Field::Store,
-        "name" => Field::Name,
-        "zone" => Field::Zone,
-        "concept" => Field::Concept,
-        _label => match LabelKey::meant_by(key.strip_prefix(LABEL_PREFIX).unwrap_or(&key)) {
-            Some(key) => Field::Label(key),
-            None => return Err(format!("invalid key `{key_shown}`: write KEY:VALUE")),
-        },
-    };
-    Ok(Condition::Field(field, values.map(pattern).collect::<Result<_, _>>()?))
+    Ok(values)
+}
+
+impl Grammar for Condition {
+    const ALL: &'static str = "`code:*` to select all stores";
+
+    fn text(text: String) -> Self {
+        Self::Text(text)
+    }
+
+    fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String> {
+        let values = values.into_iter();
+        let field = match fold(key).as_str() {
+            "status" => return values.map(status).collect::<Result<_, _>>().map(Condition::Status),
+            "group" => return values.map(group).collect::<Result<_, _>>().map(Condition::Group),
+            "code" => Field::Code,
+            "store" => Field::Store,
+            "name" => Field::Name,
+            "zone" => Field::Zone,
+            "concept" => Field::Concept,
+            _label => match LabelKey::meant_by(key.strip_prefix(LABEL_PREFIX).unwrap_or(key)) {
+                Some(key) => Field::Label(key),
+                None => return Err(format!("invalid key `{}`: write KEY:VALUE", abbreviate(key))),
+            },
+        };
+        Ok(Condition::Field(field, values.map(pattern).collect::<Result<_, _>>()?))
+    }
 }
 
 /// Whether an alternative is meant as another term, as in `state:TX,format:express`. It would match
@@ -140,7 +163,7 @@ fn is_grouped_bound((first, second): &(&&str, &&str)) -> bool {
     }
 }
 
-fn pattern(value: &str) -> Result<Pattern, String> {
+pub(super) fn pattern(value: &str) -> Result<Pattern, String> {
     let invalid = |remedy: &str| Err(format!("invalid value `{}`: {remedy}", abbreviate(value)));
     let (stem, is_prefix) = value.strip_suffix('*').map_or((value, false), |stem| (stem, true));
     let range = split_once(stem, "..");
@@ -161,7 +184,7 @@ fn pattern(value: &str) -> Result<Pattern, String> {
 }
 
 /// A prefix is enough, so that a list narrows while the word is typed.
-fn status(value: &str) -> Result<bool, String> {
+pub(super) fn status(value: &str) -> Result<bool, String> {
     let word = fold(&unquote(value));
     let words = [("active", true), ("inactive", false), ("suspended", false)];
     let found = words.into_iter().find(|(name, _)| name.starts_with(&word));

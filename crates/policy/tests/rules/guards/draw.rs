@@ -9,6 +9,7 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::provider_session::{ProviderSession, SessionId};
+use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::reviews::{ItemFilter, review_page};
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus};
@@ -22,7 +23,7 @@ use crate::people::*;
 use crate::schedules::{self, HOUR};
 use crate::world::*;
 use crate::{app, deferred, directory_histories, document, erasure, group_sets, issuers};
-use crate::{labels, sign_ins, temporary_places};
+use crate::{labels, reassignment, sign_ins, temporary_places};
 
 /// The names that user groups pass around.
 pub const NAMES: [&str; 3] = ["Leads", "Cover", "Former"];
@@ -57,6 +58,7 @@ generators! {
     EraseUser: 2, |draw| draw.by_person(|it| erasure::erase(it.leaver()));
     AssignGroupSets: 4, |draw| draw.by_person(Draw::group_sets);
     Widen: 3, |draw| draw.by_person(Draw::widening);
+    Reassign: 5, |draw| draw.by_person(Draw::reassignment);
     Schedule: 8, |draw| draw.by_person(Draw::schedule);
     CancelSchedule: 4, |draw| draw.by_person(|it| schedules::cancel(it.pending_schedule().0));
     RunSchedule: 3, |draw| draw.run();
@@ -283,11 +285,43 @@ impl Draw<'_> {
         }
     }
 
+    fn reassignment(&mut self) -> Command {
+        let (user, other) = (self.user(), some(self.dice, &PLACES));
+        let held =
+            self.world.acme_state().users.get(user).map(|it| it.more().clone()).unwrap_or_default();
+        let named = if self.dice.one_in(3) { Vec::new() } else { vec![user] };
+        match self.dice.below(5) {
+            0 | 1 => {
+                let from =
+                    self.dice.choose(&held.places).map_or("org".to_owned(), ToString::to_string);
+                reassignment::relocate(user, &from, other)
+            }
+            2 => reassignment::copy(
+                self.user(),
+                if self.dice.one_in(2) { None } else { Some(other) },
+                user,
+            ),
+            3 => {
+                let from = self.dice.choose(&held.sets).map_or("care", |it| it.set.as_str());
+                reassignment::transfer(
+                    Transferable::PermissionSet,
+                    from,
+                    some(self.dice, &SETS),
+                    &named,
+                )
+            }
+            _ => {
+                reassignment::transfer(Transferable::UserGroup, self.group(), self.group(), &named)
+            }
+        }
+    }
+
     fn schedule(&mut self) -> Command {
         let change = match self.dice.below(10) {
             0 => self.compound(),
             1 => self.widening(),
             2..=4 => self.group_sets(),
+            5 => self.reassignment(),
             _ => self.change(),
         };
         schedules::at(self.soon(), change)

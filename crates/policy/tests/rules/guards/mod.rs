@@ -9,6 +9,7 @@ mod gains;
 mod identity;
 mod losses;
 mod pending;
+mod periods;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

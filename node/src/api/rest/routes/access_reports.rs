@@ -4,20 +4,21 @@ use axum::response::Response;
 use bailiwick_admin::results::access::{EffectiveScopes, SubjectComparison, WhatCanReport};
 use bailiwick_admin::results::holders::WhoCanReport;
 use bailiwick_admin::results::schema;
+use bailiwick_admin::results::tenures::TenureReport;
 use bailiwick_admin::rights;
 use bailiwick_pdp::Error;
 use bailiwick_policy::whoami::WhoAmI as Holdings;
 use bailiwick_rpc::api::{
     CheckContext, HoldersRequest, HoldingsRequest, ScopesRequest, WhatCanRequest,
 };
-use bailiwick_rpc::call::WhoAmIRequest;
+use bailiwick_rpc::call::{TenuresRequest, WhoAmIRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::decisions::{action_and_resource, subject};
 use super::formats::{self, CSV, Paged, TableFormat};
 use crate::api::rest::table::Output;
-use crate::api::rest::{Api, Call, Consistency, Org, Paging, Problem, Query, Reply};
+use crate::api::rest::{Api, Call, Consistency, Org, Paging, Problem, Query, Reply, Time};
 use crate::service::Exported;
 
 /// Subjects in a `who-can` report that is exported in one response.
@@ -29,6 +30,8 @@ pub fn register(api: &mut Api) {
     let mut operation = api.get(&path("who-can"), "whoCan", "List who may do something", who_can);
     Reply::<Paged<WhoCanReport>>::describe(&mut operation);
     formats::produces(&mut operation, CSV, "With `format=csv`, all subjects.");
+    let summary = "List who could do something at any time in a period, and who granted it";
+    api.get(&path("who-could"), "whoCould", summary, who_could);
     api.get(&path("what-can"), "whatCan", "List what a subject may do", what_can);
     api.get(&path("effective-scopes"), "listEffectiveScopes", "List a subject's scopes", scopes);
     let summary = "Get everything that is assigned to a user or an application";
@@ -48,6 +51,22 @@ struct WhoCanQuery {
     kind: Option<SubjectKind>,
     /// The default is `json`.
     format: Option<TableFormat>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct WhoCouldQuery {
+    /// The HTTP method, or the action on a sub-module or an entity. A scope needs none.
+    action: Option<String>,
+    /// A request path, `module:MODULE/SUB-MODULE`, `scope:SCOPE` or `entity:ID`.
+    resource: String,
+    /// Limits the search to this place and the places within it.
+    place: Option<String>,
+    /// Lists only subjects of this kind.
+    kind: Option<SubjectKind>,
+    /// The start of the period.
+    since: Time,
+    /// The first time after the period.
+    until: Time,
 }
 
 #[derive(Clone, Copy, Deserialize, JsonSchema)]
@@ -152,6 +171,31 @@ async fn who_can(
     let csv = csv.await.map_err(Error::from)?;
     let content = csv.map_err(|error| Error::Unavailable(error.to_string()))?;
     Ok(formats::download(&call, CSV, Exported { content, revision, is_partial }))
+}
+
+async fn who_could(
+    call: Call,
+    Org(org): Org,
+    Query(query): Query<WhoCouldQuery>,
+    paging: Paging,
+) -> Result<Reply<Paged<TenureReport>>, Problem> {
+    let (action, resource) =
+        action_and_resource(&query.action.unwrap_or_default(), &query.resource)?;
+    let holders = HoldersRequest {
+        org: Some(org),
+        action,
+        resource,
+        context: CheckContext { place: query.place, ..CheckContext::default() },
+        kind: query.kind.map(|kind| kind.prefix().to_owned()),
+        cursor: paging.after,
+        max: paging.limit,
+        ..HoldersRequest::default()
+    };
+    let (since, until) = (query.since.0, query.until.0);
+    let reply =
+        call.service().read(call.caller(), TenuresRequest::new(holders, since, until)).await?;
+    let (revision, next) = (reply.revision, reply.next.clone());
+    Ok(Reply::new(&call, revision, None, Paged::new(TenureReport::new(since..until, reply), next)))
 }
 
 async fn what_can(

@@ -30,6 +30,7 @@ mod orgs;
 mod permission_sets;
 mod policy_files;
 mod proposals;
+mod reassignments;
 mod requests;
 mod resources;
 mod reviews;

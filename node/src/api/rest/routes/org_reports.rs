@@ -8,12 +8,14 @@ use bailiwick_admin::results::overview::{OverviewReport, TrafficReport};
 use bailiwick_admin::results::schema;
 use bailiwick_admin::results::suggest::SuggestedGroup;
 use bailiwick_admin::results::usage::UsageReport;
+use bailiwick_admin::results::zone_groups::ZoneGroupReport;
 use bailiwick_admin::suggest::CallLog;
 use bailiwick_policy::lint::Finding;
 use bailiwick_rpc::api::{
     At, DENIES_MAX, DenialsRequest, OverviewPart, OverviewRequest, SuggestRequest, UsageRequest,
 };
 use bailiwick_rpc::call::LintRequest;
+use bailiwick_rpc::call::ZoneGroupsRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +27,12 @@ pub fn register(api: &mut Api) {
     let path = |name: &str| format!("/v1/orgs/{{org}}/reports/{name}");
     api.get(&path("overview"), "getOverview", "Get the organisation's key figures", overview);
     api.get(&path("traffic"), "getTraffic", "Count the recent checks", traffic);
+    api.get(
+        &path("zone-groups"),
+        "countStoresByZoneAndGroup",
+        "Count the stores by zone and access group",
+        zone_groups,
+    );
     api.get(&path("lint"), "lint", "Find likely mistakes in the policy", lint);
     api.get(&path("usage"), "listUsage", "List when grants were last used", usage)
         .description("A page may be short or empty although `next_cursor` is set.");
@@ -94,6 +102,15 @@ async fn traffic(call: Call, Org(org): Org) -> Result<Json<TrafficReport>, Probl
 /// Waits for every change committed so far, before a report that reads this node's latest state.
 async fn catch_up(call: &Call) -> Result<(), Problem> {
     call.snapshot(At::Linearizable).await.map(drop)
+}
+
+async fn zone_groups(
+    call: Call,
+    Org(org): Org,
+    Consistency(at): Consistency,
+) -> Result<Reply<ZoneGroupReport>, Problem> {
+    let reply = call.service().read(call.caller(), ZoneGroupsRequest::new(Some(org), at)).await?;
+    Ok(Reply::new(&call, reply.revision, None, reply.into()))
 }
 
 async fn lint(call: Call, Org(org): Org) -> Result<Reply<LintReport>, Problem> {

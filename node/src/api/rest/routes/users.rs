@@ -11,6 +11,7 @@ use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{self, Profile, UserMore};
 use bailiwick_policy::place::{self, Place};
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::selector::UserSelector;
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::temporary_places::{TemporaryPlace, permanent};
 use schemars::JsonSchema;
@@ -27,7 +28,7 @@ use super::roles::RoleAssignment;
 use super::user_assignments::{
     GroupMembership, SetAssignment, UserRoles, UserSets, assign_groups, roles_command, sets_command,
 };
-use crate::api::rest::types::{ShortText, replacing};
+use crate::api::rest::types::{ShortText, Where, replacing};
 use crate::api::rest::{
     Api, Call, ChangeResult, Editable, Edits, Kind, Metadata, Org, Patch, Path, Problem, Valid,
     Write, Written,
@@ -50,6 +51,7 @@ pub fn register(api: &mut Api) {
 );
     assignments::register::<UserSets>(api);
     assignments::register::<UserRoles>(api);
+    super::reassignments::register(api);
 }
 
 async fn erase(
@@ -87,6 +89,8 @@ pub struct UserFilter {
     user_type: Option<UserType>,
     /// Keeps the active users, or the suspended ones.
     active: Option<bool>,
+    /// Keeps the users that match a selector.
+    r#where: Option<Where<UserSelector>>,
 }
 
 /// A user.
@@ -195,7 +199,10 @@ impl Kind for Users {
 
     fn list(filter: UserFilter) -> List {
         let user_type = filter.user_type.map(|it| object::UserType::from(it).to_string());
-        filtered(List::Users, filter.active, user_type.as_deref())
+        match filter.r#where {
+            Some(Where(selector)) => selector.with_only(filter.active, user_type.as_deref()).list(),
+            None => filtered(List::Users, filter.active, user_type.as_deref()),
+        }
     }
 
     fn view(entry: &Entry) -> Option<User> {

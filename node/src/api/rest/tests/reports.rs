@@ -250,6 +250,8 @@ async fn no_report_is_served_for_an_unknown_or_foreign_organisation() {
         ("subject", "user:ann"),
         ("from", "1"),
         ("time", "2026-05-28T20:26:41Z"),
+        ("since", "2026-05-01T00:00:00Z"),
+        ("until", "2026-05-28T00:00:00Z"),
     ];
     let tags = ["Decisions", "Reports", "Audit", "Proposals", "Files"];
     let mut tried = 0;

@@ -141,7 +141,16 @@ fn add_history(model: &Model, sheet: &mut Sheet, past: &ExplainReply, current: &
 fn add_fixes(model: &Model, sheet: &mut Sheet) -> Option<Range<usize>> {
     let (theme, fixes) = (&model.theme, remedies(model));
     match fixes.len() {
-        0 => return None,
+        0 => {
+            if !model.sees_all() && reply(model).is_some_and(|it| it.reply.decision == "deny") {
+                sheet.heading(theme, "Suggested fix");
+                sheet.line(
+                    "  None that you may make. If the access is needed, ask an owner.",
+                    theme.text,
+                );
+            }
+            return None;
+        }
         1 => sheet.heading(theme, "Suggested fix"),
         _ => sheet.heading(theme, "Suggested fixes, smallest first"),
     }

@@ -1,10 +1,10 @@
 //! The signs and colours of headers and cells, and their legend.
 
 use bailiwick_policy::access::Levels;
+use bailiwick_policy::object::UserType;
 use bailiwick_policy::permission::{Action, Actions};
 use bailiwick_policy::report::matrix::{
     Access, CellValue, Editability, Fraction, Heading, HeadingChange, HeadingKind, MatrixKind,
-    MatrixWindow,
 };
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
@@ -78,19 +78,21 @@ impl Source for Cells<'_> {
 }
 
 /// Makes room for the headers and cells of a window.
-pub fn measure(extent: &mut Extent, kind: MatrixKind, window: &MatrixWindow) {
-    let theme = Theme::default();
-    for column in &window.columns {
+pub fn measure(mut extent: Extent, loaded: &Loaded) -> Extent {
+    let (theme, kind, [(_, rows), (_, columns)]) =
+        (Theme::default(), loaded.kind(), loaded.headings());
+    for column in columns {
         extent.fit_column(&column_header(&theme, column));
     }
-    for row in &window.rows {
-        extent.fit_row(&row_header(&theme, &row.heading));
+    for row in rows {
+        extent.fit_row(&row_header(&theme, row));
     }
     extent.fit_value(match kind {
         MatrixKind::GroupsData | MatrixKind::GroupsConfig => 2,
         _ if shows_places(kind) => PLACE_WIDTH,
         _ => 5,
     });
+    extent
 }
 
 fn shows_places(kind: MatrixKind) -> bool {
@@ -115,8 +117,12 @@ fn row_header(theme: &Theme, row: &Heading) -> RowHeader {
         (0, Some(_)) => RowKind::Member,
         _ => RowKind::Group { folded: row.folded },
     };
-    let note =
-        if row.folded && row.children > 0 { count(row.children as u64) } else { String::new() };
+    let note = match (row.stores, row.user_type) {
+        (Some(stores), _) => count(stores),
+        (None, Some(user_type @ (UserType::Owner | UserType::Admin))) => user_type.to_string(),
+        _ if row.folded && row.children > 0 => count(row.children as u64),
+        _ => String::new(),
+    };
     let style = if row.kind == HeadingKind::Section { theme.title } else { theme.text };
     let (note, style) = status(theme, row).unwrap_or((note, style));
     RowHeader { name: row.name.clone(), note, kind, style }

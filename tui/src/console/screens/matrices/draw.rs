@@ -61,9 +61,9 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let geometry = loaded.geometry(grid);
     let viewport = geometry.follow(pane::viewport(model));
     let source = Cells { model, loaded, cursor: viewport.cursor, width: geometry.value_width() };
-    let unit = if loaded.kind().class().is_some() { "stores" } else { "" };
-    Grid { source: &source, geometry, viewport, corner: loaded.kind().rows_title(), unit }
-        .draw(canvas);
+    let unit = if loaded.kind().class().is_some() { "stores →" } else { "" };
+    let unit = if pane::is_transposed(model) { unit.trim_end_matches(" →") } else { unit };
+    Grid { source: &source, geometry, viewport, corner: loaded.titles()[0], unit }.draw(canvas);
     draw_legend(model, canvas, padded(legend), loaded);
 
     let theme = &model.theme;
@@ -102,11 +102,11 @@ fn is_overdue(model: &Model, loaded: &Loaded) -> bool {
 }
 
 fn empty(model: &Model, canvas: &mut Canvas<'_>, area: Rect, loaded: &Loaded, is_fresh: bool) {
-    let (query, kind) = (&loaded.request.query, loaded.kind());
-    let axis = if loaded.total().column == 0 { kind.columns_title() } else { kind.rows_title() };
+    let (query, [rows, columns]) = (&loaded.request.query, loaded.titles());
+    let axis = if loaded.total().column == 0 { columns } else { rows };
     let axis = axis.to_lowercase();
-    let is_filtered =
-        options::is_restricted(&current(model).options) || !query.row_filter.is_empty();
+    let is_filtered = options::is_restricted(&current(model).options)
+        || !model.filter_text(model.view).is_empty();
     let (text, hint) = if !is_fresh {
         ("Loading…".to_owned(), "")
     } else if query.differences_only {

@@ -49,6 +49,8 @@ pub const KEYS: &[Binding] = &[
         edit::set_write,
     )
     .when(edit::has_levels),
+    Binding::new("transpose", "%", "Transpose", "Swap the rows and the columns", pane::transpose)
+        .rowless(),
     Binding::change("set-all", "b", "", "Grant everything in the selected cells", edit::set_all)
         .when(edit::can_edit),
     Binding::change("set-none", "d delete", "", "Clear the selected cells", edit::set_none)

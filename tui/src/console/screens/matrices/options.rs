@@ -19,21 +19,24 @@ pub fn has_variants(model: &Model) -> Result<(), &'static str> {
 
 /// Shows the next variant. A filter stays only if its axis lists the same kind of object.
 pub fn next_variant(model: &mut Model, _: &mut Effects) {
-    let (before, count) = (pane::kind(model), variants(model.view).len());
+    let (before, count) = (pane::titles(model), variants(model.view).len());
+    let folded = pane::kind(model).rows_title();
     let options = &mut current_mut(model).options;
     options.variant = (options.variant + 1) % count;
-    let after = pane::kind(model);
-    if before.columns_title() != after.columns_title() {
+    let after = pane::titles(model);
+    if before[0] != after[0] {
+        model.filters.remove(&model.view);
+    }
+    if before[1] != after[1] {
         current_mut(model).options.column_filter.clear();
     }
-    if before.rows_title() != after.rows_title() {
+    if folded != pane::kind(model).rows_title() {
         current_mut(model).options.folding = Folding::default();
-        model.filters.remove(&model.view);
     }
 }
 
 pub fn filter_columns(model: &mut Model, _: &mut Effects) {
-    let title = format!("Filter {}", pane::kind(model).columns_title().to_lowercase());
+    let title = format!("Filter {}", pane::titles(model)[1].to_lowercase());
     let note = "Enter parts of names, separated by commas, such as `POS,Kiosk`. `=NAME` matches \
                 the whole name. Leave the line empty to show all columns.";
     let filter = current(model).options.column_filter.clone();

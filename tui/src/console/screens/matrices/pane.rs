@@ -1,5 +1,8 @@
 //! The state of one matrix screen: its options, its cursor, and the window of the matrix that is
 //! loaded around the cursor.
+//!
+//! Positions, spans and filters refer to the screen. In a transposed matrix, they are swapped for
+//! the request and for the window, but a [`Located`] cell keeps the axes of its [`MatrixKind`].
 
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::permission::Action;
@@ -9,6 +12,7 @@ use bailiwick_policy::report::matrix::{
 use bailiwick_rpc::api::{MatrixReply, MatrixRequest};
 
 use super::{WINDOW, cells, current, current_mut, draw, variants};
+use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::grid::{Extent, Geometry, Point, Viewport};
 
@@ -24,6 +28,8 @@ pub struct Pane {
     /// The action that the cursor is on, while single actions of permission sets are edited.
     pub action: Option<Action>,
     pub is_explaining: bool,
+    /// Whether the user has swapped the axes that the screen starts with.
+    is_swapped: bool,
     /// The column of the cursor. Its row is in `Model::cursors`, where the global keys move it.
     column: usize,
     first: Point,
@@ -62,6 +68,7 @@ pub enum Earlier {
 pub struct Loaded {
     pub request: MatrixRequest,
     pub window: MatrixWindow,
+    is_transposed: bool,
     extent: Extent,
 }
 
@@ -74,30 +81,73 @@ pub struct Located<'a> {
     pub cell: &'a MatrixCell,
 }
 
+impl Pane {
+    /// Users run down the screen at first, as they are many.
+    fn is_transposed(&self, view: View) -> bool {
+        self.is_swapped != (view == View::UserMatrix)
+    }
+}
+
 impl Loaded {
     pub fn kind(&self) -> MatrixKind {
         self.request.query.kind
     }
 
+    /// Converts between positions on the screen and in the window.
+    fn orient(&self, at: Point) -> Point {
+        if self.is_transposed { Point { row: at.column, column: at.row } } else { at }
+    }
+
     pub fn total(&self) -> Point {
-        Point { row: self.window.row_total, column: self.window.column_total }
+        self.orient(Point { row: self.window.row_total, column: self.window.column_total })
+    }
+
+    /// The titles of the screen's rows and columns.
+    pub fn titles(&self) -> [&'static str; 2] {
+        swapped(self.is_transposed, [self.kind().rows_title(), self.kind().columns_title()])
+    }
+
+    fn filters(&self) -> [&str; 2] {
+        swapped(
+            self.is_transposed,
+            [&self.request.query.row_filter, &self.request.query.column_filter],
+        )
+    }
+
+    /// The loaded headings of the screen's rows and columns, each with the index of the first.
+    pub fn headings(&self) -> [(usize, Vec<&Heading>); 2] {
+        let rows =
+            (self.window.row_offset, self.window.rows.iter().map(|row| &row.heading).collect());
+        swapped(
+            self.is_transposed,
+            [rows, (self.window.column_offset, self.window.columns.iter().collect())],
+        )
+    }
+
+    fn heading(&self, is_window_row: bool, at: usize) -> Option<&Heading> {
+        if is_window_row {
+            Some(&self.window.rows.get(at.checked_sub(self.window.row_offset)?)?.heading)
+        } else {
+            self.window.columns.get(at.checked_sub(self.window.column_offset)?)
+        }
     }
 
     pub fn row(&self, row: usize) -> Option<&Heading> {
-        Some(&self.window.rows.get(row.checked_sub(self.window.row_offset)?)?.heading)
+        self.heading(!self.is_transposed, row)
     }
 
     pub fn column(&self, column: usize) -> Option<&Heading> {
-        self.window.columns.get(column.checked_sub(self.window.column_offset)?)
+        self.heading(self.is_transposed, column)
     }
 
     pub fn cell(&self, at: Point) -> Option<Located<'_>> {
+        let at = self.orient(at);
         let row = self.window.rows.get(at.row.checked_sub(self.window.row_offset)?)?;
         let cell = row.cells.get(at.column.checked_sub(self.window.column_offset)?)?;
         Some(Located {
             kind: self.kind(),
             row: &row.heading,
-            column: self.column(at.column)?,
+            column: self.heading(false, at.column)?,
             cell,
         })
     }
@@ -112,19 +162,45 @@ impl Loaded {
         let query = MatrixQuery { rows, columns, ..request.query.clone() };
         self.request == MatrixRequest { query, ..request.clone() }
     }
+}
 
-    /// The index of a row, or of its parent if the row is now hidden.
-    fn find_row(&self, wanted: &Heading) -> Option<usize> {
-        let rows = || self.window.rows.iter().map(|row| &row.heading);
-        let is_parent = |row: &Heading| row.children > 0 && Some(&row.id) == wanted.parent.as_ref();
-        let found = rows().position(|row| (row.kind, &row.id) == (wanted.kind, &wanted.id));
-        Some(self.window.row_offset + found.or_else(|| rows().position(is_parent))?)
-    }
+/// The index of a heading, or of its parent if the heading is now hidden.
+fn find((first, headings): &(usize, Vec<&Heading>), wanted: &Heading) -> Option<usize> {
+    let is_parent = |it: &&Heading| it.children > 0 && Some(&it.id) == wanted.parent.as_ref();
+    let found = headings.iter().position(|it| (it.kind, &it.id) == (wanted.kind, &wanted.id));
+    Some(first + found.or_else(|| headings.iter().position(is_parent))?)
+}
 
-    fn find_column(&self, wanted: &Heading) -> Option<usize> {
-        let found = self.window.columns.iter().position(|column| column.id == wanted.id)?;
-        Some(self.window.column_offset + found)
-    }
+pub fn swapped<T>(is_swapped: bool, [one, other]: [T; 2]) -> [T; 2] {
+    if is_swapped { [other, one] } else { [one, other] }
+}
+
+/// Whether the columns of the matrix run down the screen.
+pub fn is_transposed(model: &Model) -> bool {
+    current(model).is_transposed(model.view)
+}
+
+/// The titles of the screen's rows and columns.
+pub fn titles(model: &Model) -> [&'static str; 2] {
+    swapped(is_transposed(model), [kind(model).rows_title(), kind(model).columns_title()])
+}
+
+/// Swaps the rows and the columns, with their filters. The cursor stays on its cell.
+pub fn transpose(model: &mut Model, _: &mut Effects) {
+    let (rows, cursor) = (model.filter_text(model.view).to_owned(), viewport(model).cursor);
+    let pane = current_mut(model);
+    let columns = std::mem::replace(&mut pane.options.column_filter, rows.clone());
+    *pane = Pane {
+        options: std::mem::take(&mut pane.options),
+        is_swapped: !pane.is_swapped,
+        column: cursor.row,
+        first: Point { row: cursor.column, column: cursor.row },
+        filters: [columns.clone(), rows],
+        ..Pane::default()
+    };
+    model.requests.forget(QueryKey::Data(model.view, WINDOW));
+    model.set_filter(model.view, &columns);
+    model.cursors.entry(model.view).or_default().at = cursor.column;
 }
 
 /// The matrix that the variant switch selects.
@@ -135,23 +211,26 @@ pub fn kind(model: &Model) -> MatrixKind {
 
 /// The folding to request. Permission sets grant few of the many sub-modules, so their matrix
 /// starts with the summaries of the modules, unless a filter asks for certain rows.
-fn folding(model: &Model) -> Folding {
+fn folding(model: &Model, row_filter: &str) -> Folding {
     let mut folding = current(model).options.folding.clone();
-    if kind(model) == MatrixKind::SetsModules && model.filter_text(model.view).is_empty() {
+    if kind(model) == MatrixKind::SetsModules && row_filter.is_empty() {
         folding.all.get_or_insert(true);
     }
     folding
 }
 
 pub fn window_request(model: &Model) -> MatrixRequest {
-    let Pane { options, spans: [rows, columns], .. } = current(model);
+    let Pane { options, spans, .. } = current(model);
+    let [rows, columns] = swapped(is_transposed(model), *spans);
+    let [row_filter, column_filter] =
+        swapped(is_transposed(model), [model.filter_text(model.view), &options.column_filter]);
     let query = MatrixQuery {
         kind: kind(model),
-        rows: *rows,
-        columns: *columns,
-        row_filter: model.filter_text(model.view).to_owned(),
-        column_filter: options.column_filter.clone(),
-        folding: folding(model),
+        rows,
+        columns,
+        row_filter: row_filter.to_owned(),
+        column_filter: column_filter.to_owned(),
+        folding: folding(model, row_filter),
         granted_only: options.granted_only,
         differences_only: options.differences_only,
         place: options.place.as_ref().map(|named| named.place.clone()),
@@ -294,29 +373,35 @@ fn covering(span: Span, first: usize, page: usize, margin: usize) -> Span {
 /// Stores a window. The cursor stays on its row and column, even if their indices have changed.
 pub fn on_window(model: &mut Model, view: View, request: &MatrixRequest, reply: MatrixReply) {
     let pane = model.matrices.panes.entry(view).or_default();
+    let is_transposed = pane.is_transposed(view);
     let row = &mut model.cursors.entry(view).or_default().at;
-    let mut new =
-        Loaded { request: request.clone(), window: reply.window, extent: Extent::default() };
+    let mut new = Loaded {
+        request: request.clone(),
+        window: reply.window,
+        is_transposed,
+        extent: Extent::default(),
+    };
     let old = pane.loaded.take();
     if let Some(old) = &old {
-        let (before, after) = (&old.request.query, &request.query);
-        if before.kind.rows_title() != after.kind.rows_title() {
-            *row = 0;
-        } else if before.row_filter == after.row_filter {
-            *row = old.row(*row).and_then(|heading| new.find_row(heading)).unwrap_or(*row);
-        }
-        if before.kind.columns_title() != after.kind.columns_title() {
-            pane.column = 0;
-        } else if before.column_filter == after.column_filter {
-            let found = old.column(pane.column).and_then(|heading| new.find_column(heading));
-            pane.column = found.unwrap_or(pane.column);
+        let selected = (old.row(*row), old.column(pane.column));
+        let cursors = [(row, selected.0), (&mut pane.column, selected.1)];
+        let titles = old.titles().into_iter().zip(new.titles());
+        let filters = old.filters().into_iter().zip(new.filters());
+        for ((((cursor, heading), headings), titles), filters) in
+            cursors.into_iter().zip(new.headings()).zip(titles).zip(filters)
+        {
+            if titles.0 != titles.1 {
+                *cursor = 0;
+            } else if filters.0 == filters.1 {
+                *cursor = heading.and_then(|heading| find(&headings, heading)).unwrap_or(*cursor);
+            }
         }
     }
     match old.filter(|old| old.is_part_of(request) && old.total() == new.total()) {
         Some(old) => new.extent = old.extent,
         None => (pane.range_start, pane.is_tight) = (None, false),
     }
-    cells::measure(&mut new.extent, request.query.kind, &new.window);
+    new.extent = cells::measure(new.extent, &new);
     if !pane.is_tight && is_cut_short(&new) {
         (pane.is_tight, pane.spans) = (true, Default::default());
     }

@@ -44,6 +44,33 @@ pub fn fill<const N: usize, I: Into<Invocation>>(
     form_about(item, title, note, words, lines, build).open(model);
 }
 
+/// Like [`fill`], for the marked users if there are any. `build` receives their IDs with commas.
+pub fn fill_for_users<const N: usize>(
+    model: &mut Model,
+    title: &str,
+    note: &'static str,
+    words: &[&str],
+    lines: [(&'static str, &str); N],
+    build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
+) {
+    let users: Vec<&Item> = crate::console::screens::marks::chosen(model).collect();
+    let form = match users.as_slice() {
+        [] => return,
+        [user] => form_about(user, title, note, words, lines, build),
+        [first, ..] => {
+            let ids = users.iter().map(|user| user.key()).collect::<Vec<_>>().join(",");
+            let (title, words) =
+                (format!("{title}: {} marked users", users.len()), with_key(words, &ids));
+            let key = ids.clone();
+            let form = Form::command(title, note, &words, lines, move |entries| {
+                build(key.clone(), entries)
+            });
+            Form { about: Some((*first).clone()), ..form }
+        }
+    };
+    form.open(model);
+}
+
 /// Opens a form that edits the record under the cursor. Each line has a label and the name of the
 /// field that it starts with. `build` receives only the lines that were changed.
 pub fn edit<const N: usize>(
@@ -93,6 +120,6 @@ pub fn typed(item: &Item, name: &str) -> String {
 
 /// What the record has first in a field that lists its grants; none if it has none.
 pub fn first_held(model: &Model, name: &str) -> Option<String> {
-    let held = value(record(model)?, name);
+    let held = value(crate::console::screens::marks::chosen(model).next()?, name);
     held.split([' ', ',']).next().filter(|first| !first.is_empty()).map(str::to_owned)
 }

@@ -22,6 +22,7 @@ use crate::console::screens::access_groups::default_word;
 use crate::console::screens::bundles::is_predefined;
 use crate::console::screens::prelude::*;
 use crate::console::screens::tills;
+use crate::console::screens::users;
 use crate::show;
 
 /// The name, the type and the status of a record.
@@ -321,12 +322,25 @@ fn add_user(card: &mut Card<'_>, model: &Model, item: &Item, user: &User) {
     card.optional("Designation", more.designation.as_ref().map(|designation| &designation.name));
     card.section("Permission sets");
     for grant in &more.sets {
-        add_assignment(card, model, grant.set.as_str(), Some(&grant.places), grant.bounds);
+        add_assignment(
+            card,
+            model,
+            users::set_name(model, grant.set.as_str()),
+            Some(&grant.places),
+            grant.bounds,
+        );
+    }
+    if users::has_inactive_set(model, user) {
+        card.styled(
+            "",
+            "▲ A set lies outside the user's places and has no effect: move it with m",
+            theme.warn,
+        );
     }
     let inherited = group_sets::of_user(model, user);
     for held in &inherited {
         let group = held.group.map_or("", |group| group.as_str());
-        let name = format!("{} through {group}", held.grant.set);
+        let name = format!("{} through {group}", users::set_name(model, held.grant.set.as_str()));
         add_assignment(card, model, &name, Some(&held.grant.places), held.bounds);
     }
     if more.sets.is_empty() && inherited.is_empty() && user.user_type != UserType::Owner {

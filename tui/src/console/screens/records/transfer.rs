@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use bailiwick_admin::import::{ImportKind, Provider};
+use bailiwick_admin::import::ImportKind;
 use bailiwick_policy::selector::Selector;
 
 use crate::cli::args::{
@@ -11,14 +11,14 @@ use crate::cli::args::{
 use crate::console::effect::Effects;
 use crate::console::screens::answers::none_runs;
 use crate::console::screens::prelude::*;
-use crate::parse::{parse_default, parse_map, parse_switch};
+use crate::parse::parse_switch;
 
 const KEYS: &[Binding] = &[
     Binding::create(
         "import",
         "i",
         "Import",
-        "Import a CSV file or a workbook, starting with a dry run",
+        "Import a CSV file or a workbook, step by step",
         import,
     )
     .when(none_runs),
@@ -44,56 +44,7 @@ fn kind_of(screen: &Screen) -> Option<ImportKind> {
 }
 
 fn import(model: &mut Model, _: &mut Effects) {
-    let Some(kind) = kind_of(model.view.screen()) else { return };
-    let note = "A dry run comes first. Map matches fields to columns, as in code=Store No.";
-    let lines = [
-        ("file", ""),
-        ("--map", ""),
-        ("--reason", ""),
-        ("--default", ""),
-        ("--ignore", ""),
-        ("--sheet", ""),
-    ];
-    let title = format!("Import {}", kind.name());
-    let words = ["import", kind.name()];
-    if kind == ImportKind::Stores {
-        let [file, maps, reason, defaults, ignored, sheet] = lines;
-        let lines = [file, maps, reason, ("--label", ""), defaults, ignored, sheet];
-        let build = move |[file, maps, reason, labels, defaults, ignored, sheet]: [FormEntry;
-                              7]| {
-            let args = Import { labels: label_flags(&labels), ..import_args(kind) };
-            invocation(args, [file, maps, reason, defaults, ignored, sheet])
-        };
-        return Form::command(title, note, &words, lines, build).open(model);
-    }
-    if kind != ImportKind::Users {
-        let build = move |entries: [FormEntry; 6]| invocation(import_args(kind), entries);
-        return Form::command(title, note, &words, lines, build).open(model);
-    }
-    let [file, maps, reason, defaults, ignored, sheet] = lines;
-    let lines =
-        [file, maps, reason, defaults, ignored, ("--provider", ""), ("--reactivate", ""), sheet];
-    let build =
-        move |[file, maps, reason, defaults, ignored, provider, reactivate, sheet]: [FormEntry;
-                  8]| {
-            let users = UserImportFlags {
-                provider: provider.parse(one_of(Provider::ALL.map(|it| (it.name(), it))))?,
-                reactivate: reactivate.parse(parse_switch)?.unwrap_or_default(),
-            };
-            invocation(
-                Import { users, ..import_args(kind) },
-                [file, maps, reason, defaults, ignored, sheet],
-            )
-        };
-    Form::command(title, note, &words, lines, build).open(model);
-}
-
-/// The columns that a form's line keeps as labels; `*` stands for all extra ones.
-pub fn label_flags(line: &FormEntry) -> LabelFlags {
-    let parts = line.list().into_iter().map(|part| part.trim().to_owned());
-    let (all, label): (Vec<_>, Vec<_>) =
-        parts.filter(|it| !it.is_empty()).partition(|it| it == "*");
-    LabelFlags { label, all_labels: !all.is_empty() }
+    crate::console::screens::import::open_form(model, kind_of(model.view.screen()));
 }
 
 /// The arguments of an import without a file or options.
@@ -110,20 +61,8 @@ pub fn import_args(kind: ImportKind) -> Import {
         errors: None,
         sha256: None,
         expect: None,
+        corrections: None,
     }
-}
-
-/// Completes an import with the lines that every import form has.
-pub fn invocation(
-    mut args: Import,
-    [file, maps, reason, defaults, ignored, sheet]: [FormEntry; 6],
-) -> Result<Invocation, String> {
-    args.file = Some(file.required()?.into());
-    args.layout.sheet = sheet.text.filter(|name| !name.is_empty());
-    args.layout.maps = maps.parse_list(parse_map)?;
-    args.layout.defaults = defaults.parse_list(parse_default)?;
-    args.layout.ignored = ignored.list().iter().map(|name| name.trim().to_owned()).collect();
-    Ok(Invocation::with_reason(reason.text, Subcommand::Import(args)))
 }
 
 fn export(model: &mut Model, _: &mut Effects) {

@@ -68,7 +68,10 @@ pub fn draw_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: u8, tit
 }
 
 fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let title = model.view.title();
+    let title = &match model.marks(model.view).len() {
+        0 => model.view.title().to_owned(),
+        marks => format!("{} · {} marked", model.view.title(), count(marks as u64)),
+    };
     draw_rows(model, canvas, area, 0, title);
     // Enter opens the grants or endpoints of these records, so the key bar does not lead to the
     // tabs.

@@ -1,13 +1,15 @@
 //! The rights in one access review, with their last use. They are confirmed or revoked here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_admin::results::reviews::ReviewRight;
 use bailiwick_policy::ids::ReviewId;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::reviews::{
     ItemFilter, ItemStatus, ReviewItem, ReviewSummary, Target,
 };
+use bailiwick_policy::review::ReviewCommand;
 use bailiwick_policy::review::{LastUse, RightKind, Verdict};
 use bailiwick_rpc::api::{ReviewReply, ReviewRequest};
 
@@ -76,7 +78,7 @@ const KEYS: &[Binding] = &[
         .when(can_decide),
     Binding::change(
         "confirm-undecided",
-        "A",
+        "Y",
         "Confirm all",
         "Confirm all undecided rights that pass the filter",
         |model, _| decide_undecided(model, Verdict::Confirmed),
@@ -84,7 +86,7 @@ const KEYS: &[Binding] = &[
     .when(has_undecided),
     Binding::change(
         "revoke-undecided",
-        "T",
+        "ctrl-t",
         "",
         "Revoke all undecided rights that pass the filter",
         |model, _| decide_undecided(model, Verdict::Revoked),
@@ -100,7 +102,7 @@ const COLUMNS: &[Column] = &[
     text("user", 12, 26, 0),
     text("right", 18, 44, 0),
     text("places", 11, 30, 1),
-    text("last use", 11, 13, 0),
+    text("last use", 15, 15, 0),
     text("decision", 11, 11, 0),
     text("until", 10, 16, 2),
     text("by", 10, 18, 3),
@@ -254,8 +256,43 @@ fn decide_chosen(model: &mut Model, verdict: Verdict) {
 
 fn decide_undecided(model: &mut Model, verdict: Verdict) {
     let Ok(rights) = filter(model).map(|filter| flags(&filter)) else { return };
+    let staged = staged_verdicts(model);
+    if !staged.is_empty() {
+        // The node does not know of staged decisions, so the other rights are named.
+        if answer(model).is_some_and(|(_, reply)| reply.next.is_some()) {
+            return model.notify(Tone::Warn, "apply the pending decisions first: press p");
+        }
+        let rest = rows(model).iter().filter(|item| item.right.awaits_decision() && !item.is_own);
+        let targets: Vec<Target> =
+            rest.map(ReviewItem::target).filter(|it| !staged.contains_key(it)).collect();
+        if targets.is_empty() {
+            return model
+                .notify(Tone::Plain, "every listed right has a decision: press p to apply them");
+        }
+        let what = format!("the remaining {}", counted(targets.len() as u64, "right"));
+        return decide(model, verdict, &what, RightsFlags { targets, ..RightsFlags::default() });
+    }
     let limit = if rights == RightsFlags::default() { "" } else { " that pass the filter" };
     decide(model, verdict, &format!("all undecided rights{limit}"), rights);
+}
+
+/// The decisions in the open review that are staged.
+fn staged_verdicts(model: &Model) -> BTreeMap<Target, Verdict> {
+    let mut all = BTreeMap::new();
+    for command in model.stage.commands() {
+        if let Mutation::Review {
+            request: ReviewCommand::Decide { id, verdict, rights, .. }, ..
+        } = Mutation::from(command)
+            && model.review.id == Some(id)
+        {
+            all.extend(
+                rights
+                    .into_iter()
+                    .map(|it| (Target { user: it.user, right: Some(it.right) }, verdict)),
+            );
+        }
+    }
+    all
 }
 
 /// Asks for a comment, and stages the decision.
@@ -296,8 +333,11 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let footer_height = FOOTER_LINES.min(area.height / 4);
     let [list, below] =
         Layout::vertical([Constraint::Min(1), Constraint::Length(footer_height)]).areas(area);
-    let table = Table { note, ..Table::new(&title, COLUMNS, true) };
-    table.rows(canvas, list, rows, Some(model.cursor(View::Review)), |_, item| cells(model, item));
+    let (table, staged) =
+        (Table { note, ..Table::new(&title, COLUMNS, true) }, staged_verdicts(model));
+    table.rows(canvas, list, rows, Some(model.cursor(View::Review)), |_, item| {
+        cells(model, item, staged.get(&item.target()))
+    });
     let footer = folded(footer(model), usize::from(area.width.saturating_sub(4)));
     canvas.lines(styled::padded(below, 2), &footer);
 }
@@ -316,7 +356,7 @@ fn note(model: &Model) -> String {
     }
 }
 
-fn cells(model: &Model, item: &ReviewItem) -> Row {
+fn cells(model: &Model, item: &ReviewItem, staged: Option<&Verdict>) -> Row {
     let (theme, right) = (&model.theme, &item.right);
     let kind = match right.key.kind {
         RightKind::PermissionSet => "set",
@@ -333,6 +373,8 @@ fn cells(model: &Model, item: &ReviewItem) -> Row {
         LastUse::Unknown => Cell::new("unknown", theme.dim),
     };
     let decision = match item.status() {
+        _ if staged == Some(&Verdict::Confirmed) => Cell::new("→ confirm", theme.changed),
+        _ if staged.is_some() => Cell::new("→ revoke", theme.changed),
         ItemStatus::Confirmed => Cell::new("✓ confirmed", theme.good),
         ItemStatus::Revoked => Cell::new("✗ revoked", theme.bad),
         ItemStatus::Undecided if item.is_own => Cell::new("· your own", theme.dim),
@@ -352,7 +394,7 @@ fn cells(model: &Model, item: &ReviewItem) -> Row {
         Cell::from(right.until.map(|until| styled::date(model.wall_ms, until)).unwrap_or_default()),
         Cell::from(right.decision.as_ref().map_or("", |decision| &*decision.by)),
     ];
-    Row { cells, marked: model.review.marks.contains(&mark_of(item)), changed: false }
+    Row { cells, marked: model.review.marks.contains(&mark_of(item)), changed: staged.is_some() }
 }
 
 /// The lines below the table: the selected right in full, and what the list lacks.

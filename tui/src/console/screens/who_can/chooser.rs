@@ -3,6 +3,8 @@
 //! A chooser takes the place of the table, and uses the screen's filter as its search field. It
 //! ends when the filter does: Enter keeps the filter and so confirms, and Esc removes it.
 
+use std::ops::Range;
+
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::name::fold;
@@ -15,7 +17,7 @@ use crate::console::filter::parse_stores;
 use crate::console::places;
 use crate::console::screens::explain::{access_of, describe_access};
 use crate::console::screens::prelude::*;
-use crate::time::moment;
+use crate::time::{moment, parse_period};
 
 const MODULES: QueryKey = QueryKey::Data(View::WhoCan, 3);
 const ENDPOINTS: QueryKey = QueryKey::Data(View::WhoCan, 4);
@@ -42,6 +44,8 @@ pub(super) enum Choice {
     Access(Access),
     Place(Option<Place>),
     Date(Option<Date>),
+    /// As it was typed, and resolved.
+    Period(String, Range<Tick>),
 }
 
 #[derive(Clone, Debug)]
@@ -167,6 +171,9 @@ impl Chooser {
         let mut keys = self.queries(model).into_iter().map(|query| query.key);
         let error = keys.find_map(|key| model.requests.error(key)).map(ToString::to_string);
         match self.topic {
+            Topic::Date if self.text.contains("..") => {
+                period_entry(model, &self.text, &self.text).err()
+            }
             Topic::Date => typed_date(model, &self.text).err(),
             Topic::Access | Topic::Place => error,
         }
@@ -226,7 +233,8 @@ fn entries(model: &Model, topic: Topic, text: &str) -> Vec<Entry> {
                 detail: moment(date.time),
                 choice: Choice::Date(Some(date)),
             }],
-            Err(_) => search(recent_dates(model), text),
+            Err(_) => period_entry(model, text, text)
+                .map_or_else(|_| search(recent_dates(model), text), |it| vec![it]),
         },
     }
 }
@@ -304,7 +312,13 @@ fn typed_date(model: &Model, text: &str) -> Result<Date, String> {
     Ok(Date { text: moment(time), time })
 }
 
-/// The present, the ends of the last seven days, and the end of the last month.
+fn period_entry(model: &Model, label: &str, text: &str) -> Result<Entry, String> {
+    let range = parse_period(text, Tick(model.wall_ms))?;
+    let detail = format!("{} to {}", date_of(range.start), date_of(Tick(range.end.0 - 1)));
+    Ok(Entry { label: label.to_owned(), detail, choice: Choice::Period(label.to_owned(), range) })
+}
+
+/// The present, the ends of the last seven days and of the last month, and some periods.
 fn recent_dates(model: &Model) -> Vec<Entry> {
     let today = model.wall_ms / DAY_MS;
     let end_of = |day: u64| Tick((day + 1) * DAY_MS - 1);
@@ -325,5 +339,8 @@ fn recent_dates(model: &Model) -> Vec<Entry> {
     let ends_month = |day: &u64| date_of(end_of(day + 1)).ends_with("-01");
     let last_month = (today.saturating_sub(31)..today).rev().find(ends_month);
     entries.extend(last_month.map(|day| entry("End of last month".to_owned(), day)));
+    for (label, text) in [("The past 30 days", "30d.."), ("The past year", "1y..")] {
+        entries.extend(period_entry(model, label, text));
+    }
     entries
 }

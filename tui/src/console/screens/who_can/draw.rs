@@ -6,7 +6,7 @@ use bailiwick_rpc::api::ApiError;
 
 use super::chooser::{Chooser, Topic, date_of};
 use super::found::{Found, Line};
-use super::{KEYS, MORE, ROWS, found, past, pending_query, selected};
+use super::{KEYS, MORE, ROWS, found, past, pending_query, period, selected};
 use crate::cli::as_of::OVERDUE;
 use crate::console::mouse::Target;
 use crate::console::screens::answers::sheet::padded;
@@ -36,7 +36,10 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match (&model.who_can.chooser, found(model)) {
         (Some(chooser), _) => draw_chooser(model, canvas, rest, chooser),
         (None, Some(found)) => draw_table(model, canvas, rest, found),
-        (None, None) => draw_placeholder(model, canvas, rest),
+        (None, None) => match period::loaded(model) {
+            Some(loaded) => period::draw(model, canvas, rest, loaded),
+            None => draw_placeholder(model, canvas, rest),
+        },
     }
 }
 
@@ -51,7 +54,10 @@ fn draw_question(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         Some(place) => format!("{} {}", place.id.split(':').next().unwrap_or_default(), place.name),
         None => "the organisation".to_owned(),
     };
-    let date = state.date.as_ref().map_or("now", |date| date.text.as_str());
+    let (verb, when, date) = match &state.period {
+        Some(period) => ("Who could", "during", period.text.as_str()),
+        None => ("Who can", "as of", state.date.as_ref().map_or("now", |date| date.text.as_str())),
+    };
     let kind = state.kind.map_or("everyone".to_owned(), |kind| format!("{}s", kind.word()));
 
     // The part that is being chosen shows the search text instead.
@@ -62,10 +68,10 @@ fn draw_question(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             .map(|(part, value)| if topic == Some(part) { typed.as_str() } else { value });
 
     let first = Rect { height: 1, ..area };
-    draw_part(canvas, first, ("Who can", access), "edit-request");
+    draw_part(canvas, first, (verb, access), "edit-request");
     let mut rest = Rect { y: area.y + 1, ..first };
     rest = draw_part(canvas, rest, ("within ", place), "pick-place");
-    rest = draw_part(canvas, rest, ("as of", date), "pick-date");
+    rest = draw_part(canvas, rest, (when, date), "pick-date");
     draw_part(canvas, rest, ("showing", &kind), "pick-kind");
 }
 
@@ -93,7 +99,7 @@ fn draw_chooser(model: &Model, canvas: &mut Canvas<'_>, area: Rect, chooser: &Ch
     let (title, note) = match chooser.topic() {
         Topic::Access => ("Choose an action", "type to search: approve goodwill, POST coupon"),
         Topic::Place => ("Choose a place", "type to search zones, concepts and stores"),
-        Topic::Date => ("Choose a date", "or type one: 31 March, 2026-03-31T08:30, 3d"),
+        Topic::Date => ("Choose a date or period", "or type: 31 March, 3d, March, 1 May..5 May"),
     };
     let theme = &model.theme;
     if chooser.entries().is_empty() {
@@ -192,7 +198,7 @@ fn place_id(place: &NamedPlace) -> String {
     place.id.clone()
 }
 
-fn place_name(place: &NamedPlace) -> String {
+pub(super) fn place_name(place: &NamedPlace) -> String {
     match place.id.split_once(':') {
         None => "everywhere".to_owned(),
         Some(("store", _)) => place.name.clone(),

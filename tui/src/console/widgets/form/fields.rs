@@ -116,6 +116,12 @@ impl Field {
         }
         // A group's permission sets take places as a user's do, unlike its access controls.
         let noun = if is_group_set { "user" } else { noun };
+        if name == "key ttl" && words.get(1).is_some_and(|verb| verb == "rotate-key") {
+            return duration(
+                "Key lifetime",
+                "Such as 90d or 6mo. Empty keeps the old key's lifetime.",
+            );
+        }
         identity(noun, &name)
             .or_else(|| reference(noun, &name, removes))
             .or_else(|| choice(noun, &name))
@@ -183,9 +189,6 @@ fn identity(noun: &str, name: &str) -> Option<Field> {
             text("Labels", "As in state=TX, zip=75001. Quote one with a comma: \"owner=Ace, Inc\".")
                 .extra()
         }
-        ("label", "import") => {
-            text("Labels", "Stores: headers to keep as labels, with commas, or * for all.").extra()
-        }
         ("comment", _) => text("Comment", "Optional: it appears in the report."),
         ("label", _) => text("Label", "Optional: where the credential is used."),
         ("email", _) => field("Email", "Optional.", Kind::Checked(check_email)),
@@ -235,6 +238,8 @@ fn reference(noun: &str, name: &str, removes: bool) -> Option<Field> {
             let hint = "Optional: places to add to the user's own, for as long as this lasts.";
             field("Widen to", hint, Kind::Place).list().extra()
         }
+        ("from place", _) => field("From", "The store, zone or concept that is left.", Kind::Place),
+        ("to place", _) => field("To", "The new store, zone or concept.", Kind::Place),
         ("subject", _) => field("Subject", SUBJECT, Kind::Subject),
         ("subject 1", _) => field("First subject", SUBJECT, Kind::Subject),
         ("subject 2", _) => field("Second subject", SUBJECT, Kind::Subject),
@@ -254,6 +259,9 @@ fn reference(noun: &str, name: &str, removes: bool) -> Option<Field> {
         ("user group", _) => record("User group", "The group's ID or name.", List::UserGroups),
         ("set", _) => record("Permission set", "The set's ID or name.", List::Sets),
         ("control", _) => record("Access control", "The control's ID or name.", List::Controls),
+        ("roles", _) => {
+            record("Roles", "Separate roles with commas. Empty removes all.", List::Roles).list()
+        }
         ("role", _) => {
             let hint = "Separate roles with commas. Empty gives the default role, if there is one.";
             record("Roles", hint, List::Roles).list()
@@ -362,6 +370,12 @@ fn time(name: &str) -> Option<Field> {
             "The last day (26 March, next friday) or a duration (8h, 3mo). Empty means no end.",
             Kind::Day(Direction::Future),
         ),
+        "from" => field(
+            "From",
+            "Optional: the first day (next monday) or a delay (8h). Empty means now.",
+            Kind::Day(Direction::Future),
+        )
+        .extra(),
         "when" => text("When", "Such as 31st 24:00, 2027-01-01 08:30 or 2h. Empty means now."),
         "schedule zone" => text("Time zone", "An IANA name, such as America/Chicago, or UTC."),
         "due" => field(
@@ -385,7 +399,7 @@ fn other(noun: &str, name: &str) -> Option<Field> {
             text("New profile", "Saves the credential for `bailiwick --profile NAME`.")
         }
         ("file", "import") => {
-            field("File", "The CSV file to read.", Kind::File { must_exist: true })
+            field("File", "The CSV file or workbook to read.", Kind::File { must_exist: true })
         }
         ("file" | "out", _) => {
             field("Save as", "The name of a new file.", Kind::File { must_exist: false })
@@ -395,11 +409,12 @@ fn other(noun: &str, name: &str) -> Option<Field> {
             "The URL or file of its keys (JWKS). Empty uses discovery.",
             Kind::File { must_exist: false },
         ),
-        ("map", _) => text("Column mapping", "Optional, as in code=Store No, name=Town."),
         ("default", "import") => {
             text("Defaults", "For blank cells, as in place=zone:north, groupName=Staff.").extra()
         }
-        ("ignore", "import") => text("Ignore", "Headers not to read, with commas.").extra(),
+        ("encoding", "import") => {
+            text("Encoding", "For a CSV file that is not in UTF-8, such as windows-1252.").extra()
+        }
         ("sheet", "import") => {
             text("Sheet", "For a workbook with several possible sheets.").extra()
         }

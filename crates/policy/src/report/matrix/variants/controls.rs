@@ -40,7 +40,8 @@ fn all_controls<'a>(scene: &Scene<'a>) -> Vec<Control<'a>> {
             description: &control.description,
             built_in: true,
             ..Entry::new(kind, control.id.as_str(), control.name.as_str())
-        },
+        }
+        .ranked(org.control_groups.contains_key(&control.id)),
         audience: control.audience,
         scopes: &control.scopes,
     });

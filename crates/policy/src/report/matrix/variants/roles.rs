@@ -40,7 +40,11 @@ fn all_roles<'a>(scene: &Scene<'a>) -> Vec<Role<'a>> {
             description: &role.description,
             built_in: true,
             ..Entry::new(HeadingKind::Role, role.id.as_str(), role.name.as_str())
-        },
+        }
+        .ranked(
+            org.role_applications.contains_key(&role.id)
+                || scene.sees_any(org.role_users.get(&role.id)),
+        ),
         internal: role.internal,
         rights: &role.rights,
     });

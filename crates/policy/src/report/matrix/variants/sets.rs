@@ -40,6 +40,15 @@ pub(super) fn all_sets<'a>(platform: &'a Platform, org: &'a OrgState) -> Vec<Set
     custom.chain(standard).collect()
 }
 
+/// Like [`all_sets`], ranked by whether the viewer sees a holder.
+pub(super) fn ranked_sets<'a>(scene: &Scene<'a>) -> Vec<Set<'a>> {
+    let ranked = |set: Set<'a>| {
+        let is_assigned = scene.sees_any(scene.org.set_users.get(set.id));
+        Set { entry: set.entry.ranked(is_assigned), ..set }
+    };
+    all_sets(scene.platform, scene.org).into_iter().map(ranked).collect()
+}
+
 /// Sub-modules under their modules.
 pub(super) struct ModuleTree<'a> {
     pub rows: Vec<Entry<'a>>,
@@ -78,7 +87,7 @@ impl<'a> ModuleTree<'a> {
 }
 
 pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
-    let sets = all_sets(scene.platform, scene.org);
+    let sets = ranked_sets(scene);
     let column = |set: &Set<'a>| Entry {
         elsewhere: scene.place.is_some() && !is_assigned_in_place(scene, set.id),
         ..set.entry.clone()

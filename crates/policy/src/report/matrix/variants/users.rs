@@ -21,6 +21,7 @@ fn user_columns<'a>(scene: &Scene<'a>) -> (Vec<&'a User>, Vec<Entry<'a>>) {
     let column = |user: &'a User| Entry {
         description: user.more().email.as_deref().unwrap_or_default(),
         elsewhere: scene.place.is_some() && !scene.overlaps_any(user_places(user)),
+        rank: u8::from(user.more().sets.is_empty() && user.more().groups.is_empty()),
         inactive: !user.active,
         user_type: Some(user.user_type),
         revision: Some(user.meta.revision),
@@ -33,7 +34,7 @@ fn user_columns<'a>(scene: &Scene<'a>) -> (Vec<&'a User>, Vec<Entry<'a>>) {
 pub(super) fn by_set<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     let (users, columns) = user_columns(scene);
     let mut rows: Rows<'a> =
-        all_sets(scene.platform, scene.org).into_iter().map(|set| set.entry).collect();
+        super::sets::ranked_sets(scene).into_iter().map(|set| set.entry).collect();
     let assigned = users.iter().flat_map(|&user| scene.full_org.sets_of(user));
     rows.add_if_hidden(HeadingKind::PermissionSet, assigned.map(|held| held.grant.set.as_str()));
     let (rows, _) = rows.finish();

@@ -421,6 +421,19 @@ deleteUser:
 eraseUser:
   url: users/gone/erase
   change: {extended: {erase_user: {id: gone}}}
+moveUsers:
+  url: bulk/move-users
+  body: {users: [stan], from_place: "store:s1", to_place: "store:s2"}
+  change: {reassign: {move: {users: [stan], from: "store:s1", to: "store:s2"}}}
+copyUser:
+  url: bulk/copy-user
+  body: {like: stan, id: new, name: New}
+  change: {reassign: {copy: {like: stan, row: {id: new, name: New}}}}
+transferHolders:
+  url: bulk/transfer-holders
+  body: {kind: permission_set, from: loyalty-explore, to: spare, users: [tess]}
+  change:
+    reassign: {transfer: {kind: permission_set, from: loyalty-explore, to: spare, users: [tess]}}
 suspendUser:
   url: users/tess/suspend
   change: {suspend: {target: {user: [acme, tess]}}}
@@ -882,6 +895,13 @@ whoAmI:
 whoCan:
   url: reports/who-can?action=GET&resource=/v2/leads
   calls: [[reports, {Holders: {request: {org: acme, action: GET, resource: /v2/leads}}}]]
+whoCould:
+  url: reports/who-could?action=GET&resource=/v2/leads&since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z
+  # Like this call, it needs a view of the whole organisation.
+  calls: [[browse, {Lint: {org: acme}}]]
+countStoresByZoneAndGroup:
+  url: reports/zone-groups
+  calls: [[reports, {Matrix: {request: {org: acme}}}]]
 whatCan:
   url: reports/what-can?subject=application:erp
   calls: [[browse, {WhatCan: {request: {org: acme, subject: "application:erp"}}}]]

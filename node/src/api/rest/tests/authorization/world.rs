@@ -8,6 +8,7 @@ use bailiwick_pdp::StateSource;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Extended};
 use bailiwick_policy::ids::{RequestId, Revision};
+use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_rpc::api::{ApiError, SubmitReply, encode_command};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -129,9 +130,12 @@ pub fn read_yaml<T: DeserializeOwned>(name: &str) -> T {
     serde_saphyr::from_str(&text).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-/// Decodes a `Command`, a `Compound` under the key `compound`, or an `Extended` command about
-/// `acme` under the key `extended`.
+/// Decodes a `Command`, a `Compound` under the key `compound`, or a command about `acme` under the
+/// key `extended` or `reassign`.
 pub fn command(change: &Value) -> Command {
+    if let Some(request) = change.get("reassign") {
+        return Reassignment::deserialize(request).unwrap().into_command("acme".parse().unwrap());
+    }
     let decoded = match (change.get("compound"), change.get("extended")) {
         (Some(compound), _) => Compound::deserialize(compound).map(Compound::into_command),
         (None, Some(extended)) => {

@@ -1,0 +1,176 @@
+//! Reads the access group and the tills from a store file, so that one file can open stores.
+
+use std::collections::HashMap;
+
+use bailiwick_policy::command::{AllocationRow, Command, Field, GroupRef, PutMode, TillRow};
+use bailiwick_policy::ids::{OrgCode, StoreCode, TillCode};
+use bailiwick_policy::limits::IMPORT_ROWS_MAX;
+use bailiwick_policy::name::{abbreviate, fold};
+use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::report::list::{Item, List};
+
+use super::allocations::find_group;
+use super::error::{ImportError, RowError, RowErrorCode};
+use super::parse::{ParsedFile, Rows};
+use super::spelling::did_you_mean;
+use super::table::Table;
+use crate::backend::Reader;
+use crate::cell;
+
+pub(super) const GROUP: &str = "access_group";
+pub(super) const TILLS: &str = "tills";
+/// The most tills that a number stands for. A larger one is more likely a code.
+const COUNT_MAX: usize = 99;
+
+/// What a store gets besides its own fields. A blank cell changes nothing.
+#[derive(Clone, Debug)]
+pub(super) struct Opening {
+    store: StoreCode,
+    group: Option<GroupRef>,
+    tills: Vec<TillCode>,
+}
+
+/// Whether a header is that of an export, whose access groups include inherited ones.
+pub(super) fn lists_inherited_groups(header: &[String]) -> bool {
+    header.iter().any(|name| name == "via")
+}
+
+/// Adds the access group and the tills of each row to a store file, with their errors.
+pub(super) fn read(table: &Table, file: &mut ParsedFile) {
+    let Rows::Stores(stores) = &file.rows else { return };
+    let (mut by_line, mut first_rows) = (HashMap::new(), HashMap::new());
+    for record in &table.records {
+        let cells @ [group, tills] = [GROUP, TILLS].map(|column| table.cell(record, column));
+        let code = table.cell(record, "code");
+        let (line, first) = *first_rows.entry(code).or_insert((record.line, cells));
+        if !code.is_empty() && first != cells {
+            let message = format!(
+                "duplicate `{}`: line {line} has another access group or other tills",
+                abbreviate(code)
+            );
+            file.errors.push(RowError::new(
+                record.line,
+                "code",
+                RowErrorCode::ConflictingRows,
+                message,
+            ));
+        }
+        match parse_tills(tills) {
+            Ok(tills) if group.is_empty() && tills.is_empty() => {}
+            Ok(tills) => {
+                _ = by_line.insert(record.line, ((!group.is_empty()).then(|| group.into()), tills))
+            }
+            Err(message) => file.errors.push(RowError::new(
+                record.line,
+                TILLS,
+                RowErrorCode::InvalidValue,
+                message,
+            )),
+        }
+    }
+    if by_line.is_empty() {
+        return;
+    }
+    for (store, line) in stores.iter().zip(&file.lines) {
+        let (group, tills) = by_line.remove(line).unwrap_or_default();
+        file.openings.push(Opening { store: store.code.clone(), group, tills });
+    }
+}
+
+/// Parses a number, which stands for `t1`, `t2` and so on, or a list of codes.
+fn parse_tills(text: &str) -> Result<Vec<TillCode>, String> {
+    let expected =
+        format!("expected a number of tills up to {COUNT_MAX}, or their codes separated by `;`");
+    let is_number = text.parse::<f64>().is_ok();
+    let mut codes = match text.parse::<usize>() {
+        Ok(count @ ..=COUNT_MAX) => (1..=count).map(|number| format!("t{number}")).collect(),
+        _ if is_number => return Err(format!("invalid value `{}`: {expected}", abbreviate(text))),
+        _ => cell::split(text, &[';', ',']),
+    };
+    codes.sort();
+    codes.dedup();
+    codes.iter().map(|code| code.parse().map_err(|error| format!("{error}: {expected}"))).collect()
+}
+
+/// Reports the rows whose access group does not exist or is inactive.
+pub(super) async fn check_groups(
+    reader: &impl Reader,
+    org: &OrgCode,
+    file: &mut ParsedFile,
+) -> Result<(), ImportError> {
+    if file.openings.iter().all(|opening| opening.group.is_none()) {
+        return Ok(());
+    }
+    if !reader.has_version_2().await? {
+        let message = format!(
+            "{GROUP}: requires cluster version 2: import the stores first, and then their allocations"
+        );
+        return Err(ImportError::InvalidOption { option: "map", message });
+    }
+    let (mut groups, mut names) = (Vec::new(), Vec::new());
+    for item in reader.list(org, List::Groups { active: Some(true) }).await? {
+        if let Item::Group { group, .. } = item {
+            groups.push((group.id.clone(), fold(group.name.as_str())));
+            names.push(group.name.clone());
+        }
+    }
+    for (opening, line) in file.openings.iter().zip(&file.lines) {
+        let Some(GroupRef(name)) =
+            opening.group.as_ref().filter(|it| find_group(&groups, &it.0).is_none())
+        else {
+            continue;
+        };
+        let guess = did_you_mean(name, names.iter().map(|name| name.as_str()));
+        let message = format!("no active access group is called `{}`{guess}", abbreviate(name));
+        let code = RowErrorCode::Rejected(RejectionCode::GroupUnknown.as_str().to_owned());
+        file.errors.push(RowError::new(*line, GROUP, code, message));
+    }
+    Ok(())
+}
+
+/// The command that allocates the groups, if any row has one.
+pub(super) fn allocation(openings: &[Opening], org: &OrgCode) -> Option<Command> {
+    let named = openings.iter().filter(|opening| opening.group.is_some());
+    let rows: Vec<_> = named
+        .map(|it| AllocationRow { store: it.store.clone(), group: it.group.clone() })
+        .collect();
+    (!rows.is_empty()).then(|| Command::PutAllocations { org: org.clone(), rows })
+}
+
+/// The commands that create the missing tills.
+pub(super) fn till_commands(openings: &[Opening], org: &OrgCode) -> Vec<Command> {
+    let rows = openings.iter().flat_map(|opening| {
+        opening.tills.iter().map(|code| TillRow {
+            store: opening.store.clone(),
+            code: code.clone(),
+            name: Field::Keep,
+        })
+    });
+    let command = |rows: &[TillRow]| Command::PutTills {
+        org: org.clone(),
+        mode: PutMode::Import,
+        rows: rows.to_vec(),
+    };
+    rows.collect::<Vec<_>>().chunks(IMPORT_ROWS_MAX).map(command).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tills_are_a_number_or_a_list() {
+        let tills = |text| {
+            parse_tills(text)
+                .map(|all| all.iter().map(TillCode::as_str).collect::<Vec<_>>().join(" "))
+        };
+        for (text, codes) in
+            [("", ""), ("0", ""), ("3", "t1 t2 t3"), ("b; a,b", "a b"), ("101;", "101")]
+        {
+            assert_eq!(tills(text).as_deref(), Ok(codes), "{text}");
+        }
+        for text in ["100", "-1", "2.5", "a/b"] {
+            assert!(tills(text).is_err_and(|error| error.contains("number of tills")), "{text}");
+        }
+    }
+}

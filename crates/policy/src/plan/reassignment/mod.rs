@@ -1,0 +1,119 @@
+//! Plans the changes that derive assignments from existing ones (UM-39 to UM-41).
+
+mod copy;
+mod relocation;
+mod transfer;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::sync::Arc;
+
+use super::draft::Draft;
+use super::{org as org_of, rows};
+use crate::model::ids::{OrgCode, SetId, Tick, UserId};
+use crate::model::not_found;
+use crate::model::object::{SetGrant, User};
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::place::{Bounds, Place};
+use crate::model::reassignment::Reassignment;
+use crate::model::state::OrgState;
+use crate::model::temporary_places::{has_time_left, lasts_for};
+
+pub(super) fn plan(
+    draft: &mut Draft<'_>,
+    org: &OrgCode,
+    request: &Reassignment,
+) -> Result<(), Rejection> {
+    let org = org_of(draft.state, org)?;
+    match request {
+        Reassignment::Move { users, from, to } => {
+            relocation::plan(draft, org, &named_users(org, users)?, from, to)
+        }
+        Reassignment::Copy { row, like } => copy::plan(draft, org, row, like),
+        Reassignment::Transfer { kind, from, to, users } => {
+            transfer::plan(draft, org, *kind, (from, to), named_users(org, users)?)
+        }
+    }
+}
+
+fn named_users<'a>(org: &'a OrgState, ids: &[UserId]) -> Result<Vec<&'a Arc<User>>, Rejection> {
+    if !ids.is_empty() {
+        rows::bounded(ids.len())?;
+    }
+    let find = |id: &UserId| org.users.get(id).ok_or_else(|| not_found::user(id));
+    BTreeSet::from_iter(ids).into_iter().map(find).collect()
+}
+
+/// The period of a right that a holder gets and may have already. Fails if keeping either period
+/// would shorten the other.
+fn merged_period(
+    held: Option<Bounds>,
+    added: Bounds,
+    now: Tick,
+    right: impl Display,
+) -> Result<Bounds, Rejection> {
+    match held.filter(|held| has_time_left(*held, now)) {
+        Some(held) if lasts_for(held, added, now) => Ok(held),
+        Some(held) if !lasts_for(added, held, now) => {
+            let message = format!("{right} for another period: remove one of the two first");
+            Err(Rejection::new(RejectionCode::BoundsInvalid, message))
+        }
+        Some(_) | None => Ok(added),
+    }
+}
+
+/// One permission set at one place.
+type PlacedSet = (SetId, Place, Bounds);
+
+/// A holder's permission sets.
+#[derive(Default)]
+struct PlacedSets(BTreeSet<PlacedSet>);
+
+impl PlacedSets {
+    /// Splits assignments into those that stay, and the unexpired ones that `takes` selects.
+    fn partition(
+        sets: &[SetGrant],
+        now: Tick,
+        takes: impl Fn(&SetId, &Place) -> bool,
+    ) -> (Self, Vec<PlacedSet>) {
+        let (mut kept, mut taken) = (BTreeSet::new(), Vec::new());
+        for SetGrant { set, places, bounds } in sets {
+            for place in places {
+                if has_time_left(*bounds, now) && takes(set, place) {
+                    taken.push((set.clone(), place.clone(), *bounds));
+                } else {
+                    kept.insert((set.clone(), place.clone(), *bounds));
+                }
+            }
+        }
+        (Self(kept), taken)
+    }
+
+    fn add(
+        &mut self,
+        holder: impl Display,
+        (set, place, mut bounds): PlacedSet,
+        now: Tick,
+    ) -> Result<(), Rejection> {
+        let right = format!("`{holder}` already has permission set `{set}` at {place}");
+        let first = (set.clone(), place.clone(), Bounds::ALWAYS);
+        let held = self.0.range(first..).take_while(|it| (&it.0, &it.1) == (&set, &place));
+        for held in held.cloned().collect::<Vec<_>>() {
+            bounds = merged_period(Some(held.2), bounds, now, &right)?;
+            self.0.remove(&held);
+        }
+        self.0.insert((set, place, bounds));
+        Ok(())
+    }
+
+    fn into_grants(self) -> Vec<SetGrant> {
+        let mut grouped: BTreeMap<(SetId, Bounds), Vec<Place>> = BTreeMap::new();
+        for (set, place, bounds) in self.0 {
+            grouped.entry((set, bounds)).or_default().push(place);
+        }
+        let grant = |((set, bounds), places)| SetGrant { set, places, bounds };
+        let mut grants: Vec<SetGrant> = grouped.into_iter().map(grant).collect();
+        grants.sort();
+        grants
+    }
+}

@@ -1,0 +1,82 @@
+//! Moves users to another place, with the permission sets that they have there (UM-39).
+
+use std::sync::Arc;
+
+use super::PlacedSets;
+use crate::model::object::{User, UserMore, UserType};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
+use crate::model::place::{Place, cover};
+use crate::model::state::OrgState;
+use crate::model::stored::Stored;
+use crate::plan::draft::Draft;
+use crate::plan::{temporary_places, users};
+
+pub(super) fn plan(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    movers: &[&Arc<User>],
+    from: &Place,
+    to: &Place,
+) -> Result<(), Rejection> {
+    users::places_known(org, [from, to])?;
+    if movers.is_empty() || from == to {
+        let message = "nothing to move: specify a user and two different places";
+        return Err(Rejection::new(RejectionCode::NothingNamed, message));
+    }
+    movers.iter().try_for_each(|user| move_user(draft, org, user, from, to))
+}
+
+fn move_user(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &User,
+    from: &Place,
+    to: &Place,
+) -> Result<(), Rejection> {
+    let (holder, now) = (format!("user:{}", user.id), draft.later(0));
+    let mut temporary = org.temporary_places(&user.id).to_vec();
+    if temporary.iter().any(|it| it.place == *from) {
+        let message = format!(
+            "{from} is a temporary place of `{holder}`: remove its assignment, and make a new one"
+        );
+        return Err(Rejection::new(RejectionCode::PlaceRequired, message));
+    }
+    let mut places = org.permanent_places(user);
+    let is_own = places.contains(from);
+    places.retain(|place| place != from);
+    let is_added = !cover(&places, org, to) && (is_own || user.user_type != UserType::Owner);
+    if is_added {
+        places.push(to.clone());
+        temporary.retain(|it| it.place != *to);
+    }
+
+    // A set at a wider place applied at the user's place too.
+    let is_left = |place: &Place| {
+        place == from || (is_own && place.covers(org, from) && !place.covers(org, to))
+    };
+    let (mut sets, taken) = PlacedSets::partition(&user.more().sets, now, |_, at| is_left(at));
+    if !is_own && taken.is_empty() {
+        let message = format!(
+            "`{holder}` neither acts at {from} nor has a permission set there: specify one of the \
+             user's places"
+        );
+        return Err(Rejection::new(NewerCode::RightNotHeld, message));
+    }
+    for (set, place, bounds) in taken {
+        let mut own = places.iter().chain(temporary.iter().map(|it| &it.place));
+        if place != *from && own.any(|own| own.may_meet(org, &place)) {
+            sets.add(&holder, (set.clone(), place, bounds), now)?;
+        }
+        sets.add(&holder, (set, to.clone(), bounds), now)?;
+    }
+
+    places.extend(
+        temporary.iter().filter(|it| it.bounds.hold(draft.state.clock)).map(|it| it.place.clone()),
+    );
+    places.sort();
+    places.dedup();
+    let more = UserMore { places, sets: sets.into_grants(), ..user.more().clone() };
+    draft.put(Stored::User(Arc::new(user.with_more(more))));
+    temporary_places::put(draft, user, temporary);
+    Ok(())
+}

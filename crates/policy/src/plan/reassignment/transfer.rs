@@ -1,0 +1,193 @@
+//! Gives the holders of one bundle another one instead, with the same places and periods (UM-41).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::sync::Arc;
+
+use super::{PlacedSets, merged_period};
+use crate::model::command::Reference;
+use crate::model::ids::{RoleId, SetId, Tick, UserGroupId, UserId};
+use crate::model::object::{Application, Membership, RoleGrant, SetGrant, User, UserMore};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
+use crate::model::place::Bounds;
+use crate::model::reassignment::Transferable;
+use crate::model::state::OrgState;
+use crate::model::stored::Stored;
+use crate::model::temporary_places::{PlaceSource, has_time_left};
+use crate::plan::draft::Draft;
+use crate::plan::{group_sets, roles, rows, sets, temporary_places, user_groups};
+
+/// The old bundle and the new one.
+enum Exchange {
+    Sets(SetId, SetId),
+    Groups(UserGroupId, UserGroupId),
+    Roles(RoleId, RoleId),
+}
+
+/// Transfers the named users or, if there are none, every holder.
+pub(super) fn plan<'a>(
+    draft: &mut Draft<'_>,
+    org: &'a OrgState,
+    kind: Transferable,
+    (from, to): (&Reference, &Reference),
+    named: Vec<&'a Arc<User>>,
+) -> Result<(), Rejection> {
+    let state = draft.state;
+    let set = |it| sets::find(state, org, it);
+    let group = |it| user_groups::known(org, it).map(|it| it.id.clone());
+    let role = |it| roles::find(&state.platform, org, it).map(|it| it.id().clone());
+    let exchange = match kind {
+        Transferable::PermissionSet => Exchange::Sets(set(from)?, set(to)?),
+        Transferable::UserGroup => Exchange::Groups(group(from)?, group(to)?),
+        Transferable::Role => Exchange::Roles(role(from)?, role(to)?),
+    };
+    let [old, new] = exchange.sources();
+    if old == new {
+        let message = format!("`{old}` is named twice: specify another one for its holders");
+        return Err(Rejection::new(RejectionCode::NothingNamed, message));
+    }
+
+    let is_for_all = named.is_empty();
+    let users = if is_for_all {
+        exchange.users(org).filter_map(|id| org.users.get(id)).collect()
+    } else {
+        named
+    };
+    let mut without = BTreeSet::new();
+    for user in users {
+        let more = exchange.applied_to(user, draft.later(0))?;
+        if more == *user.more() && !is_for_all {
+            without.insert(format!("user:{}", user.id));
+        }
+        draft.put(Stored::User(Arc::new(user.with_more(more))));
+        let mut temporary = org.temporary_places(&user.id).to_vec();
+        temporary.iter_mut().filter(|it| it.source == old).for_each(|it| it.source = new.clone());
+        temporary.sort();
+        temporary_places::put(draft, user, temporary);
+    }
+    let message = format!("`{old}` is not assigned directly to these users: leave them out");
+    Rejection::new(NewerCode::RightNotHeld, message).if_any(without)?;
+    if is_for_all {
+        exchange.transfer_other_holders(draft, org)?;
+    }
+    if draft.changes().is_empty() {
+        return Err(Rejection::new(NewerCode::RightNotHeld, format!("`{old}` has no holders")));
+    }
+    rows::bounded(draft.changes().len())
+}
+
+impl Exchange {
+    fn sources(&self) -> [PlaceSource; 2] {
+        match self {
+            Self::Sets(from, to) => [from, to].map(|it| PlaceSource::Set(it.clone())),
+            Self::Groups(from, to) => [from, to].map(|it| PlaceSource::UserGroup(it.clone())),
+            Self::Roles(from, to) => [from, to].map(|it| PlaceSource::Role(it.clone())),
+        }
+    }
+
+    /// The users who have the old bundle directly.
+    fn users<'a>(&self, org: &'a OrgState) -> impl Iterator<Item = &'a UserId> + use<'a> {
+        let users = match self {
+            Self::Sets(from, _) => org.set_users.get(from),
+            Self::Groups(from, _) => org.group_users.get(from),
+            Self::Roles(from, _) => org.role_users.get(from),
+        };
+        users.into_iter().flatten()
+    }
+
+    fn applied_to(&self, user: &User, now: Tick) -> Result<UserMore, Rejection> {
+        let (mut more, holder) = (user.more().clone(), format!("user:{}", user.id));
+        match self {
+            Self::Sets(from, to) => {
+                more.sets = exchange_sets(&more.sets, (from, to), &holder, now)?
+            }
+            Self::Roles(from, to) => {
+                more.roles = exchange_roles(&more.roles, (from, to), &holder, now)?
+            }
+            Self::Groups(from, to) => {
+                let held = more.groups.iter().map(|it| (it.group.clone(), it.bounds)).collect();
+                let held = exchange(held, (from, to), &holder, now)?.into_iter();
+                more.groups = held.map(|(group, bounds)| Membership { group, bounds }).collect();
+            }
+        }
+        Ok(more)
+    }
+
+    /// Transfers the user groups that have a permission set, or the applications that have a role.
+    fn transfer_other_holders(
+        &self,
+        draft: &mut Draft<'_>,
+        org: &OrgState,
+    ) -> Result<(), Rejection> {
+        let now = draft.later(0);
+        match self {
+            Self::Sets(from, to) => {
+                for group in org.attachments.groups_with_set(from.as_str()) {
+                    let (held, holder) =
+                        (org.attachments.group_sets(group), format!("user-group:{group}"));
+                    group_sets::put(
+                        draft,
+                        &org.org.org,
+                        group,
+                        exchange_sets(held, (from, to), &holder, now)?,
+                    );
+                }
+            }
+            Self::Roles(from, to) => {
+                let ids = org.role_applications.get(from).into_iter().flatten();
+                for old in ids.filter_map(|id| org.applications.get(id)) {
+                    let holder = format!("application:{}", old.id);
+                    let roles = Arc::new(exchange_roles(&old.roles, (from, to), &holder, now)?);
+                    draft.put(Stored::Application(Arc::new(Application {
+                        roles,
+                        ..(**old).clone()
+                    })));
+                }
+            }
+            Self::Groups(..) => {}
+        }
+        Ok(())
+    }
+}
+
+fn exchange_sets(
+    held: &[SetGrant],
+    (from, to): (&SetId, &SetId),
+    holder: &str,
+    now: Tick,
+) -> Result<Vec<SetGrant>, Rejection> {
+    let (mut sets, taken) = PlacedSets::partition(held, now, |set, _| set == from);
+    if taken.is_empty() {
+        return Ok(held.to_vec());
+    }
+    for (_, place, bounds) in taken {
+        sets.add(holder, (to.clone(), place, bounds), now)?;
+    }
+    Ok(sets.into_grants())
+}
+
+fn exchange_roles(
+    held: &[RoleGrant],
+    roles: (&RoleId, &RoleId),
+    holder: &str,
+    now: Tick,
+) -> Result<Vec<RoleGrant>, Rejection> {
+    let held = held.iter().map(|it| (it.role.clone(), it.bounds)).collect();
+    let held = exchange(held, roles, holder, now)?.into_iter();
+    Ok(held.map(|(role, bounds)| RoleGrant { role, bounds }).collect())
+}
+
+/// Exchanges a bundle that has no places, unless it has expired.
+fn exchange<Id: Ord + Clone + Display>(
+    mut held: BTreeMap<Id, Bounds>,
+    (from, to): (&Id, &Id),
+    holder: &str,
+    now: Tick,
+) -> Result<BTreeMap<Id, Bounds>, Rejection> {
+    if let Some(bounds) = held.get(from).copied().filter(|it| has_time_left(*it, now)) {
+        let right = format!("`{holder}` already has `{to}`");
+        held.insert(to.clone(), merged_period(held.get(to).copied(), bounds, now, right)?);
+        held.remove(from);
+    }
+    Ok(held)
+}

@@ -1,0 +1,174 @@
+//! Finds the subjects whose answer to a request an audit log entry may have changed.
+
+use std::collections::BTreeSet;
+
+use crate::decide::evaluate::MatchedEndpoint;
+use crate::decide::index::Touched;
+use crate::decide::request::Ask;
+use crate::model::ids::{ApplicationId, StoreCode, TillCode, UserId};
+use crate::model::object::{Store, User};
+use crate::model::place::{Place, cover};
+use crate::model::state::{OrgState, State};
+use crate::model::stored::{AttachmentKind, Delta, Stored};
+use crate::report::who_can::{SubjectKind, SubjectlessRequest};
+
+/// A subject's kind and ID.
+pub(super) type SubjectKey = (SubjectKind, String);
+
+/// Subjects that need to be checked again. It may have more than that, but never fewer.
+#[derive(Default)]
+pub(super) struct Affected {
+    pub is_everyone: bool,
+    users: BTreeSet<UserId>,
+    applications: BTreeSet<ApplicationId>,
+    /// These stand for their tills too.
+    stores: BTreeSet<StoreCode>,
+    tills: BTreeSet<(StoreCode, TillCode)>,
+}
+
+impl Affected {
+    pub fn everyone() -> Self {
+        Self { is_everyone: true, ..Self::default() }
+    }
+
+    /// The subjects that are affected by the changes that lead from one state to another.
+    pub fn by(
+        changes: &[Delta],
+        [old, new]: [&State; 2],
+        request: &SubjectlessRequest<'_>,
+    ) -> Self {
+        let (Some(before), Some(org)) = (old.orgs.get(request.org), new.orgs.get(request.org))
+        else {
+            return Self::everyone();
+        };
+        let mut affected = Self::default();
+        let touched = changes
+            .iter()
+            .flat_map(Touched::by)
+            .chain(Touched::by_clock(new, old.clock, new.clock));
+        for (_, touched) in touched.filter(|(of, _)| of.as_str() == request.org) {
+            touched.users(org, &mut affected.users);
+            touched.applications(org, &mut affected.applications);
+        }
+        let is_call = matches!(request.ask, Ask::Endpoint { .. });
+        let (mut moved, mut has_endpoints) = (Vec::new(), false);
+        for change in changes {
+            match change.object() {
+                Some(
+                    Stored::Platform(_) | Stored::Org(_) | Stored::Zone(_) | Stored::Concept(_),
+                ) => {
+                    return Self::everyone();
+                }
+                Some(Stored::Store(store)) => {
+                    affected.stores.insert(store.code.clone());
+                    if site(before.stores.get(&store.code).map(|it| &**it))
+                        != site(org.stores.get(&store.code).map(|it| &**it))
+                    {
+                        moved.push(Place::Store(store.code.clone()));
+                    }
+                }
+                Some(Stored::Override(it)) => _ = affected.stores.insert(it.store.clone()),
+                Some(Stored::Till(till)) => {
+                    affected.is_everyone |= request.context.place
+                        == Some(&format!("till:{}/{}", till.store, till.code));
+                    affected.tills.insert((till.store.clone(), till.code.clone()));
+                }
+                Some(Stored::Resource(_) | Stored::Endpoint(_)) => has_endpoints = true,
+                Some(Stored::Group(group)) if is_call => {
+                    let has_it = |store: &&Store| {
+                        store.group.as_ref().or(org.org.default_group.as_ref()) == Some(&group.id)
+                    };
+                    let stores = org.stores.values().map(|store| &**store).filter(has_it);
+                    affected.stores.extend(stores.map(|store| store.code.clone()));
+                    affected.applications.extend(
+                        org.group_applications.get(&group.id).into_iter().flatten().cloned(),
+                    );
+                }
+                // Issuers decide whether an application needs a key.
+                Some(Stored::Settings(_)) => {
+                    affected.applications.extend(org.applications.keys().cloned())
+                }
+                Some(Stored::Attachment(it))
+                    if it.value.kind() == AttachmentKind::IssuerOptions =>
+                {
+                    affected.applications.extend(org.applications.keys().cloned());
+                }
+                Some(
+                    Stored::User(_)
+                    | Stored::Credential(_)
+                    | Stored::Scope(_)
+                    | Stored::Entity(_)
+                    | Stored::Control(_)
+                    | Stored::UserGroup(_)
+                    | Stored::Set(_)
+                    | Stored::Role(_)
+                    | Stored::Application(_)
+                    | Stored::Attachment(_)
+                    | Stored::Clock(_)
+                    | Stored::Group(_)
+                    | Stored::Cluster(_)
+                    | Stored::Proposal(_)
+                    | Stored::Tombstone(_)
+                    | Stored::Record(_)
+                    | Stored::Erasure(_)
+                    | Stored::AuditRetention(_),
+                )
+                | None => {}
+            }
+        }
+        if let Ask::Endpoint { method, path } = request.ask
+            && has_endpoints
+        {
+            affected.is_everyone |= MatchedEndpoint::find(&old.platform, before, method, path)
+                != MatchedEndpoint::find(&new.platform, org, method, path);
+        }
+        if !moved.is_empty() {
+            let acts_there = |user: &User| {
+                let own = &user.more().places;
+                own.is_empty()
+                    || moved.iter().any(|at| cover(own, before, at) || cover(own, org, at))
+            };
+            affected
+                .users
+                .extend(org.users.values().filter(|it| acts_there(it)).map(|it| it.id.clone()));
+            affected.applications.extend(org.applications.keys().cloned());
+        }
+        affected
+    }
+
+    /// The subjects. For everyone, those are the ones that exist.
+    pub fn subjects(&self, org: &OrgState, has_stores: bool) -> Vec<SubjectKey> {
+        let user = |id: &UserId| (SubjectKind::User, id.to_string());
+        let application = |id: &ApplicationId| (SubjectKind::Application, id.to_string());
+        let store = |code: &StoreCode| (SubjectKind::Store, code.to_string());
+        let till =
+            |store: &StoreCode, code: &TillCode| (SubjectKind::Till, format!("{store}/{code}"));
+        let mut all = Vec::new();
+        if self.is_everyone {
+            all.extend(org.users.keys().map(user).chain(org.applications.keys().map(application)));
+            if has_stores {
+                all.extend(
+                    org.stores
+                        .keys()
+                        .map(store)
+                        .chain(org.tills.keys().map(|it| till(&it.0, &it.1))),
+                );
+            }
+            return all;
+        }
+        all.extend(self.users.iter().map(user).chain(self.applications.iter().map(application)));
+        if has_stores {
+            all.extend(
+                self.stores.iter().map(store).chain(self.tills.iter().map(|it| till(&it.0, &it.1))),
+            );
+            let tills = self.stores.iter().flat_map(|code| org.tills_of(code));
+            all.extend(tills.map(|it| till(&it.store, &it.code)));
+        }
+        all
+    }
+}
+
+/// What matters about a store to those who act there.
+fn site(store: Option<&Store>) -> Option<impl PartialEq> {
+    store.map(|store| (&store.zone, &store.concept, store.active))
+}

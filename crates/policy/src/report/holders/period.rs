@@ -1,0 +1,294 @@
+//! Lists everyone who could do something at any time in a period.
+//!
+//! The search starts from the state at the end of the period, and undoes audit log entries, newest
+//! first. After each, it checks only the subjects that the entry can affect. It continues past the
+//! start of the period, to find the entries that granted what was held then.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::affected::{Affected, SubjectKey};
+use super::sources::Describer;
+use super::users::UserSearch;
+use super::{Holder, NamedPlace, Source};
+use crate::decide::evaluate::codes;
+use crate::decide::evaluate::people::named_place;
+use crate::decide::index::Index;
+use crate::decide::request::{Ask, Context, Subject, Verdict};
+use crate::decide::{PolicyView, decide};
+use crate::model::ids::{Revision, Tick};
+use crate::model::outcome::AuditRow;
+use crate::model::place::Place;
+use crate::model::state::State;
+use crate::model::stored::Delta;
+use crate::report::history::advances_clock;
+use crate::report::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
+
+/// An uninterrupted time in which one grant permitted a subject at one place.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Tenure {
+    /// `type:id`.
+    pub subject: String,
+    pub name: String,
+    pub place: NamedPlace,
+    pub through: Vec<Source>,
+    pub obligations: Vec<String>,
+    /// Whether only observe mode permitted the request.
+    pub is_observed: bool,
+    /// The entry with which it started. `None` if that lies before the searched history.
+    pub granted: Option<Cause>,
+    /// The entry with which it ended. `None` if it lasted to the end of the period.
+    pub ended: Option<Cause>,
+}
+
+/// The audit log entry that started or ended a tenure.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Cause {
+    pub revision: Revision,
+    pub at: Tick,
+    /// The actor's label, such as `user:ada`.
+    pub by: String,
+    /// The actor's name, or else the label.
+    pub by_name: String,
+    /// Whether the cluster applied a time limit.
+    pub is_time_limit: bool,
+}
+
+/// A search for one page of subjects, for a viewer who sees the whole organisation.
+pub struct PeriodSearch<'a> {
+    state: State,
+    index: Index,
+    request: SubjectlessRequest<'a>,
+    kind: Option<SubjectKind>,
+    /// The page has the subjects between these two, both excluded.
+    after: Option<SubjectKey>,
+    before: Option<SubjectKey>,
+    rows_max: usize,
+    /// Those without `granted` hold in `state`.
+    tenures: BTreeMap<SubjectKey, Vec<Tenure>>,
+    rows: usize,
+    unexplained: usize,
+    work: usize,
+}
+
+impl<'a> PeriodSearch<'a> {
+    /// Starts at the end of the period. Fails if the cursor is invalid, or if the place or the
+    /// sub-module does not exist then.
+    pub fn new(
+        end: &PolicyView,
+        request: SubjectlessRequest<'a>,
+        page: &PageOf,
+    ) -> Result<Self, String> {
+        let probe =
+            PageOf { kind: Some(SubjectKind::Application), rows: 1, after: page.after.clone() };
+        who_can(&end.state, &end.index, &request, &probe)?;
+        let after = page.after.as_deref().and_then(|subject| {
+            let (kind, id) = subject.split_once(':')?;
+            Some((SubjectKind::from_prefix(kind).ok()?, id.to_owned()))
+        });
+        let mut search = Self {
+            state: end.state.clone(),
+            index: end.index.clone(),
+            request,
+            kind: page.kind,
+            after,
+            before: None,
+            rows_max: page.rows,
+            tenures: BTreeMap::new(),
+            rows: 0,
+            unexplained: 0,
+            work: 0,
+        };
+        search.check(&Affected::everyone(), None, true);
+        Ok(search)
+    }
+
+    /// Undoes the newest entry that is left. `is_in_period` says whether the state before it
+    /// belongs to the period.
+    pub fn undo(&mut self, row: &AuditRow, is_in_period: bool) {
+        let is_own =
+            |change: &&Delta| change.org().is_none_or(|org| org.as_str() == self.request.org);
+        let changes: Vec<Delta> =
+            row.changes.iter().rev().filter(is_own).map(Delta::inverse).collect();
+        let newer = self.state.clone();
+        changes.iter().for_each(|change| self.state.apply(change));
+        self.index.apply(&self.state, &changes);
+        self.work += 1 + changes.len();
+
+        let user = row.actor_label.strip_prefix("user:");
+        let user = user.and_then(|id| newer.orgs.get(self.request.org)?.users.get(id));
+        let cause = Cause {
+            revision: row.revision,
+            at: row.at,
+            by: row.actor_label.to_string(),
+            by_name: user.map_or(&*row.actor_label, |user| user.name.as_str()).to_owned(),
+            is_time_limit: advances_clock(row).is_some(),
+        };
+        let affected = Affected::by(&changes, [&newer, &self.state], &self.request);
+        self.check(&affected, Some(&cause), is_in_period);
+    }
+
+    /// Whether the start of every tenure has been found.
+    pub fn is_explained(&self) -> bool {
+        self.unexplained == 0
+    }
+
+    /// The number of changes undone and of subjects checked so far.
+    pub fn work(&self) -> usize {
+        self.work
+    }
+
+    /// The tenures by subject, oldest first, and the value of `after` for the next page.
+    pub fn finish(self) -> (Vec<Tenure>, Option<String>) {
+        let last = self.tenures.last_key_value().filter(|_| self.before.is_some());
+        let next = last.map(|((kind, id), _)| format!("{}:{id}", kind.prefix()));
+        let sorted = |mut all: Vec<Tenure>| {
+            all.sort_by_key(|it| (it.granted.as_ref().map(|it| it.revision), it.place.id.clone()));
+            all
+        };
+        (self.tenures.into_values().flat_map(sorted).collect(), next)
+    }
+
+    /// Compares what subjects hold now with what they held before `cause` was undone.
+    fn check(&mut self, affected: &Affected, cause: Option<&Cause>, is_in_period: bool) {
+        let has_stores = matches!(self.request.ask, Ask::Endpoint { .. })
+            && self.kind.is_none_or(|kind| kind >= SubjectKind::Store);
+        let org =
+            self.state.orgs.get(self.request.org).filter(|_| is_in_period || !affected.is_everyone);
+        let mut subjects = org.map(|org| affected.subjects(org, has_stores)).unwrap_or_default();
+        if affected.is_everyone {
+            subjects.extend(self.tenures.keys().cloned());
+        }
+        subjects.retain(|key| {
+            let is_open = || {
+                self.tenures.get(key).is_some_and(|all| all.iter().any(|it| it.granted.is_none()))
+            };
+            self.is_on_page(key) && (is_in_period || is_open())
+        });
+        subjects.sort_unstable();
+        subjects.dedup();
+        self.work += subjects.len();
+        if subjects.is_empty() {
+            return;
+        }
+        let (state, index) = (self.state.clone(), self.index.clone());
+        let holder = holder_in(&state, &index, self.request);
+        for key in subjects {
+            if self.is_on_page(&key) {
+                let held = holder.as_ref().and_then(|holder| holder(&key)).map(tenures_of);
+                self.record(key, held.unwrap_or_default(), cause, is_in_period);
+            }
+        }
+    }
+
+    fn record(
+        &mut self,
+        key: SubjectKey,
+        mut held: Vec<Tenure>,
+        cause: Option<&Cause>,
+        is_in_period: bool,
+    ) {
+        let known = self.tenures.get_mut(&key).into_iter().flatten();
+        for tenure in known.filter(|it| it.granted.is_none()) {
+            if let Some(at) = held.iter().position(|it| it.is_same_grant(tenure)) {
+                held.swap_remove(at);
+            } else {
+                tenure.granted = cause.cloned();
+                self.unexplained -= 1;
+            }
+        }
+        if held.is_empty() || !is_in_period {
+            return;
+        }
+        self.rows += held.len();
+        self.unexplained += held.len();
+        let ended = held.into_iter().map(|tenure| Tenure { ended: cause.cloned(), ..tenure });
+        self.tenures.entry(key).or_default().extend(ended);
+        while self.rows > self.rows_max
+            && self.tenures.len() > 1
+            && let Some((last, dropped)) = self.tenures.pop_last()
+        {
+            self.rows -= dropped.len();
+            self.unexplained -= dropped.iter().filter(|it| it.granted.is_none()).count();
+            self.before = Some(last);
+        }
+    }
+
+    fn is_on_page(&self, key: &SubjectKey) -> bool {
+        self.kind.is_none_or(|kind| kind == key.0)
+            && self.after.as_ref().is_none_or(|after| key > after)
+            && self.before.as_ref().is_none_or(|before| key < before)
+    }
+}
+
+impl Tenure {
+    /// Compares IDs, because a new name does not interrupt a tenure.
+    fn is_same_grant(&self, other: &Self) -> bool {
+        let [own, others] =
+            [self, other].map(|it| it.through.iter().map(|source| (&source.kind, &source.id)));
+        (&self.place.id, &self.obligations, self.is_observed)
+            == (&other.place.id, &other.obligations, other.is_observed)
+            && own.eq(others)
+    }
+}
+
+/// Returns a function that describes a subject as `holders` does, if it is permitted. `None` if the
+/// organisation or the place does not exist.
+fn holder_in<'a>(
+    state: &'a State,
+    index: &'a Index,
+    request: SubjectlessRequest<'a>,
+) -> Option<impl Fn(&SubjectKey) -> Option<Holder>> {
+    let org = state.orgs.get(request.org)?;
+    let by_token = request.context.by_token || org.tokens_name_applications();
+    let request =
+        SubjectlessRequest { context: Context { by_token, ..request.context }, ..request };
+    let within =
+        request.context.place.map_or(Ok(Place::Org), |text| named_place(org, text, true)).ok()?;
+    let users = UserSearch::new(state, index, org, request, within.clone());
+    let describer = Describer::new(state, org, None, request, within.clone());
+    Some(move |(kind, id): &SubjectKey| {
+        let subject = match kind {
+            SubjectKind::User => {
+                let user = org.users.get(id.as_str()).filter(|user| users.is_permitted(user))?;
+                return Some(describer.user(user, &users.permits(user)));
+            }
+            SubjectKind::Application => Subject::Application(id),
+            SubjectKind::Store => Subject::Store(id),
+            SubjectKind::Till => Subject::Till(id),
+        };
+        let decision = decide(index, &SubjectlessRequest { ..request }.by(subject));
+        let is_there = |(store, _): (&str, _)| {
+            store.parse().is_ok_and(|code| within.covers(org, &Place::Store(code)))
+        };
+        (decision.verdict() == Verdict::Permit && codes(subject).is_none_or(is_there))
+            .then(|| describer.other(&Able { subject: subject.to_string().into(), decision }))
+    })
+}
+
+/// One tenure for each grant and place.
+fn tenures_of(holder: Holder) -> Vec<Tenure> {
+    let mut all: Vec<Tenure> = Vec::new();
+    for grant in holder.grants {
+        for place in grant.places {
+            let tenure = Tenure {
+                subject: holder.subject.clone(),
+                name: holder.name.clone(),
+                place,
+                through: grant.through.clone(),
+                obligations: grant.obligations.clone(),
+                is_observed: holder.would_deny.is_some(),
+                ..Tenure::default()
+            };
+            if !all.iter().any(|known| known.is_same_grant(&tenure)) {
+                all.push(tenure);
+            }
+        }
+    }
+    all
+}

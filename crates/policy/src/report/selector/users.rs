@@ -1,0 +1,248 @@
+//! Selectors of users, such as `zone:north set:"Store manager" !status:suspended`.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use super::parse::{self, Grammar};
+use super::pattern::Pattern;
+use super::{SelectorError, Term};
+use crate::authority::out_of_reach::inactive_sets;
+use crate::model::codec::encode_selector;
+use crate::model::name::{abbreviate, fold, search_form};
+use crate::model::object::User;
+use crate::model::place::{Place, PlaceLevel};
+use crate::model::state::{OrgState, State};
+use crate::report::list::List;
+
+/// Conditions that a user must all meet. There is at least one.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+pub struct UserSelector {
+    text: Arc<str>,
+    terms: Vec<Term<Condition>>,
+}
+
+#[derive(Clone, Debug)]
+enum Condition {
+    /// Text that any of the [`SEARCHED`] fields contains, or the user's type or status.
+    Text(String),
+    Status(Vec<bool>),
+    /// One of the user's places lies in a matching place, of one level or any.
+    Within(Option<PlaceLevel>, Vec<Pattern>),
+    Field(Field, Vec<Pattern>),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Field {
+    Id,
+    Name,
+    Email,
+    /// The user's type and audience.
+    Kind,
+    Place,
+    Set,
+    /// A permission set that lies outside the user's own places.
+    InactiveSet,
+    Group,
+    Role,
+}
+
+const KEYS: &str =
+    "id, name, email, type, status, place, store, zone, concept, set, group, role or inactive";
+const SEARCHED: [Field; 5] = [Field::Id, Field::Name, Field::Email, Field::Place, Field::Set];
+
+impl UserSelector {
+    /// Also requires a status and a user type, if they are given.
+    pub fn with_only(self, active: Option<bool>, user_type: Option<&str>) -> Self {
+        let status =
+            active.map(|active| if active { " status:active" } else { " status:suspended" });
+        let user_type = user_type.map(|it| format!(" type:{it}")).unwrap_or_default();
+        let text = format!("{}{}{user_type}", self.text, status.unwrap_or_default());
+        // Only the text is sent, and the node reports if it has become too long.
+        Self { text: text.into(), ..self }
+    }
+
+    /// The list of the users who match.
+    pub fn list(&self) -> List {
+        List::Only {
+            list: Box::new(List::Users),
+            active: None,
+            kind: Some(encode_selector(&self.text)),
+        }
+    }
+}
+
+impl FromStr for UserSelector {
+    type Err = SelectorError;
+
+    fn from_str(text: &str) -> Result<Self, SelectorError> {
+        Ok(Self { terms: parse::terms(text)?, text: text.trim().into() })
+    }
+}
+
+impl PartialEq for UserSelector {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
+impl Eq for UserSelector {}
+
+impl fmt::Display for UserSelector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.text)
+    }
+}
+
+impl Grammar for Condition {
+    const ALL: &'static str = "`id:*` to select all users";
+
+    fn text(text: String) -> Self {
+        Self::Text(search_form(&text))
+    }
+
+    fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String> {
+        let patterns = || values.iter().copied().map(parse::pattern).collect::<Result<Vec<_>, _>>();
+        let field = match fold(key).as_str() {
+            "status" => {
+                return values
+                    .iter()
+                    .copied()
+                    .map(parse::status)
+                    .collect::<Result<_, _>>()
+                    .map(Self::Status);
+            }
+            "place" => return Ok(Self::Within(None, patterns()?)),
+            "store" => return Ok(Self::Within(Some(PlaceLevel::Store), patterns()?)),
+            "zone" => return Ok(Self::Within(Some(PlaceLevel::Zone), patterns()?)),
+            "concept" => return Ok(Self::Within(Some(PlaceLevel::Concept), patterns()?)),
+            "id" => Field::Id,
+            "name" => Field::Name,
+            "email" => Field::Email,
+            "type" | "kind" => Field::Kind,
+            "set" => Field::Set,
+            "inactive" => Field::InactiveSet,
+            "group" => Field::Group,
+            "role" => Field::Role,
+            _ => return Err(format!("unknown key `{}`: use {KEYS}", abbreviate(key))),
+        };
+        Ok(Self::Field(field, patterns()?))
+    }
+}
+
+/// A selector in one organisation.
+pub(crate) struct UserMatcher<'a> {
+    state: &'a State,
+    org: &'a OrgState,
+    /// Each term, with the zones and concepts that it matches.
+    terms: Vec<(&'a Term<Condition>, Vec<Place>)>,
+}
+
+impl<'a> UserMatcher<'a> {
+    pub fn new(state: &'a State, org: &'a OrgState, selector: &'a UserSelector) -> Self {
+        let trees = |term: &'a Term<Condition>| {
+            let Condition::Within(level, patterns) = &term.condition else {
+                return (term, Vec::new());
+            };
+            let zones = org.zones.keys().cloned().map(Place::Zone);
+            let all = zones.chain(org.concepts.keys().cloned().map(Place::Concept));
+            (term, all.filter(|place| is_named(place, *level, patterns)).collect())
+        };
+        Self { state, org, terms: selector.terms.iter().map(trees).collect() }
+    }
+
+    pub fn matches(&self, user: &User) -> bool {
+        self.terms
+            .iter()
+            .all(|(term, trees)| self.passes(&term.condition, trees, user) != term.is_negated)
+    }
+
+    fn passes(&self, condition: &Condition, trees: &[Place], user: &User) -> bool {
+        match condition {
+            Condition::Text(text) => {
+                let mut values = SEARCHED.iter().flat_map(|field| self.values(*field, user));
+                values.any(|(id, name)| {
+                    search_form(&id).contains(text) || search_form(name).contains(text)
+                }) || *text == user.user_type.to_string()
+                    || text == if user.active { "active" } else { "suspended" }
+            }
+            Condition::Status(all) => all.contains(&user.active),
+            Condition::Within(level, patterns) => user.more().places.iter().any(|own| {
+                is_named(own, *level, patterns)
+                    || trees.iter().any(|tree| tree.covers(self.org, own))
+            }),
+            Condition::Field(field, patterns) => {
+                let values = self.values(*field, user);
+                patterns.iter().any(|pattern| {
+                    values.iter().any(|(id, name)| match field {
+                        Field::Name | Field::Email => pattern.matches_part(&search_form(id)),
+                        Field::Kind => pattern.literal().map_or_else(
+                            || pattern.matches(id),
+                            |typed| id.starts_with(&fold(typed)),
+                        ),
+                        // A name can be the ID of another bundle.
+                        _ if pattern
+                            .literal()
+                            .is_some_and(|it| self.name(*field, it).is_some()) =>
+                        {
+                            pattern.literal() == Some(id.as_str())
+                        }
+                        _ => {
+                            pattern.matches(&search_form(id)) || pattern.matches(&search_form(name))
+                        }
+                    })
+                })
+            }
+        }
+    }
+
+    /// The values of a field, each with its display name if it has one.
+    fn values(&self, field: Field, user: &User) -> BTreeSet<(String, &'a str)> {
+        let (more, clock) = (user.more(), self.state.clock);
+        let ids: Vec<String> = match field {
+            Field::Id => vec![user.id.to_string()],
+            Field::Name => vec![user.name.to_string()],
+            Field::Email => more.email.iter().map(ToString::to_string).collect(),
+            Field::Kind => vec![user.user_type.to_string(), user.audience().to_string()],
+            Field::Place => more.places.iter().map(|place| place.code().to_owned()).collect(),
+            Field::Set => self.org.sets_of(user).map(|it| it.grant.set.to_string()).collect(),
+            Field::InactiveSet => {
+                inactive_sets(self.org, user, clock).iter().map(|it| it.0.to_string()).collect()
+            }
+            Field::Group => more.groups.iter().map(|it| it.group.to_string()).collect(),
+            Field::Role => more.roles.iter().map(|it| it.role.to_string()).collect(),
+        };
+        let named = |id: String| {
+            let name = self.name(field, &id).unwrap_or_default();
+            (id, name)
+        };
+        ids.into_iter().map(named).collect()
+    }
+
+    /// The name of the bundle with this ID.
+    fn name(&self, field: Field, id: &str) -> Option<&'a str> {
+        let (org, platform) = (self.org, &self.state.platform);
+        let name = match field {
+            Field::Set | Field::InactiveSet => {
+                org.sets.get(id).map(|it| &it.name).or_else(|| platform.set(id).map(|it| &it.name))
+            }
+            Field::Role => org
+                .roles
+                .get(id)
+                .map(|it| &it.name)
+                .or_else(|| platform.role(id).map(|it| &it.name)),
+            Field::Group => org.user_groups.get(id).map(|it| &it.name),
+            Field::Id | Field::Name | Field::Email | Field::Kind | Field::Place => None,
+        };
+        name.map(|name| name.as_str())
+    }
+}
+
+/// Whether a pattern matches a place's code, or its full form such as `zone:north`.
+fn is_named(place: &Place, level: Option<PlaceLevel>, patterns: &[Pattern]) -> bool {
+    let texts = [search_form(place.code()), search_form(&place.to_string())];
+    level.is_none_or(|level| level == place.level())
+        && patterns.iter().any(|pattern| texts.iter().any(|text| pattern.matches(text)))
+}

@@ -1,0 +1,306 @@
+//! The import wizard. After a form has named the file, it has three steps: what each column is
+//! imported as, the rows with their faults, and the preview. Each correction repeats the dry run.
+
+mod draw;
+
+use bailiwick_admin::import::{ColumnUse, ImportKind, Provider};
+use bailiwick_rpc::api::At;
+
+use super::answers::none_runs;
+use super::prelude::*;
+use super::records::transfer;
+use crate::cli::args::{Import, UserImportFlags};
+use crate::cli::exit::Exit;
+use crate::cli::import::trial::{Trial, Valid, Verdict};
+use crate::console::effect::Effects;
+use crate::console::model::Cursor;
+use crate::console::stage::{Risk, summary};
+use crate::console::widgets::dialog::{Act, Confirm};
+use crate::parse::{parse_default, parse_encoding, parse_switch};
+
+const TRIAL: QueryKey = QueryKey::Data(View::Import, 0);
+/// The panes.
+const COLUMNS: u8 = 0;
+const ROWS: u8 = 1;
+const PREVIEW: u8 = 2;
+
+#[derive(Clone, Debug, Default)]
+pub struct Wizard {
+    /// The import, with the user's corrections of the columns.
+    command: Option<Invocation>,
+    form: Option<Box<Form>>,
+    /// The screen that the wizard was opened from.
+    origin: View,
+    /// The pane that the cursor belongs to.
+    pane: u8,
+    /// While a column's use is being chosen, the cursor in the list of columns.
+    picking: Option<Cursor>,
+    /// `None` until the import is confirmed.
+    progress: Option<Progress>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Progress {
+    batches: usize,
+    /// The error says why the import stopped.
+    ended: Option<Result<(), String>>,
+}
+
+pub static SCREEN: Screen = Screen {
+    title: "Import",
+    parent: |model| Some(model.import.origin),
+    keys: KEYS,
+    awaits: |model| (is_checking(model) && model.requests.error(TRIAL).is_none()).then_some(TRIAL),
+    queries: |model| {
+        Ok(Vec::from_iter(read(model).map(|read| Query::read(TRIAL, read, Fresh::Once))))
+    },
+    refresh_derived,
+    focus,
+    pane: |model| (pane_mut(model), PREVIEW),
+    close: stop_picking,
+    trail: |model| {
+        let Some(args) = args(model) else { return vec!["Import".to_owned()] };
+        let file = args.file.as_ref().and_then(|path| path.file_name()).unwrap_or_default();
+        vec![format!("Import {}", args.kind.name()), file.to_string_lossy().into_owned()]
+    },
+    draw: draw::draw,
+    ..BLANK
+};
+
+const KEYS: &[Binding] = &[
+    Binding::new(
+        "open",
+        "enter",
+        "Select",
+        "Choose what a column is imported as, continue, or apply the import",
+        select,
+    )
+    .when(|model| {
+        if model.import.progress.is_some() {
+            Err("the import has started")
+        } else {
+            trial(model).map(drop).ok_or("no file has been read")
+        }
+    }),
+    Binding::new(
+        "edit",
+        "e",
+        "File",
+        "Choose another file, or change how it is read",
+        |model, _| match model.import.form.clone() {
+            Some(form) => Form { focus: 0, ..*form }.reopen(model),
+            None => open_form(model, None),
+        },
+    )
+    .rowless()
+    .when(none_runs),
+];
+
+/// Opens the form that names the file. Without a kind, it asks for that too.
+pub fn open_form(model: &mut Model, kind: Option<ImportKind>) {
+    let mut lines = Vec::from_iter(kind.is_none().then_some(("type", "stores")));
+    lines.extend(["file", "--reason", "--default", "--encoding"].map(|label| (label, "")));
+    if kind.is_none_or(|kind| kind == ImportKind::Users) {
+        lines.extend([("--provider", ""), ("--reactivate", "")]);
+    }
+    lines.push(("--sheet", ""));
+    let title = format!("Import {}", kind.map_or("a file", ImportKind::name));
+    let note = "You can check the columns and the rows before anything changes.";
+    let words =
+        ["import"].into_iter().chain(kind.map(ImportKind::name)).map(str::to_owned).collect();
+    Form { words, ..Form::new(title, note, &lines, start) }.open(model);
+}
+
+fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let line = |label| form.entry_named(label);
+    let kinds = one_of(ImportKind::ALL.map(|kind| (kind.name(), kind)));
+    let kind = line("type")
+        .parse(&kinds)?
+        .or(form.words.get(1).and_then(|name| ImportKind::from_name(name)));
+    let kind =
+        kind.filter(|kind| *kind != ImportKind::OpenApi).ok_or("choose what the file contains")?;
+    let mut args = Import {
+        file: Some(line("file").required()?.into()),
+        users: UserImportFlags {
+            provider: line("--provider").parse(one_of(Provider::ALL.map(|it| (it.name(), it))))?,
+            reactivate: line("--reactivate").parse(parse_switch)?.unwrap_or_default(),
+        },
+        corrections: Some(Vec::new()),
+        ..transfer::import_args(kind)
+    };
+    args.layout.sheet = line("--sheet").text;
+    args.layout.encoding = line("--encoding").parse(parse_encoding)?;
+    args.layout.defaults = line("--default").parse_list(parse_default)?;
+    let is_editing = model.view == View::Import;
+    if let Some(earlier) = self::args(model).filter(|it| is_editing && it.kind == kind) {
+        args.corrections.clone_from(&earlier.corrections);
+    }
+    model.import = Wizard {
+        command: Some(Invocation::with_reason(line("--reason").text, Subcommand::Import(args))),
+        form: Some(Box::new(form.clone())),
+        origin: if is_editing { model.import.origin } else { model.view },
+        ..Wizard::default()
+    };
+    model.requests.forget(TRIAL);
+    model.requests.replies.remove(&TRIAL);
+    model.panes.remove(&View::Import);
+    model.cursors.remove(&View::Import);
+    go(model, View::Import);
+    Ok(())
+}
+
+fn args(model: &Model) -> Option<&Import> {
+    match &*model.import.command.as_ref()?.subcommand {
+        Subcommand::Import(args) => Some(args),
+        _ => None,
+    }
+}
+
+/// The dry run, until the import starts.
+fn read(model: &Model) -> Option<Read> {
+    let command = model.import.command.clone().filter(|_| model.import.progress.is_none())?;
+    Some(Read::Answer(Request { command, org: model.org.clone(), at: At::Local, columns: 0 }))
+}
+
+/// The last dry run, which may predate a correction.
+fn trial(model: &Model) -> Option<&Trial> {
+    match model.requests.reply(TRIAL)? {
+        (_, Response::Answer(Answer::Trial(trial))) => Some(trial),
+        _ => None,
+    }
+}
+
+fn is_checking(model: &Model) -> bool {
+    let answered = model.requests.reply(TRIAL).map(|(read, _)| read);
+    read(model).is_some_and(|read| answered != Some(&read) || model.requests.since(TRIAL).is_some())
+}
+
+fn refresh_derived(model: &mut Model) {
+    if model.import.progress.is_some() {
+        *pane_mut(model) = PREVIEW;
+    }
+    if pane(model) != model.import.pane {
+        (model.import.pane, model.import.picking) = (pane(model), None);
+        model.cursors.remove(&View::Import);
+    }
+}
+
+fn focus(model: &Model) -> Focus {
+    let Some(trial) = trial(model) else { return Focus::Text };
+    match (pane(model), &trial.verdict) {
+        (COLUMNS, _) if model.import.picking.is_some() => Focus::Rows(choices(model).len()),
+        (COLUMNS, _) => Focus::Rows(trial.columns.len()),
+        (ROWS, Verdict::Faulty(faults, _)) => Focus::Rows(faults.len()),
+        (ROWS, _) => Focus::Rows(trial.rows.len()),
+        _ => Focus::Text,
+    }
+}
+
+/// What a column can be imported as.
+fn choices(model: &Model) -> Vec<ColumnUse> {
+    let Some(args) = args(model) else { return Vec::new() };
+    let label = (args.kind == ImportKind::Stores).then_some(ColumnUse::Label);
+    let fields = args.kind.columns().iter().map(|column| ColumnUse::Field(column.name));
+    [ColumnUse::Skip].into_iter().chain(label).chain(fields).collect()
+}
+
+fn select(model: &mut Model, _: &mut Effects) {
+    let Some(trial) = trial(model) else { return };
+    let (cursor, choices) = (model.cursor(View::Import), choices(model));
+    match (pane(model), model.import.picking, &trial.verdict) {
+        (COLUMNS, None, _) => {
+            let current = trial.columns.get(cursor.at).map(|(_, it)| it);
+            let at = choices.iter().position(|choice| Some(choice) == current).unwrap_or_default();
+            model.import.picking = Some(cursor);
+            model.cursors.insert(View::Import, Cursor { at, ..Cursor::default() });
+        }
+        (COLUMNS, Some(column), _) => {
+            let header = trial.columns.get(column.at).map(|(header, _)| header.clone());
+            if let Some(Subcommand::Import(args)) =
+                model.import.command.as_mut().map(|it| &mut *it.subcommand)
+            {
+                args.corrections
+                    .get_or_insert_default()
+                    .extend(header.zip(choices.get(cursor.at).copied()));
+            }
+            stop_picking(model);
+        }
+        (_, _, Verdict::Missing(_)) => *pane_mut(model) = COLUMNS,
+        (ROWS, _, Verdict::Faulty(..)) => model.notify(
+            Tone::Warn,
+            "correct the file and press R, or press left to change the columns",
+        ),
+        (_, _, Verdict::Faulty(..)) => *pane_mut(model) = ROWS,
+        (ROWS, _, Verdict::Valid(_)) => *pane_mut(model) = PREVIEW,
+        (_, _, Verdict::Valid(valid)) => confirm(model, &valid.clone()),
+    }
+}
+
+fn stop_picking(model: &mut Model) -> bool {
+    let Some(cursor) = model.import.picking.take() else { return false };
+    model.cursors.insert(View::Import, cursor);
+    true
+}
+
+/// The number of objects in the file, as in `30 stores`.
+fn objects(valid: &Valid) -> String {
+    counted(valid.notes.keys, valid.args.kind.noun().trim_end_matches('s'))
+}
+
+fn confirm(model: &mut Model, valid: &Valid) {
+    let Some(mut command) = model.import.command.clone() else { return };
+    let obstacle = match &valid.preview {
+        _ if is_checking(model) => Err("the dry run has not finished"),
+        Some(preview) if preview.rejected.is_some() => Err("the import would be rejected"),
+        _ if valid.batches == 0 => Err("the file has no rows"),
+        _ => none_runs(model),
+    };
+    if let Err(why) = obstacle {
+        return model.notify(Tone::Warn, why);
+    }
+    let theme = &model.theme;
+    let mut text = vec![(format!("Import {}", objects(valid)), theme.title)];
+    match &valid.preview {
+        Some(preview) => {
+            text.extend(summary::headline(theme, &preview.impact));
+            text.extend(summary::warnings(theme, &preview.warnings));
+        }
+        None => text.push((draw::TOO_LARGE.to_owned(), theme.warn)),
+    }
+    if valid.batches > 1 {
+        text.push((
+            format!("It is applied in {} batches, each of which is atomic.", valid.batches),
+            theme.text,
+        ));
+    }
+    *command.subcommand = Subcommand::Import(valid.args.clone());
+    let risk = if valid.tried.takes_access { Risk::Loss } else { Risk::Plain };
+    Confirm::open_styled(model, text, risk, Act::Run(command, valid.tried.clone()));
+}
+
+pub fn on_started(model: &mut Model) {
+    model.import.progress = Some(Progress::default());
+}
+
+pub fn on_batches(model: &mut Model, applied: usize) {
+    if let Some(progress) = running(model) {
+        progress.batches = applied;
+    }
+}
+
+pub fn on_ended(model: &mut Model, result: &Result<Exit, String>) {
+    if let Some(progress) = running(model) {
+        progress.ended = Some(match result {
+            Ok(Exit::Done) => Ok(()),
+            Ok(_) => {
+                Err("a batch was not applied: Jobs has the details, and can resume the import"
+                    .to_owned())
+            }
+            Err(why) => Err(why.clone()),
+        });
+    }
+}
+
+fn running(model: &mut Model) -> Option<&mut Progress> {
+    model.import.progress.as_mut().filter(|progress| progress.ended.is_none())
+}

@@ -1,0 +1,82 @@
+//! Lint: what is valid in the policy, but probably a mistake.
+
+use bailiwick_policy::lint::Finding;
+use bailiwick_policy::name::fold;
+
+use super::answers::sheet::padded;
+use super::prelude::*;
+use crate::sentence::capitalised;
+
+const FINDINGS: QueryKey = QueryKey::Data(View::Lint, 0);
+/// The lines below the table, for the whole text of the selected finding.
+const DETAIL_LINES: u16 = 4;
+
+pub static SCREEN: Screen = Screen {
+    title: "Lint",
+    filter: Some("any text in a row"),
+    age_query: Some(FINDINGS),
+    queries: |model| {
+        Ok(vec![Query::read(FINDINGS, Read::Lint(model.org.clone()), Fresh::OnChange)])
+    },
+    focus: |model| Focus::Rows(findings(model).0.len()),
+    draw,
+    command_line: |model| Some(of_org(model.org.as_ref(), &["lint"])),
+    ..BLANK
+};
+
+/// The loaded findings that pass the filter, and the number of all findings.
+fn findings(model: &Model) -> (Vec<&Finding>, u64) {
+    let Some((_, Response::Lint(reply))) = model.requests.reply(FINDINGS) else {
+        return (Vec::new(), 0);
+    };
+    let filter = fold(model.filter_text(View::Lint));
+    let passes = |finding: &&Finding| {
+        let text = fold(&format!("{} {} {}", finding.place, finding.code, finding.text));
+        filter.split_whitespace().all(|word| text.contains(word))
+    };
+    (reply.findings.iter().filter(passes).collect(), reply.counts.values().sum())
+}
+
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    const COLUMNS: &[Column] =
+        &[text("kind", 10, 16, 1), text("object", 16, 36, 0), text("finding", 30, 140, 0)];
+    const TITLE: &str = "Possible mistakes";
+    let (theme, (findings, total), cursor) =
+        (&model.theme, findings(model), model.cursor(View::Lint));
+    if findings.is_empty() {
+        let inner = canvas.titled(area, TITLE, "", true);
+        return absent(
+            canvas,
+            inner,
+            &model.load(FINDINGS),
+            total > 0,
+            ("No likely mistakes were found", ""),
+        );
+    }
+    let [list, below] =
+        Layout::vertical([Constraint::Min(1), Constraint::Length(DETAIL_LINES)]).areas(area);
+    let note = format!("showing {} of {}", count(findings.len() as u64), count(total));
+    Table { note, ..Table::new(TITLE, COLUMNS, true) }.rows(
+        canvas,
+        list,
+        &findings,
+        Some(cursor),
+        |_, finding| {
+            let (kind, object) = finding.place.split_once(':').unwrap_or(("", &finding.place));
+            vec![
+                Cell::new(kind.replace('-', " "), theme.dim),
+                object.into(),
+                capitalised(&finding.text).into(),
+            ]
+            .into()
+        },
+    );
+    let below = padded(below, 1);
+    let detail = findings
+        .get(cursor.at)
+        .map(|finding| (format!("▲ {}", capitalised(&finding.text)), theme.warn));
+    canvas.lines(
+        below,
+        &folded([(String::new(), theme.text)].into_iter().chain(detail), below.width.into()),
+    );
+}

@@ -1,0 +1,169 @@
+//! Joiners, movers and leavers. Each `job_` test is a job of the console guide.
+
+use bailiwick_policy::command::{Assign, Command, Verb};
+use bailiwick_policy::version::ClusterVersion;
+
+use super::driver::Driver;
+use super::records::{id, staffed};
+use super::reports::apply;
+use super::who_can::{as_nora, assert_shows, hire};
+use super::world::ORG;
+use crate::console::screen::View;
+use crate::testing::Fake;
+
+/// Tess has the set Store desk at `north-4`, and Mia in the north, which Nora administers.
+fn shop() -> Fake {
+    let world = staffed();
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
+    hire(&world, "nora", "Nora Vale", id("admin"), "zone:north");
+    for (user, place) in [("tess", "store:north-4"), ("nora", "zone:north")] {
+        world.given(Command::AssignSets {
+            org: id(ORG),
+            user: id(user),
+            verb: Verb::Add,
+            sets: vec![Assign::new("store-desk").at(vec![id(place)])],
+            permissions: Vec::new(),
+        });
+    }
+    world
+}
+
+fn owner_and_zone_admin() -> [Driver; 2] {
+    [shop(), as_nora(shop())].map(Driver::over)
+}
+
+fn find(driver: &mut Driver, filter: &str) {
+    driver.press("4 / ctrl-u").type_text(filter).press("enter");
+}
+
+/// A user's permission sets, as `SET@PLACE`.
+fn sets(driver: &Driver, user: &str) -> Vec<String> {
+    let org = driver.world.org(ORG);
+    let user = org.users.get(user).unwrap_or_else(|| panic!("{}", driver.screen()));
+    let grants = user.more().sets.iter();
+    grants.flat_map(|it| it.places.iter().map(|place| format!("{}@{place}", it.set))).collect()
+}
+
+#[test]
+fn job_a_manager_moves_next_monday() {
+    for mut driver in owner_and_zone_admin() {
+        find(&mut driver, "tess");
+        driver.press("m enter").type_text("north-8").press("enter p");
+        assert_shows(&driver, &["Move Tess Lowe from"], &["--"]);
+        driver.press("@").type_text("next monday").press("enter enter").seconds(1);
+        assert_shows(&driver, &["Schedule: Move Tess Lowe"], &[]);
+        driver.press("enter y").seconds(1);
+        assert_eq!(driver.world.org(ORG).records.schedules().count(), 1, "{}", driver.screen());
+        assert_eq!(sets(&driver, "tess"), ["store-desk@store:north-4"]);
+
+        find(&mut driver, "tess");
+        driver.press("m enter").type_text("north-8").press("enter");
+        apply(&mut driver);
+        assert_eq!(sets(&driver, "tess"), ["store-desk@store:north-8"]);
+    }
+}
+
+#[test]
+fn a_set_that_an_edit_leaves_behind_is_announced_marked_and_linted() {
+    let mut driver = Driver::over(shop());
+    driver.press("!").type_text("user edit tess --place store:east-1").press("enter p");
+    assert_shows(&driver, &["▲", "move the user instead"], &[]);
+    apply(&mut driver);
+    find(&mut driver, "inactive:*");
+    assert_shows(&driver, &["Tess Lowe", "▲ Store desk"], &["Mia Hart"]);
+    driver.press(":").type_text("lint").press("enter");
+    assert_eq!(driver.model.view, View::Lint);
+    assert_shows(&driver, &["tess", "store-desk"], &["set_inactive"]);
+
+    driver.press("4 m enter").type_text("east-1").press("enter");
+    apply(&mut driver);
+    assert_eq!(sets(&driver, "tess"), ["store-desk@store:east-1"]);
+}
+
+#[test]
+fn job_a_successor_gets_the_rights_of_a_leaver() {
+    for mut driver in owner_and_zone_admin() {
+        find(&mut driver, "tess");
+        driver.press("N").type_text("cleo").press("enter").type_text("Cleo Reed");
+        driver.press("enter enter enter");
+        apply(&mut driver);
+        assert_eq!(sets(&driver, "cleo"), ["store-desk@store:north-4"]);
+        find(&mut driver, "tess");
+        driver.press("d");
+        apply(&mut driver);
+        assert!(!driver.world.org(ORG).users.contains_key("tess"), "{}", driver.screen());
+    }
+}
+
+#[test]
+fn job_the_holders_of_a_set_move_to_its_wider_clone() {
+    let mut driver = Driver::over(shop());
+    driver
+        .press("!")
+        .type_text("permission-set create Returns --clone-of store-desk")
+        .press("enter");
+    apply(&mut driver);
+    driver.press("5 /").type_text("store desk").press("enter right tab");
+    assert_shows(&driver, &["Holders", "Mia Hart", "Tess Lowe"], &["Ravi"]);
+    let before = driver.world.revision();
+    driver.press("m").type_text("returns").seconds(1).press("enter");
+    apply(&mut driver);
+    assert_eq!(driver.world.revision().0, before.0 + 1);
+    assert_eq!(sets(&driver, "mia"), ["returns@zone:north"]);
+    assert_eq!(sets(&driver, "tess"), ["returns@store:north-4"]);
+}
+
+#[test]
+fn users_are_found_by_place_set_group_and_visible_text() {
+    let mut driver = Driver::over(shop());
+    for (filter, found, other) in [
+        ("north-4", "Tess Lowe", "Mia Hart"),
+        ("zone:north", "Tess Lowe", "Ravi Sharma"),
+        ("store desk", "Mia Hart", "Ravi Sharma"),
+        ("!set:store-desk", "Ravi Sharma", "Mia Hart"),
+        ("group:pickers", "Mia Hart", "Tess Lowe"),
+    ] {
+        find(&mut driver, filter);
+        assert_shows(&driver, &[found], &[other]);
+    }
+}
+
+#[test]
+fn marked_users_are_changed_together() {
+    let mut driver = Driver::over(shop());
+    find(&mut driver, "set:store-desk type:standard");
+    driver.press("*");
+    assert_shows(&driver, &["2 marked"], &[]);
+    driver.press("t enter enter");
+    assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
+    apply(&mut driver);
+    assert!(sets(&driver, "mia").is_empty() && sets(&driver, "tess").is_empty());
+
+    find(&mut driver, "type:standard");
+    driver.press("* A");
+    apply(&mut driver);
+    let org = driver.world.org(ORG);
+    assert_eq!(["mia", "tess", "nora"].map(|user| org.users[user].active), [false, false, true]);
+}
+
+#[test]
+fn job_a_refused_till_gets_only_the_endpoint_that_it_called() {
+    let mut driver = Driver::over(shop());
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 3);
+    driver.press("7 x");
+    let fixes = ["▸ create group `Self-checkout with Points`", "also grants 5 other endpoints"];
+    assert_shows(&driver, &fixes, &[]);
+    driver.press("a");
+    apply(&mut driver);
+    let org = driver.world.org(ORG);
+    let groups =
+        ["north-4", "north-24"].map(|store| org.stores[store].group.as_ref().map(|it| it.as_str()));
+    assert_eq!(groups, [Some("self-checkout-with-points"), Some("self-checkout")]);
+}
+
+#[test]
+fn the_palette_finds_the_words_of_the_key_bar() {
+    let mut driver = Driver::over(shop());
+    driver.press("4 :").type_text("clone");
+    assert_shows(&driver, &["same rights"], &["No matches"]);
+}
