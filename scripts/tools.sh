@@ -102,7 +102,7 @@ need_gateways() {
 need_commands() {
     local missing=() tool
     for tool in "$@"; do
-        command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
+        type -P "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
     done
     [ ${#missing[@]} = 0 ] || install_packages --no-install-recommends "${missing[@]}"
 }
