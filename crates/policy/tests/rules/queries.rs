@@ -399,6 +399,8 @@ proptest! {
         for step in &steps {
             play(&mut world, step);
         }
+        let ann = world.state.orgs.get("acme").and_then(|org| org.users.get("ann"));
+        prop_assume!(ann.is_some_and(|ann| ann.user_type == UserType::Owner));
         let owner = Viewer {
             credential: id("acme-ann"),
             label: "ann".into(),

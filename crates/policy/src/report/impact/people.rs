@@ -359,17 +359,18 @@ impl Touched {
                 .flat_map(|held| held.facts().into_iter().chain(at(held)))
                 .collect::<BTreeSet<_>>()
         });
-        let (mut lost, mut gained) = (&facts_before - &facts_after, &facts_after - &facts_before);
+        let mut lost = BTreeSet::from_iter(self.missing(&facts_before, &facts_after, after.org));
+        let mut gained = BTreeSet::from_iter(self.missing(&facts_after, &facts_before, before.org));
         for call in calls {
             let opens = |held: &Option<Held<'_>>, called: &Option<MatchedEndpoint<'_>>| {
                 held.as_ref()
                     .zip(called.as_ref())
-                    .map(|(held, called)| held.endpoint(call.id, called))
+                    .map(|(held, called)| BTreeSet::from_iter(held.endpoint(call.id, called)))
                     .unwrap_or_default()
             };
-            let (before, after) = (opens(&was, &call.before), opens(&is, &call.after));
-            lost.extend(before.iter().filter(|one| !after.contains(one)).cloned());
-            gained.extend(after.into_iter().filter(|one| !before.contains(one)));
+            let (could, can) = (opens(&was, &call.before), opens(&is, &call.after));
+            lost.extend(self.missing(&could, &can, after.org));
+            gained.extend(self.missing(&can, &could, before.org));
         }
         // If something is now held at more places or with fewer obligations, nothing is lost.
         lost.retain(|one| !gained.iter().any(|now| now.covers(after.org, one)));
@@ -378,6 +379,22 @@ impl Touched {
             !lost.iter().any(|was| was.what != one.what && was.covers(after.org, one))
         });
         (lost, gained)
+    }
+
+    /// The entitlements that `others` lack. A store that moves into or out of a place with the same
+    /// entitlement keeps it, although it is listed only on one side.
+    fn missing<'a>(
+        &'a self,
+        all: &'a BTreeSet<Entitlement>,
+        others: &'a BTreeSet<Entitlement>,
+        org_of_others: &'a OrgState,
+    ) -> impl Iterator<Item = Entitlement> {
+        let is_kept = move |one: &Entitlement| {
+            matches!(one.place, Place::Store(_))
+                && self.moved.contains(&one.place)
+                && others.iter().any(|other| other.covers(org_of_others, one))
+        };
+        all.difference(others).filter(move |one| !is_kept(one)).cloned()
     }
 }
 
