@@ -229,6 +229,9 @@ pub const PROPOSAL_PLACES_MAX: usize = 200_000;
 /// Maximum number of pending proposals per user. An owner can have half of the organisation's.
 pub const PROPOSALS_OF_ONE_MAX: usize = 50;
 
+/// Maximum size of a change that a user proposes without the right to make it.
+pub const REQUEST_BYTES_MAX: usize = 64 * 1_024;
+
 /// Maximum number of token issuers that one organisation trusts.
 ///
 /// Every token that a gateway forwards is compared with each issuer.

@@ -3,12 +3,11 @@
 use std::time::Instant;
 
 use bailiwick_policy::authority::visibility::Viewer;
-use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Decision, Reason, Request};
-use bailiwick_policy::explain::{Explanation, explain};
+use bailiwick_policy::explain::{Explanation, Remedy, as_request, explain, without_approval};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{
@@ -137,19 +136,14 @@ fn explain_for(viewer: &Viewer, state: &State, request: &Request<'_>, now: Tick)
         return explanation;
     }
     let actor = Actor::Credential(viewer.credential.clone());
-    let rejection = |commands: &[Command]| preview(state, &actor, commands, now, false).rejected;
-    let may_propose = |command: &Command| {
-        request.org.parse().is_ok_and(|org| {
-            let command = Box::new(command.clone());
-            rejection(&[Command::Propose { org, command, lasts_ms: None }]).is_none()
-        })
+    // The console proposes a change by itself where approval is required.
+    let unchecked = without_approval(state, request.org);
+    let offer = |remedy: &Remedy| match preview(&unchecked, &actor, &remedy.commands, now, false)
+        .rejected
+    {
+        None => Some(remedy.clone()),
+        Some(_) => as_request(state, viewer, remedy),
     };
-    explanation.remedies.retain(|remedy| match rejection(&remedy.commands) {
-        None => true,
-        Some((_, rejection)) if rejection.code == RejectionCode::ApprovalRequired => {
-            remedy.commands.iter().all(may_propose)
-        }
-        Some(_) => false,
-    });
+    explanation.remedies = explanation.remedies.iter().filter_map(offer).collect();
     explanation
 }

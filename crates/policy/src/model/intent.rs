@@ -23,6 +23,9 @@ pub struct Intent {
     pub differences: Vec<Vec<Delta>>,
     /// The credential that approved a schedule.
     pub approver: Option<CredentialId>,
+    /// Whether the proposer may not make the change, so that its approver makes it instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_request: bool,
 }
 
 /// An ID or a name in a command, with the ID of the object that it matched.

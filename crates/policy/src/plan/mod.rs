@@ -40,6 +40,7 @@ mod provision;
 mod quotas;
 mod reassignment;
 mod removals;
+mod requests;
 mod reviews;
 mod roles;
 mod routes;
@@ -161,6 +162,8 @@ fn deferred_outcome(
             let scheduled = submission.nested(&scheduled.mutation);
             Ok(Some((schedules::outcome(state, scheduled, *due, intent)?, *due)))
         }
+        // Its proposer may not learn what a request would do.
+        _ if deferred::new_intent(&plan.changes).is_some_and(|(_, it)| it.is_request) => Ok(None),
         (_, Mutation::Propose { org, proposed, .. }) => {
             let outcome = proposals::outcome(state, submission, org, &proposed.mutation, now)?;
             Ok(Some((outcome, Tick(0))))

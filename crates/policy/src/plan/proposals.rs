@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::deferred::{self, Pending};
 use super::draft::Draft;
-use super::{Origin, Plan, org as org_of, patch, planned, quotas};
+use super::{Origin, Plan, org as org_of, patch, planned, quotas, requests};
 use crate::authority::authorize;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX};
@@ -134,22 +134,29 @@ pub(super) fn propose(
             format!("invalid proposal lifetime: it must be positive and at most {days} days"),
         ));
     }
-    let plan = outcome(draft.state, submission, org, &proposed.mutation, draft.now())?;
+    let plan = match outcome(draft.state, submission, org, &proposed.mutation, draft.now()) {
+        Err(refusal) if requests::is_possible(draft.state, proposed, &refusal) => None,
+        planned => Some(planned?),
+    };
     let maker = Viewer::of_actor(draft.state, submission.actor)
         .ok_or_else(|| not_found::proposal(submission.request_id))?;
-    let are_own = state.proposals.values().map(|it| it.is_made_by(&maker.principal));
-    quotas::PROPOSALS.check(draft.state, state, &maker, are_own)?;
-    if plan.changes.is_empty() {
-        draft.warn("the change would have no effect, so no proposal was created");
-        return Ok(());
-    }
-    // A proposed schedule has an intent already, which its approval passes on.
-    let intent = match deferred::new_intent(&plan.changes) {
-        Some((_, intent)) => intent.clone(),
-        None => deferred::intent(draft.state, &proposed.mutation, &plan),
+    let alike = state.proposals.values();
+    let alike = alike.filter(|it| Pending::Proposal(it).is_request(draft.state) == plan.is_none());
+    let quota = if plan.is_some() { quotas::PROPOSALS } else { quotas::REQUESTS };
+    quota.check(draft.state, state, &maker, alike.map(|it| it.is_made_by(&maker.principal)))?;
+    let intent = match &plan {
+        None => requests::intent(draft, &proposed.mutation),
+        Some(plan) if plan.changes.is_empty() => {
+            draft.warn("the change would have no effect, so no proposal was created");
+            return Ok(());
+        }
+        // A proposed schedule has an intent already, which its approval passes on.
+        Some(plan) => match deferred::new_intent(&plan.changes) {
+            Some((_, intent)) => intent.clone(),
+            None => deferred::intent(draft.state, &proposed.mutation, plan),
+        },
     };
-    draft.depend_on(plan.reads, plan.warnings);
-    let proposal = Proposal {
+    let mut proposal = Proposal {
         org: org.clone(),
         id: submission.request_id,
         user: maker.user().cloned(),
@@ -160,7 +167,10 @@ pub(super) fn propose(
         command: proposed.sent.clone(),
         meta: draft.new_meta(),
     };
-    let proposal = patch::attach(draft.state, proposal, &proposed.mutation, plan.changes)?;
+    if let Some(plan) = plan {
+        draft.depend_on(plan.reads, plan.warnings);
+        proposal = patch::attach(draft.state, proposal, &proposed.mutation, plan.changes)?;
+    }
     let id = Pending::Proposal(&proposal).id();
     draft.put(Stored::Proposal(Arc::new(proposal)));
     draft.attach(org, id, AttachmentValue::Intent(intent));
@@ -200,6 +210,11 @@ pub(super) fn approve(
     }
     check_is_person(draft.state, &reviewer)?;
     let (state, work) = (draft.state, Pending::Proposal(&proposal));
+    if work.is_request(state) {
+        requests::grant(draft, submission, &proposal)?;
+        draft.remove(&work.id());
+        return Ok(());
+    }
     // The approver must be allowed to run the command too, and sees no more in its warnings than
     // they may.
     let Plan { warnings, .. } = work.plan_as(state, submission.actor, draft.now())?;

@@ -21,6 +21,8 @@ pub(super) const PROPOSALS: Quota = Quota {
     items: "pending proposals",
     remedy: "have some approved, declined or withdrawn first",
 };
+/// Any user can make requests, so they must not use up the room for other proposals.
+pub(super) const REQUESTS: Quota = Quota { items: "pending requests", ..PROPOSALS };
 pub(super) const SCHEDULES: Quota = Quota {
     of_org: SCHEDULES_MAX,
     of_user: SCHEDULES_OF_ONE_MAX,

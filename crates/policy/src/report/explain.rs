@@ -25,6 +25,8 @@ mod prose;
 mod remedy;
 mod way;
 
+#[doc(hidden)]
+pub use remedy::{as_request, without_approval};
 pub use way::Way;
 
 /// A decision with its explanation. Later versions may add kinds of steps and misses; older

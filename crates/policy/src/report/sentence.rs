@@ -13,7 +13,7 @@ use super::impact::counted;
 use crate::model::access::Grant;
 use crate::model::command::{Assign, Command, Field, GroupRef, PutMode, Verb};
 use crate::model::credential::Principal;
-use crate::model::ids::{ObjectId, OrgCode, StoreCode, Tick, UserId};
+use crate::model::ids::{ObjectId, OrgCode, RequestId, StoreCode, Tick, UserId};
 use crate::model::moment::{describe_day, describe_end, moment};
 use crate::model::mutation::Mutation;
 use crate::model::name::Name;
@@ -338,9 +338,15 @@ impl Writer<'_> {
             Command::Apply { .. } | Command::Revert { .. } | Command::Propose { .. } => {
                 "make a nested change".to_owned()
             }
-            Command::Approve { proposal, .. } => format!("approve proposal {proposal}"),
-            Command::Decline { proposal, .. } => format!("decline proposal {proposal}"),
-            Command::Withdraw { proposal, .. } => format!("withdraw proposal {proposal}"),
+            Command::Approve { org, proposal } => {
+                format!("approve {}", self.proposal(org, *proposal))
+            }
+            Command::Decline { org, proposal } => {
+                format!("decline {}", self.proposal(org, *proposal))
+            }
+            Command::Withdraw { org, proposal } => {
+                format!("withdraw {}", self.proposal(org, *proposal))
+            }
             Command::SetPlatform { platform } => {
                 format!("install version {} of the platform catalogue", platform.version)
             }
@@ -372,6 +378,14 @@ impl Writer<'_> {
         let key = text.split_once(':').map_or("", |(_, key)| key);
         let noun = if self.vocabulary.is_directory(id) { "directory".to_owned() } else { noun(id) };
         format!("{noun} {}", self.name_of(id).as_deref().unwrap_or(key))
+    }
+
+    /// A proposal's name is the description of its change.
+    fn proposal(&self, org: &OrgCode, id: RequestId) -> String {
+        match self.name_of(&ObjectId::Proposal(org.clone(), id)) {
+            Some(change) => format!("the proposal to {change}"),
+            None => format!("proposal {id}"),
+        }
     }
 
     fn access_group(&self, group: &GroupRef, observe: bool) -> String {

@@ -18,6 +18,7 @@ mod abilities;
 mod ac;
 mod ac_decisions;
 mod ac_undo;
+mod access_requests;
 mod app;
 mod app_sequences;
 mod attachment_reports;

@@ -349,7 +349,13 @@ impl Redactor {
                 labels.values_mut().for_each(|value| self.store_label(value));
             }
             AttachmentValue::Author(credential) => self.credential_id(credential),
-            AttachmentValue::Intent(Intent { references: _, objects, differences, approver }) => {
+            AttachmentValue::Intent(Intent {
+                references: _,
+                objects,
+                differences,
+                approver,
+                is_request: _,
+            }) => {
                 let redact = |mut id| {
                     self.id(&mut id);
                     id

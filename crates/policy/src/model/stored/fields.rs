@@ -161,7 +161,7 @@ enums! {
 
 // Cluster version 3, with the last three kinds of attachment.
 structs! {
-    intent::Intent { references, objects, differences, approver }
+    intent::Intent { references, objects, differences, approver, is_request }
     intent::ResolvedReference { kind, text, id }
     provider_session::ProviderSessions { by_credential, revoked, revoked_at }
     audit_retention::AuditRetention { value, meta }

@@ -70,6 +70,10 @@ impl<'a> Pending<'a> {
         state.orgs.get(id.org()?)?.attachments.intent(&id)
     }
 
+    pub(super) fn is_request(self, state: &State) -> bool {
+        self.intent(state).is_some_and(|intent| intent.is_request)
+    }
+
     /// Whether the work fails when its author's sign-in ends. Older builds left the proposals of a
     /// revoked sign-in pending, so for those a logout cannot be told from a revocation.
     pub(super) fn ends_with_logout(self, state: &State) -> bool {

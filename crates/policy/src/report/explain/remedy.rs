@@ -6,13 +6,14 @@
 use std::sync::Arc;
 
 use super::Remedy;
+use crate::authority::visibility::{Viewer, visible};
 use crate::decide::evaluate::people::named_place;
 use crate::decide::evaluate::{self, MatchedEndpoint, Trace, codes};
 use crate::decide::request::{Reason, Request, Subject, Verdict};
 use crate::model::access::{Class, Grant, Levels, Narrow};
 use crate::model::codec::Compound;
 use crate::model::command::{Actor, Command, Envelope, GroupRef};
-use crate::model::ids::{ObjectId, RequestId, ResourceId};
+use crate::model::ids::{CredentialId, ObjectId, RequestId, ResourceId};
 use crate::model::name::Name;
 use crate::model::object::{
     Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Secret, Store,
@@ -21,7 +22,7 @@ use crate::model::place::{Bounds, Place};
 use crate::model::platform::Platform;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
-use crate::plan::plan;
+use crate::plan::{Plan, plan};
 use crate::report::impact::{self, Impact};
 
 /// Commands of a remedy at most: org, store, till, group and cell may each need one.
@@ -47,6 +48,24 @@ pub fn remedies(state: &State, request: &Request<'_>) -> Vec<Remedy> {
     let mut remedies: Vec<Remedy> = sized.into_iter().map(|(_, remedy)| remedy).collect();
     remedies.dedup_by(|next, kept| next.commands == kept.commands);
     remedies
+}
+
+/// Turns a remedy that a viewer may not apply into a proposal. Returns `None` if they cannot
+/// propose it, or if it involves an object that they do not see.
+pub fn as_request(state: &State, viewer: &Viewer, remedy: &Remedy) -> Option<Remedy> {
+    let org = remedy.commands.first()?.org()?.clone();
+    let commands = remedy.commands.clone();
+    let command = Compound { org: org.clone(), commands, attachments: Vec::new() }.into_command();
+    let proposal = Command::Propose { org, command: Box::new(command), lasts_ms: None };
+    try_as(state, viewer.credential.clone(), &proposal)?;
+    let reads = try_as(&with_an_operator(state)?, TRIED_BY.parse().ok()?, &proposal)?.reads;
+    let is_hidden = |id: &ObjectId| {
+        !matches!(id, ObjectId::Platform | ObjectId::Org(_) | ObjectId::Settings(_))
+            && state.get(id).is_some()
+            && !visible(viewer, state, id)
+    };
+    (!reads.iter().any(|(id, _)| is_hidden(id)))
+        .then(|| Remedy { text: format!("propose to {}", remedy.text), commands: vec![proposal] })
 }
 
 /// How much a remedy changes. Remedies are sorted by the fields in this order.
@@ -83,13 +102,8 @@ fn side_effects(impact: &Impact) -> String {
 }
 
 fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Remedy)> {
-    let mut start = with_an_operator(state)?;
     // Where a second person has to approve it, it helps all the same.
-    if let Some(settings) =
-        start.orgs.get_mut(request.org).and_then(|org| Arc::make_mut(org).settings.as_mut())
-    {
-        Arc::make_mut(settings).approval_required = false;
-    }
+    let start = with_an_operator(&without_approval(state, request.org))?;
     let (mut tried, mut steps, mut next) = (start.clone(), Vec::new(), Some(first));
     while steps.len() < STEPS_MAX {
         let fix = next?;
@@ -117,18 +131,22 @@ fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Rem
 
 /// Makes a change on a copy of the state. `None` if it would be refused.
 fn step(tried: &mut State, fix: &Fix) -> Option<Vec<Delta>> {
+    let plan = try_as(tried, TRIED_BY.parse().ok()?, &fix.command)?;
+    plan.changes.iter().for_each(|change| tried.apply(change));
+    Some(plan.changes)
+}
+
+fn try_as(state: &State, credential: CredentialId, command: &Command) -> Option<Plan> {
     let envelope = Envelope {
         request_id: RequestId::default(),
-        actor: Actor::Credential(TRIED_BY.parse().ok()?),
-        proposed_at: tried.tick,
+        actor: Actor::Credential(credential),
+        proposed_at: state.tick,
         reads: Vec::new(),
         reason: None,
         job: None,
-        command: fix.command.clone(),
+        command: command.clone(),
     };
-    let plan = plan(tried, &envelope, tried.tick).ok()?;
-    plan.changes.iter().for_each(|change| tried.apply(change));
-    Some(plan.changes)
+    plan(state, &envelope, state.tick).ok()
 }
 
 fn permits(state: &State, request: &Request<'_>) -> bool {
@@ -152,6 +170,17 @@ fn needed(start: &State, request: &Request<'_>, mut steps: Vec<Fix>) -> Vec<Fix>
         }
     }
     steps
+}
+
+/// Returns a copy of the state in which an organisation requires no approval.
+pub fn without_approval(state: &State, org: &str) -> State {
+    let mut copy = state.clone();
+    if let Some(settings) =
+        copy.orgs.get_mut(org).and_then(|it| Arc::make_mut(it).settings.as_mut())
+    {
+        Arc::make_mut(settings).approval_required = false;
+    }
+    copy
 }
 
 /// Returns a copy of the state with an additional platform operator, who may run every command.

@@ -1,0 +1,83 @@
+//! Requests: proposals of changes that their proposers may not make.
+//!
+//! A request is not planned when it is submitted, so that its proposer learns nothing from it. It
+//! carries no authority: its approver makes the change, or proposes it where two people must agree.
+
+use super::deferred::{self, Pending};
+use super::draft::Draft;
+use super::{Plan, proposals};
+use crate::limits::REQUEST_BYTES_MAX;
+use crate::model::command::{Command, Verb};
+use crate::model::intent::Intent;
+use crate::model::mutation::{Deferred, Mutation, Submission};
+use crate::model::object::Proposal;
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::state::State;
+use crate::model::version::ClusterVersion;
+
+/// Whether a proposal that is refused in this way becomes a request.
+pub(super) fn is_possible(state: &State, proposed: &Deferred, refusal: &Rejection) -> bool {
+    let lacks_rights =
+        [RejectionCode::Forbidden, RejectionCode::OwnerOnly, RejectionCode::DelegationExceedsOwn];
+    state.cluster_version >= ClusterVersion::V3
+        && lacks_rights.iter().any(|code| refusal.code == *code)
+        && asks_for_access(&proposed.mutation)
+        && serde_json::to_vec(&proposed.sent).is_ok_and(|json| json.len() <= REQUEST_BYTES_MAX)
+}
+
+/// Only these changes can be requested. None of them has a secret that the proposer could choose.
+fn asks_for_access(mutation: &Mutation) -> bool {
+    match mutation {
+        Mutation::Basic(
+            Command::Allocate { .. }
+            | Command::CreateGroup { .. }
+            | Command::Resume { .. }
+            | Command::AssignSets { verb: Verb::Add, .. }
+            | Command::AssignMembers { verb: Verb::Add, .. }
+            | Command::AssignUserRoles { verb: Verb::Add, .. }
+            | Command::AssignRoles { verb: Verb::Add, .. },
+        )
+        | Mutation::Widen { .. } => true,
+        Mutation::Compound { parts, edits, .. } => {
+            edits.is_empty() && parts.iter().all(asks_for_access)
+        }
+        _other => false,
+    }
+}
+
+/// The intent of a new request.
+pub(super) fn intent(draft: &mut Draft<'_>, requested: &Mutation) -> Intent {
+    draft.warn(
+        "you may not make this change, so the proposal is a request: it is checked only when \
+         someone who may make the change approves it",
+    );
+    Intent { is_request: true, ..deferred::intent(draft.state, requested, &Plan::default()) }
+}
+
+/// Makes or proposes a requested change, as its approver.
+pub(super) fn grant(
+    draft: &mut Draft<'_>,
+    submission: Submission<'_>,
+    request: &Proposal,
+) -> Result<(), Rejection> {
+    let plan = Pending::Proposal(request).plan_as(draft.state, submission.actor, draft.now())?;
+    let requested =
+        Deferred { sent: request.requested().clone(), mutation: Box::new(request.into()) };
+    let nested = submission.nested(&requested.mutation);
+    let outcome = if proposals::check_approval_not_required(draft.state, nested).is_ok() {
+        draft.take(plan);
+        "it is made with your rights"
+    } else {
+        let reason = submission.reason.or(request.reason.as_ref());
+        proposals::propose(
+            draft,
+            Submission { reason, ..submission },
+            &request.org,
+            &requested,
+            None,
+        )?;
+        "it becomes your proposal, which a second person must approve"
+    };
+    draft.warn(format!("`{}` may not make this change, so {outcome}", request.meta.created_by));
+    Ok(())
+}
