@@ -1,19 +1,34 @@
 //! Words commands for the console and the CLI, with the names that they have loaded.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_admin::schedule::local_time;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::report::list::Item;
 use bailiwick_policy::report::sentence::{self, Vocabulary};
+use bailiwick_rpc::api::At;
+use bailiwick_rpc::call::GetRequest;
+use futures::future::join_all;
+
+use crate::api::Api;
+use crate::show;
+
+/// The most objects whose names are looked up at once.
+const NAMES_MAX: usize = 32;
 
 /// The display names of objects. An object that is missing is called by its ID.
 pub type Names = BTreeMap<ObjectId, String>;
 
 /// Describes a command. Dates are relative to `now`.
 pub fn describe(command: &Command, names: &Names, now: Tick) -> String {
-    capitalised(&sentence::describe(command, &Reader::new(names, now)))
+    capitalised(&instruction(command, names, now))
+}
+
+/// Like [`describe`], but starts in lower case.
+pub fn instruction(command: &Command, names: &Names, now: Tick) -> String {
+    sentence::describe(command, &Reader::new(names, now))
 }
 
 /// The objects whose names the description of a command uses.
@@ -22,6 +37,36 @@ pub fn mentioned(command: &Command) -> Vec<ObjectId> {
     let reader = Reader::new(&names, Tick(0));
     sentence::describe(command, &reader);
     reader.mentioned.into_inner()
+}
+
+/// Looks up names. An object that can't be read keeps its ID. A proposal is named by its change.
+pub async fn look_up<A: Api>(api: &A, ids: BTreeSet<ObjectId>, at: &At) -> Names {
+    let mut items = get_all(api, ids, at).await;
+    let proposed = items.iter().flat_map(|(_, item)| match item {
+        Item::Proposal { proposal } => mentioned(&proposal.command),
+        _ => Vec::new(),
+    });
+    let proposed = proposed.collect();
+    items.splice(0..0, get_all(api, proposed, at).await);
+    let mut names = Names::new();
+    for (id, item) in items {
+        let name = match &item {
+            Item::Proposal { proposal } => {
+                Some(instruction(&proposal.command, &names, proposal.meta.created_at))
+            }
+            _ => show::item(&item).get("name").map(show::word),
+        };
+        names.extend(name.filter(|name| !name.is_empty()).map(|name| (id, name)));
+    }
+    names
+}
+
+async fn get_all<A: Api>(api: &A, ids: BTreeSet<ObjectId>, at: &At) -> Vec<(ObjectId, Item)> {
+    let get = async |id: ObjectId| {
+        let reply = api.call(GetRequest::new(id.clone(), at.clone())).await.ok()?;
+        Some((id, reply.item))
+    };
+    join_all(ids.into_iter().take(NAMES_MAX).map(get)).await.into_iter().flatten().collect()
 }
 
 /// An object's kind and name: `user Kit Arden`.

@@ -2,17 +2,14 @@
 //! result is rendered to lines.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 
 use bailiwick_admin::results::cluster::UpgradeOutcome;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::api::{At, MemberChange, MemberChangeRequest};
-use bailiwick_rpc::call::GetRequest;
 use bailiwick_rpc::token::Token;
-use futures::future::join_all;
 
 use super::action::{Action, Download, Plan};
 use super::args::{Common, Import, ReviewVerb, Subcommand};
@@ -29,9 +26,6 @@ use super::{as_of, build, dispatch, members, replace, run, versions};
 use crate::api::{Api, CallError};
 use crate::sentence::{self, Names};
 use crate::show;
-
-/// The most objects whose names are looked up for one change.
-const NAMES_MAX: usize = 12;
 
 /// A subcommand, and the console's defaults for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -224,18 +218,9 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
         return Err(CliError::Usage(message.to_owned()));
     }
     let secret = secret.map(|secret| (secret.description(), secret.token));
-    let names = look_up_names(api, &commands, &request.at).await;
+    let mentioned = commands.iter().flat_map(sentence::mentioned).collect();
+    let names = sentence::look_up(api, mentioned, &request.at).await;
     Ok(Change { commands, names, warnings, reason: common.reason.clone(), secret })
-}
-
-/// Looks up the names for the descriptions of commands. An object that can't be read keeps its ID.
-async fn look_up_names<A: Api>(api: &A, commands: &[Command], at: &At) -> Names {
-    let ids: BTreeSet<_> = commands.iter().flat_map(sentence::mentioned).collect();
-    let look_up = async |id: ObjectId| {
-        let item = api.call(GetRequest::new(id.clone(), at.clone())).await.ok()?.item;
-        Some((id, show::item(&item).get("name")?.as_str()?.to_owned()))
-    };
-    join_all(ids.into_iter().take(NAMES_MAX).map(look_up)).await.into_iter().flatten().collect()
 }
 
 /// Previews a membership change, which the user then confirms by typing the node's ID.

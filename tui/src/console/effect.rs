@@ -1,6 +1,7 @@
 //! The input and output of `update`. A `Msg` reports something that happened outside the model; an
 //! `Effect` is something that the runtime must do.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
@@ -24,6 +25,7 @@ use super::query::Ticket;
 use crate::api::{CallError, Health, SubmitOutcome};
 use crate::cli::answer::{Answer, Request};
 use crate::cli::exit::Exit;
+use crate::sentence::Names;
 
 /// Effects in the order in which the runtime performs them.
 pub type Effects = Vec<Effect>;
@@ -36,6 +38,7 @@ pub enum Read {
     /// A whole list, page by page, up to this number of rows.
     ListAll(ListQuery, At, usize),
     Get(ObjectId, At),
+    Names(BTreeSet<ObjectId>, At),
     Watch(WatchRequest),
     Status,
     Versions,
@@ -86,6 +89,7 @@ pub enum Response {
     /// The rows, and whether there are more.
     ListAll(Vec<Item>, bool),
     Get(GetReply),
+    Names(Names),
     Watch(WatchReply),
     Status(ClusterStatus),
     Versions(VersionReport),

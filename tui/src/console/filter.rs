@@ -14,7 +14,7 @@ use super::query::QueryKey;
 
 /// The columns of a filter for stores, with their possible values.
 pub const STORE_COLUMNS: &str = "LABEL:VALUE name:TEXT code:CODE zone:CODE concept:CODE (both \
-    include descendants) group:ID|NAME (=ID explicit only, inherited) status:active|suspended. \
+    include descendants) group:ID|NAME (=ID explicit only) from:explicit|inherited status:active|suspended. \
     Values can be A,B or PREFIX* or LOW..HIGH or * (any), and ! negates a term, as in \
     zip:75000..79999,733* !franchisee:*";
 
@@ -87,8 +87,14 @@ pub fn parse_users(text: &str) -> Result<(List, String), String> {
 }
 
 fn selector(text: &str) -> Result<Option<Selector>, String> {
-    let text = Some(text).filter(|text| !text.trim().is_empty());
-    text.map(str::parse::<Selector>).transpose().map_err(|error| error.to_string())
+    // The column `from` is not a field of a selector.
+    let words = text.split(' ').map(|word| match word {
+        "from:inherited" | "!from:explicit" => "group:inherited",
+        "from:explicit" | "!from:inherited" => "!group:inherited",
+        other => other,
+    });
+    let text = Some(words.collect::<Vec<_>>().join(" ")).filter(|text| !text.trim().is_empty());
+    text.map(|text| text.parse::<Selector>()).transpose().map_err(|error| error.to_string())
 }
 
 /// Whether a filter of stores without a selector matches the store in a row.
@@ -177,6 +183,12 @@ mod tests {
             only(List::Users, "status:in till").map(|(_, text)| text),
             Ok("till".to_owned())
         );
+    }
+
+    #[test]
+    fn the_column_from_is_a_filter() {
+        assert_eq!(parse_stores("from:explicit zone:a"), parse_stores("!group:inherited zone:a"));
+        assert_eq!(parse_stores("from:inherited"), parse_stores("group:inherited"));
     }
 
     #[test]

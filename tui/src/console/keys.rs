@@ -402,6 +402,10 @@ pub static EVERYWHERE: &[Binding] = &[
     ),
     Binding::new("dump", "D", "", "Save the screen to a file", |_, fx| fx.push(Effect::Dump))
         .rowless(),
+    Binding::new("tour", "", "", "Tour: start or end the guided tour", |model, _| {
+        model.tour = model.tour.xor(Some(0));
+    })
+    .rowless(),
     Binding::new("refresh", "R", "", "Refresh", |model, _| {
         model.requests.restart();
         preview_again(model);

@@ -16,6 +16,7 @@ mod keys;
 mod listing;
 mod model;
 mod mouse;
+mod names;
 mod navigation;
 mod places;
 mod query;

@@ -19,7 +19,7 @@ use super::screens::home::CHANGES_MAX;
 use super::screens::{matrices, records};
 use super::widgets::table::{Cell, first_shown, natural};
 use super::widgets::{dialog, picker};
-use super::{abilities, command_line};
+use super::{abilities, command_line, names};
 use crate::api::CallError;
 
 /// Milliseconds that a query waits for the next key while something is being typed, and a detail
@@ -54,6 +54,8 @@ pub enum QueryKey {
     Watch,
     Zones,
     Concepts,
+    /// The names of the objects that the screen refers to.
+    Names,
     /// What a command line changes or prints.
     Words,
     Picker,
@@ -350,6 +352,7 @@ fn always(model: &Model) -> Vec<Query> {
             Query::read(QueryKey::Watch, Read::Watch(request), Fresh::Every(WATCH_REST_MS))
         }));
     }
+    queries.extend(names::query(model));
     queries.extend(abilities::queries(model));
     queries.extend(command_line::queries(model));
     queries.extend(matrices::draft_queries(model));
@@ -377,7 +380,8 @@ fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
     };
     let Some(sent) = sent else { return };
     let is_detail =
-        matches!(key, QueryKey::Rows(_, 1..) | QueryKey::Data(_, 1..)) && model.view != View::Home;
+        matches!(key, QueryKey::Rows(_, 1..) | QueryKey::Data(_, 1..) | QueryKey::Names)
+            && model.view != View::Home;
     let delay_ms =
         if is_detail || model.overlay.is_some() || model.is_filtering { REST_MS } else { 0 };
     // The delay doesn't count as waiting: the time starts when the read is sent.

@@ -327,6 +327,7 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
             .await
             .map(|listed| Response::ListAll(listed.items, listed.more)),
         Read::Get(id, at) => api.call(GetRequest::new(id, at)).await.map(Response::Get),
+        Read::Names(ids, at) => Ok(Response::Names(crate::sentence::look_up(api, ids, &at).await)),
         Read::Watch(request) => api.call(request).await.map(Response::Watch),
         Read::Status => api.call(StatusRequest::new(false)).await.map(Response::Status),
         Read::Versions => api.call(VersionsRequest::new()).await.map(Response::Versions),

@@ -10,7 +10,7 @@ use super::keys::Binding;
 use super::model::Model;
 use super::query::{Query, QueryKey};
 use super::screens::*;
-use super::widgets::canvas::Canvas;
+use super::widgets::canvas::{Canvas, TextLine};
 use crate::api::CallError;
 
 /// A group of views that one digit key opens. Tab moves among them.
@@ -151,6 +151,8 @@ pub struct Screen {
     pub close: fn(&mut Model) -> bool,
     /// The path to this screen, as the header shows it.
     pub trail: fn(&Model) -> Vec<String>,
+    /// The text in which the screen replaces `type:id` with names, before it does so.
+    pub prose: fn(&Model) -> Vec<TextLine>,
     pub draw: fn(&Model, &mut Canvas<'_>, Rect),
     /// The arguments of `bailiwick` that print the same on the command line; none if no command
     /// does.
@@ -210,6 +212,7 @@ pub const BLANK: Screen = Screen {
     },
     close: |_| false,
     trail: |model| vec![model.view.title().to_owned()],
+    prose: |_| Vec::new(),
     draw: |_, _, _| {},
     command_line: |_| None,
     noun: "",

@@ -71,11 +71,11 @@ pub static SCREEN: Screen = Screen {
     fields: &[
         field("name", 16, 28, 0),
         own(text("status", 8, 10, 4), status),
-        own(text("kind", 8, 8, 6), kind_cell),
+        own(text("created by", 10, 20, 5), origin_cell),
         own(text("default", 13, 13, 3), default_word),
         own(text("grants", 14, 26, 2), grants_cell),
         own(figure("stores", 6, 1), |_, item| count(store_counts(item).iter().sum()).into()),
-        own(text("share", 10, 20, 5), share_cell),
+        own(text("share", 10, 20, 6), share_cell),
         own(figure("explicit", 8, 7), |_, item| count(store_counts(item)[0]).into()),
         own(figure("inherited", 9, 7), |_, item| count(store_counts(item)[1]).into()),
         own(text("updated", 10, 12, 8), |model, item| {
@@ -83,7 +83,6 @@ pub static SCREEN: Screen = Screen {
                 .map(|group| Cell::age(model, group.meta.updated_at.0))
                 .unwrap_or_default()
         }),
-        named("created by", "created_by", 10, 20, 9),
     ],
     tabs: &[
         ABOUT,
@@ -175,11 +174,13 @@ fn cycle_status_filter(model: &mut Model, _: &mut Effects) {
     show_filtered(model, model.view, &with_column(&text, "status", next));
 }
 
-fn kind_cell(model: &Model, item: &Item) -> Cell {
-    Cell::new(
-        as_group(item).map(|group| group.kind.to_string()).unwrap_or_default(),
-        model.theme.dim,
-    )
+fn origin_cell(model: &Model, item: &Item) -> Cell {
+    match as_group(item) {
+        Some(group) if group.kind == GroupKind::Custom => {
+            group.meta.created_by.trim_start_matches("user:").into()
+        }
+        _ => Cell::new("built in", model.theme.dim),
+    }
 }
 
 /// The numbers of cells with Read and with Write, and of those limited to some endpoints.

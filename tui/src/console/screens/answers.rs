@@ -68,8 +68,14 @@ impl Output {
         note: &str,
         empty: (&str, &str),
     ) {
-        let title =
-            if self.words.is_empty() { model.view.title().to_owned() } else { quoted(&self.words) };
+        let title = match self.command.as_ref().map(|command| &*command.subcommand) {
+            Some(Subcommand::Compare(it)) => format!("{} compared with {}", it.first, it.second),
+            Some(Subcommand::WhatCan(WhatCan { subject: Some(subject), .. })) => {
+                format!("What {subject} can do")
+            }
+            _ if self.words.is_empty() => model.view.title().to_owned(),
+            _ => quoted(&self.words),
+        };
         let inner = canvas.titled(area, &title, note, true);
         if self.lines.is_empty() {
             return canvas.centered(inner, empty.0, model.theme.dim, empty.1);

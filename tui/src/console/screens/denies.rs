@@ -202,10 +202,16 @@ fn cells(model: &Model, row: &Denial) -> Row {
         explain::describe_access(&row.method, &row.path).into(),
         reason,
         count(row.count).into(),
-        or_dot(row.place.clone()),
+        or_dot(row.place.clone().or_else(|| store_of(&row.subject))),
         Cell::age(model, row.first.0),
     ]
     .into()
+}
+
+/// A till or a store acts at its own store.
+fn store_of(subject: &str) -> Option<String> {
+    let id = subject.strip_prefix("till:").or(subject.strip_prefix("store:"))?;
+    Some(format!("store:{}", id.split('/').next()?))
 }
 
 /// The lines below the table: what the counts lack, and the details of the selected row.

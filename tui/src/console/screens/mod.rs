@@ -57,6 +57,7 @@ mod prelude {
     pub use crate::console::effect::{Read, Response};
     pub use crate::console::keys::Binding;
     pub use crate::console::model::{Model, Tone};
+    pub(in crate::console) use crate::console::names;
     pub use crate::console::query::{Fresh, Load, Query, QueryKey};
     pub use crate::console::screen::{BLANK, Focus, Screen, View, go};
     pub use crate::console::screens::allocate::{SUSPEND, status};

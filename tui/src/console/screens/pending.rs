@@ -41,6 +41,10 @@ pub static SCREEN: Screen = Screen {
     refresh_derived,
     focus: |model| Focus::RowsOverText(model.stage.edits.len()),
     copied: |model| Some(current(model)?.phase.request()?.to_string()),
+    prose: |model| {
+        let title = |staged: &Staged| (staged.title(), model.theme.title);
+        current(model).map_or(Vec::new(), |it| [vec![title(it)], text_of(model, it)].concat())
+    },
     draw,
     command_line: equivalent_command,
     ..BLANK
@@ -256,7 +260,8 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         let (word, style) = state(theme, &staged.phase);
         let reason =
             staged.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
-        vec![Cell::new(word, style), Cell::from(format!("{}{reason}", staged.title()))].into()
+        let title = names::in_text(model, &staged.title());
+        vec![Cell::new(word, style), Cell::from(format!("{title}{reason}"))].into()
     });
     let note = if let Phase::Previewed(previewed) = &staged.phase {
         format!("as of revision {}", previewed.reply.revision)
@@ -270,6 +275,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if width(&staged.title()) > area.width.saturating_sub(STATE_COLUMNS + 5) {
         lines.insert(0, (staged.title(), theme.title));
     }
+    let lines = names::in_lines(model, lines);
     canvas.paged(inner, &folded(lines, usize::from(inner.width)), cursor.scroll);
 }
 

@@ -10,6 +10,7 @@ use super::prelude::*;
 use super::{home, pending};
 use crate::cli::args::Approve;
 use crate::console::stage::summary;
+use crate::sentence::{self, Names, capitalised};
 
 pub static SCREEN: Screen = Screen {
     title: "Proposals",
@@ -96,10 +97,10 @@ fn described(model: &Model, id: RequestId) -> Option<&PendingProposal> {
     overview.proposals.items.iter().find(|proposal| proposal.id == id)
 }
 
-fn change(model: &Model, proposal: &Proposal) -> String {
+pub fn change(model: &Model, proposal: &Proposal) -> String {
     match described(model, proposal.id) {
         Some(described) => described.change.clone(),
-        None => format!("run `{}`", proposal.command.name()),
+        None => sentence::instruction(&proposal.command, &Names::new(), proposal.meta.created_at),
     }
 }
 
@@ -148,7 +149,7 @@ fn preview_lines(model: &Model, item: &Item, response: &Response) -> Vec<TextLin
     changes.retain(|change| !matches!(change.id(), Some(ObjectId::Proposal(..))));
     let total = reply.changes_total.saturating_sub((reply.changes.len() - changes.len()) as u64);
     let changes = if changes.is_empty() {
-        vec![(Staged::new(String::new(), (*proposal.command).clone()).text(), theme.text)]
+        vec![(capitalised(&change(model, proposal)), theme.text)]
     } else {
         let reply = PreviewReply { changes, changes_total: total, ..reply.clone() };
         summary::changes(theme, &reply, true)

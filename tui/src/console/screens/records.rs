@@ -130,6 +130,7 @@ pub const RECORDS: Screen = Screen {
     close,
     trail,
     command_line: equivalent_command,
+    prose: view::prose,
     draw: view::draw,
     ..BLANK
 };

@@ -10,7 +10,7 @@ use bailiwick_policy::ids::Revision;
 use bailiwick_policy::report::rights::Rights;
 use bailiwick_rpc::api::RightsRequest;
 
-pub use self::draw::draw_grid;
+pub use self::draw::{draw_grid, prose};
 use self::outline::{Line, Options, Outline};
 use super::answers;
 use super::explain::question_here;
@@ -59,6 +59,7 @@ pub static SCREEN: Screen = Screen {
     focus,
     copied: shown_subject,
     trail,
+    prose: draw::prose,
     draw: draw::draw_screen,
     command_line: equivalent_command,
     ..BLANK

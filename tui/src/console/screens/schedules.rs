@@ -35,6 +35,7 @@ pub static SCREEN: Screen = Screen {
     copied: |model| current(model).map(|schedule| schedule.id.to_string()),
     pane: |model| (pane_mut(model), 1),
     close: |model| std::mem::take(pane_mut(model)) > 0,
+    prose: preview_lines,
     draw,
     command_line: |model| Some(of_org(model.org.as_ref(), &["schedule", "list"])),
     ..BLANK
@@ -218,7 +219,7 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     }
     if schedule.status == ScheduleStatus::Pending {
         sheet.heading(theme, "If you made this change now");
-        for (line, style) in preview_lines(model) {
+        for (line, style) in names::in_lines(model, preview_lines(model)) {
             sheet.line(line, style);
         }
     }

@@ -18,7 +18,7 @@ use serde_bytes::ByteBuf;
 
 use super::schedule::Timing;
 use super::{Baseline, Phase, Secret, StagedId};
-use crate::cli::{quoted, to_words};
+use crate::cli::to_words;
 use crate::console::screens::grants::{Sheet, bundle_of, item_of};
 use crate::console::screens::{access_groups, bundles};
 use crate::sentence::{self, Names};
@@ -138,15 +138,10 @@ impl Staged {
         self.words.clone().or_else(|| to_words(&self.command))
     }
 
-    /// What it changes, as far as that is known without a preview: the command line, or else the
-    /// stores.
+    /// What it changes, as far as that is known without a preview.
     pub fn text(&self) -> String {
         let stores: Vec<&str> = self.stores().map(StoreCode::as_str).collect();
-        match self.words() {
-            Some(words) => quoted(words),
-            None if stores.is_empty() => self.title(),
-            None => stores.join(", "),
-        }
+        if stores.is_empty() { self.title() } else { stores.join(", ") }
     }
 
     /// Replaces the target's ID in the title with its name, which a preview has read.

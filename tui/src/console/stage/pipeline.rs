@@ -16,9 +16,9 @@ use bailiwick_rpc::api::{
 
 use super::{Phase, Previewed, Risk, Stage, Staged, StagedId, schedule, summary};
 use crate::api::{CallError, SubmitOutcome};
-use crate::console::command_line::quoted;
 use crate::console::effect::{Effect, Effects, Read, Response};
 use crate::console::model::{Model, Tone};
+use crate::console::names;
 use crate::console::query::{Fresh, Query, QueryKey};
 use crate::console::screen::{View, travel};
 use crate::console::widgets::canvas::TextLine;
@@ -257,7 +257,7 @@ fn confirmation(model: &Model, staged: &Staged, reply: &PreviewReply) -> Vec<Tex
         text.push(blank());
         text.extend(summary::warnings(theme, &reply.warnings));
     }
-    text
+    names::in_lines(model, text)
 }
 
 /// Sends an edit that the operator has confirmed, exactly as it was previewed.
@@ -362,10 +362,7 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             model.receipt = Some(receipt);
             let text = match (changed, proposed) {
                 (false, _) => format!("nothing to change: {title}"),
-                (true, true) => format!(
-                    "awaiting approval: `bailiwick approve {}`",
-                    quoted([request.to_string()].iter().chain(&model.flags))
-                ),
+                (true, true) => format!("awaiting approval: {title}; press 0 to see it"),
                 (true, false) if due.is_some() => format!(
                     "schedule {revision} is due {}",
                     due.map(|due| due.describe(Tick(model.wall_ms))).unwrap_or_default()

@@ -2,14 +2,18 @@
 
 use bailiwick_policy::access::{Class, Levels};
 use bailiwick_policy::command::Command;
+use bailiwick_policy::entitlements::What;
 use bailiwick_policy::ids::ResourceId;
-use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, among, counted, stores_and_tills};
+use bailiwick_policy::impact::{
+    Impact, ImpactRow, PeopleRow, PlacesRow, among, counted, stores_and_tills,
+};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
 use super::risk::is_irreversible;
+use crate::console::screens::records::styled::{action_name, action_names};
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::TextLine;
 use crate::sentence::capitalised;
@@ -24,7 +28,7 @@ const CHANGE_LINES: (usize, usize) = (16, 200);
 
 /// What to do about a warning, by a fragment of its text: warnings have no codes.
 const FIXES: &[(&str, &str)] = &[
-    ("the assignment gives", "assign the set again, and choose always under Widen places"),
+    ("the assignment gives", "assign the set again, and choose always under Let them act there"),
     ("outside their own places", "add the place to the user's own places (Users, Edit) first"),
     ("also apply at the added places", "remove those that the user should not use there"),
     ("temporary places remain", "to end them now, remove the assignments (Users, Remove set)"),
@@ -49,6 +53,11 @@ const FIXES: &[(&str, &str)] = &[
     ("contain no keys", "issue a key for each (Applications, Rotate key)"),
     ("have cells for resource", "check those groups in the matrix, or choose another name"),
     ("proposed difference", "check the merged result, and decline the proposal if it is outdated"),
+    ("the proposal is a request", "add a reason, so that the approver knows why it is needed"),
+    (
+        "may not make this change, so",
+        "decline the request unless you would make the change yourself",
+    ),
     ("could sign in as", "pass the secret on without keeping a copy"),
 ];
 const GENERAL_FIX: &str = "if you don't intend this, discard the change and stage a corrected one";
@@ -178,6 +187,7 @@ pub fn details(theme: &Theme, impact: &Impact, is_full: bool) -> Vec<TextLine> {
         lines.push((format!("and {rest} more among users and applications"), theme.dim));
     }
     for row in &impact.places {
+        let row = PlacesRow { examples: examples(&row.examples, is_full).to_vec(), ..row.clone() };
         let only = Impact { places: vec![row.clone()], ..Impact::default() };
         let style = if row.opens { theme.good } else { theme.bad };
         lines.extend(only.lines().into_iter().map(|line| (line, style)));
@@ -186,7 +196,8 @@ pub fn details(theme: &Theme, impact: &Impact, is_full: bool) -> Vec<TextLine> {
 }
 
 fn store_lines(theme: &Theme, row: &ImpactRow, is_full: bool) -> Vec<TextLine> {
-    let mut lines = vec![(row.heading(), theme.text)];
+    // A suspended store keeps its group.
+    let mut lines = vec![(row.heading().replace("→ no group:", "→ no access:"), theme.text)];
     for (sign, verb, cells, style) in
         [("-", "lose", &row.cells_lost, theme.bad), ("+", "gain", &row.cells_gained, theme.good)]
     {
@@ -199,7 +210,8 @@ fn store_lines(theme: &Theme, row: &ImpactRow, is_full: bool) -> Vec<TextLine> {
         }
     }
     if !row.examples.is_empty() {
-        let stores = list(&row.examples, row.stores.max(row.examples.len() as u64), is_full);
+        let stores: Vec<String> = row.examples.iter().map(|code| format!("store:{code}")).collect();
+        let stores = list(examples(&stores, is_full), row.stores.max(stores.len() as u64), is_full);
         lines.push((format!("  affected stores: {stores}"), theme.dim));
     }
     lines
@@ -208,6 +220,11 @@ fn store_lines(theme: &Theme, row: &ImpactRow, is_full: bool) -> Vec<TextLine> {
 fn cell_names(cells: &[(ResourceId, Class, Levels)], wanted: Levels) -> Vec<String> {
     let cells = cells.iter().filter(|(.., levels)| *levels == wanted);
     cells.map(|(resource, class, _)| format!("{resource} ({class})")).collect()
+}
+
+/// Names are long, so the short form gives only one of many objects.
+fn examples<T>(all: &[T], is_full: bool) -> &[T] {
+    all.get(..1).filter(|_| !is_full && all.len() > 2).unwrap_or(all)
 }
 
 /// The first names out of `count`; in the full form, all that are known.
@@ -228,12 +245,21 @@ fn people_lines(theme: &Theme, row: &PeopleRow, is_full: bool) -> Vec<TextLine> 
         row.lost_examples.truncate(SHORT_RIGHTS);
         row.gained_examples.truncate(SHORT_RIGHTS);
     }
+    let reword = |line: String| {
+        row.lost_examples.iter().chain(&row.gained_examples).fold(line, |line, it| match &it.what {
+            What::Permission(permission) => {
+                let words = format!("{} on {}", action_name(permission.action), permission.module);
+                line.replace(&format!("permission {permission}"), &words)
+            }
+            _ => line,
+        })
+    };
     let line = |line: String| match line.strip_prefix("  ") {
         Some(right) if right.starts_with("lose") => (format!("  - {right}"), theme.bad),
         Some(right) => (format!("  + {right}"), theme.good),
         None => (line, theme.text),
     };
-    row.lines().into_iter().map(line).collect()
+    row.lines().into_iter().map(reword).map(line).collect()
 }
 
 /// The changed objects. The short form describes objects with the same differences together.
@@ -243,7 +269,25 @@ pub fn changes(theme: &Theme, reply: &PreviewReply, is_full: bool) -> Vec<TextLi
     } else {
         grouped_changes(reply)
     };
-    lines.into_iter().map(|line| (line.clone(), change_style(theme, &line))).collect()
+    let reworded = |line: &String| in_words(line).unwrap_or_else(|| line.clone());
+    lines.iter().map(|line| (reworded(line), change_style(theme, line))).collect()
+}
+
+/// Rewords a difference such as `sets: + desk`, so that it refers to objects as `type:id`.
+fn in_words(line: &str) -> Option<String> {
+    let (field, value) = line.strip_prefix("    ")?.split_once(": ")?;
+    let item = |kind: &str| value.replacen(' ', &format!(" {kind}:"), 1);
+    let value = match (field, value.rsplit_once(' ')) {
+        ("sets", _) => item("permission-set"),
+        ("groups", _) => item("user-group"),
+        ("controls", _) => item("access-control"),
+        ("roles", _) => item("role"),
+        ("grants", Some((module, letters))) if !module.contains('(') => {
+            format!("{module}: {}", action_names(letters.parse().ok()?))
+        }
+        _ => value.to_owned(),
+    };
+    Some(format!("    {}: {value}", field.replace('_', " ")))
 }
 
 fn grouped_changes(reply: &PreviewReply) -> Vec<String> {
@@ -278,7 +322,7 @@ fn grouped_changes(reply: &PreviewReply) -> Vec<String> {
             break;
         }
         rest = rest.saturating_sub(objects.len() as u64);
-        lines.push(format!("{sign} {}", among(&objects, objects.len() as u64)));
+        lines.push(format!("{sign} {}", among(examples(&objects, false), objects.len() as u64)));
         lines.extend(differences);
     }
     if rest > 0 {

@@ -127,7 +127,10 @@ fn the_confirmation_repeats_a_warning_with_its_fix_even_on_a_small_screen() {
     let Some(Overlay::Confirm(_)) = driver.model.overlay else { panic!("{}", driver.screen()) };
     assert_shows(
         &driver,
-        &["│ ▲ The assignment gives `user:tess` no access at", "│   ↳ Fix: assign the set again"],
+        &[
+            "│ ▲ The assignment gives Tess Lowe (tess) no access at",
+            "│   ↳ Fix: assign the set again",
+        ],
     );
     driver.size(60, 15);
     driver.press("pgdn");
@@ -152,7 +155,7 @@ fn the_preview_of_twelve_stores_fits_a_small_screen_and_can_be_expanded() {
     driver.press("A p");
     assert_shows(
         &driver,
-        &["✗ 12 stores and 36 tills lose access", "and 9 more", "active: yes → no"],
+        &["✗ 12 stores and 36 tills lose access", "and 11 more", "active: yes → no"],
     );
     assert!(!driver.screen().contains("more lines"), "{}", driver.screen());
     driver.press("T");
@@ -232,7 +235,7 @@ fn a_colleagues_edit_of_another_cell_is_mentioned_and_kept() {
     let mut driver = with_points_staged();
     driver.world.given(set_cell("OTP", Levels::W));
     driver.press("p");
-    assert_shows(&driver, &["first operator changed access-group:self-checkout in r"]);
+    assert_shows(&driver, &["first operator changed Self-checkout in r"]);
     apply(&mut driver);
     assert!(["OTP", "Points"].iter().all(|name| cell(&driver, "self-checkout", name).is_some()));
 }

@@ -357,7 +357,7 @@ fn where_the_org_wants_approval_the_same_key_proposes() {
     );
     let screen = driver.screen();
     assert!(
-        screen.contains("awaiting approval: `bailiwick approve ") && screen.contains(" --dev`"),
+        screen.contains("awaiting approval: ") && !screen.contains("bailiwick approve"),
         "{screen}"
     );
 }

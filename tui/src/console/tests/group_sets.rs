@@ -30,8 +30,8 @@ fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
     assert_eq!(count(&driver), 1, "{}", driver.screen());
 
     for (view, filter, expected) in [
-        (View::UserGroups, "pickers", "store-desk · "),
-        (View::Users, "mia", "Store desk through pickers"),
+        (View::UserGroups, "pickers", "Store desk · "),
+        (View::Users, "mia", "Store desk through Pickers"),
     ] {
         let mut driver = at(driver.world.copy(), view, filter);
         driver.press("enter").seconds(1);

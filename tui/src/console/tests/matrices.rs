@@ -46,7 +46,7 @@ fn opened(world: Fake, keys: &str) -> Driver {
 
 /// Filters both axes.
 fn select<'a>(driver: &'a mut Driver, columns: &str, rows: &str) -> &'a mut Driver {
-    driver.press("f").type_text(columns).press("enter /").type_text(rows).press("enter")
+    driver.press("|").type_text(columns).press("enter /").type_text(rows).press("enter")
 }
 
 /// The screen, with each run of spaces as one.
@@ -167,7 +167,7 @@ fn groups_are_shown_against_resources() {
 
 #[test]
 fn the_switches_hide_equal_and_empty_rows_until_esc() {
-    let mut driver = opened(retailer(), "6 f");
+    let mut driver = opened(retailer(), "6 |");
     driver.type_text("Click,Self").press("enter O");
     assert_shows(&driver, "Customer 3 │");
     assert_hides(&driver, "Points");
@@ -295,19 +295,19 @@ fn the_explanation_of_a_group_cell_has_its_last_use() {
 fn a_matrix_is_limited_to_a_place() {
     let mut driver = opened(staffed(), "6 tab tab");
     assert_shows(&driver, "Mia Hart");
-    driver.press("@").type_text("south").press("enter");
+    driver.press("f").type_text("south").press("enter");
     assert_shows(&driver, "at South and London");
     assert_hides(&driver, "Mia Hart");
-    driver.press("@");
+    driver.press("f");
     assert_shows(&driver, "Mia Hart");
 }
 
 #[test]
 fn a_matrix_is_limited_to_a_store_by_its_code() {
-    let mut driver = opened(staffed(), "6 @");
+    let mut driver = opened(staffed(), "6 f");
     driver.type_text("nowhere").press("enter");
     assert_shows(&driver, "no store, zone or concept has the code");
-    driver.press("esc @").type_text("north-4").press("enter");
+    driver.press("esc f").type_text("north-4").press("enter");
     assert_shows(&driver, "at Norwich Church Street");
 }
 
@@ -333,13 +333,13 @@ fn differences_from_an_earlier_revision_are_marked() {
     let before = world.revision();
     edit_group(&world, "pop-up", grant("Points", Levels::R));
     edit_group(&world, "pop-up", grant("Transaction", Levels::empty()));
-    let mut driver = opened(world, "6 B enter c");
+    let mut driver = opened(world, "6 @ enter c");
     assert_shows(&driver, "[-·· ]");
     assert_shows(&driver, "Before Write");
     assert_hides(&driver, "Points");
-    driver.press("B").type_text("r9999").press("enter");
+    driver.press("@").type_text("r9999").press("enter");
     assert_shows(&driver, "revision 9999 does not exist");
-    driver.press("esc B").type_text(&before.to_string()).press("enter");
+    driver.press("esc @").type_text(&before.to_string()).press("enter");
     assert_shows(&driver, &format!("compared with r{before}"));
     assert_shows(&driver, "+R·");
 }
@@ -349,7 +349,7 @@ fn cells_of_two_groups_are_one_change_with_one_undo() {
     let world = retailer();
     let narrow = narrow_coupon(&world);
     let before = world.revision();
-    let mut driver = opened(world, "6 f");
+    let mut driver = opened(world, "6 |");
     driver.type_text("Pop-up,Self").press("enter down r right w down b");
     assert_shows(&driver, "± 3 cells staged");
     assert_shows(&driver, "±R· ±·W◦");
@@ -374,7 +374,7 @@ fn cells_of_two_groups_are_one_change_with_one_undo() {
 
 #[test]
 fn cells_are_unstaged_singly_or_with_their_pending_change() {
-    let mut driver = opened(retailer(), "6 f");
+    let mut driver = opened(retailer(), "6 |");
     driver.type_text("Pop-up,Self").press("enter down v down right w");
     assert_shows(&driver, "± 4 cells staged");
     driver.press("u up b");
@@ -399,7 +399,7 @@ fn built_in_and_derived_cells_say_why_they_cannot_be_edited() {
 
 #[test]
 fn a_colleagues_change_to_another_cell_is_kept() {
-    let mut driver = opened(retailer(), "6 f");
+    let mut driver = opened(retailer(), "6 |");
     driver.type_text("Pop-up,Self").press("enter down r right w");
     edit_group(&driver.world, "pop-up", grant("Points", Levels::W));
     driver.press("p").seconds(2);
@@ -534,7 +534,7 @@ fn one_change_across_all_matrices_equals_the_specific_commands() {
 
 #[test]
 fn a_set_is_given_at_the_place_of_the_matrix_but_not_taken_away_there() {
-    let mut driver = opened(staffed(), "6 tab tab % @");
+    let mut driver = opened(staffed(), "6 tab tab % f");
     driver.type_text("north").press("enter");
     select(&mut driver, "mia,ravi", "Store desk").press("space");
     assert_shows(&driver, "remove the limit to a place first");
@@ -575,7 +575,7 @@ fn only_an_owner_stages_several_objects_as_one_change() {
 fn the_matrix_is_saved_as_shown() {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("matrix.csv");
-    let mut driver = opened(retailer(), "6 f");
+    let mut driver = opened(retailer(), "6 |");
     driver.type_text("Click,Self").press("enter c X");
     driver.type_text(file.to_str().expect("UTF-8")).press("enter");
     let saved = std::fs::read_to_string(&file).unwrap_or_else(|_| panic!("{}", driver.screen()));
@@ -588,7 +588,7 @@ fn every_matrix_has_an_equivalent_command() {
     let world = staffed();
     for keys in MATRICES {
         let mut driver = opened(world.copy(), keys);
-        driver.press("Z O c B enter @").type_text("north").press("enter");
+        driver.press("Z O c @ enter f").type_text("north").press("enter");
         select(&mut driver, "-a,b", "-c");
         let words = (driver.model.view.screen().command_line)(&driver.model).expect("a command");
         assert!(matches!(Invocation::parse(words.clone()), Ok(Parsed::Command(_))), "{words:?}");
@@ -600,11 +600,11 @@ fn a_matrix_is_compared_with_a_time() {
     let world = retailer().later(50_000);
     let before = world.revision();
     edit_group(&world, "pop-up", grant("Points", Levels::R));
-    let mut driver = opened(world, "6 B");
+    let mut driver = opened(world, "6 @");
     driver.type_text("30s").press("enter c");
     assert_shows(&driver, &format!("compared with r{before}"));
     assert_shows(&driver, "[+R· ]");
-    driver.press("B").type_text("last monday").press("enter");
+    driver.press("@").type_text("last monday").press("enter");
     assert_shows(&driver, "cannot compare: ");
     assert_hides(&driver, "compared with");
 }
@@ -628,7 +628,7 @@ fn an_admin_is_not_offered_cells_that_would_be_refused() {
 
 #[test]
 fn keys_for_the_preview_wait_until_it_has_all_staged_cells() {
-    let mut driver = opened(retailer(), "6 f");
+    let mut driver = opened(retailer(), "6 |");
     driver.type_text("Pop-up,Self").press("enter down r right");
     for key in ["w", "p", "enter"] {
         driver.send(Msg::Input(event_of(key)));

@@ -167,3 +167,37 @@ fn the_palette_finds_the_words_of_the_key_bar() {
     driver.press("4 :").type_text("clone");
     assert_shows(&driver, &["same rights"], &["No matches"]);
 }
+
+#[test]
+fn job_a_zone_admin_proposes_the_fix_for_a_refused_till() {
+    let mut driver = Driver::over(as_nora(shop()));
+    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 3);
+    driver.press("7 x");
+    assert_shows(&driver, &["▸ propose to create group `Self-checkout with Points`"], &[]);
+    driver.press("a");
+    apply(&mut driver);
+    let group = |driver: &Driver| driver.world.org(ORG).stores["north-4"].group.clone();
+    assert_eq!(group(&driver), Some(id("self-checkout")));
+
+    let operator = shop().state.borrow().credentials.keys().next().cloned().expect("an operator");
+    let mut owner = Driver::over(driver.world.acting_as(operator).later(60_000));
+    owner.press("0 a p");
+    assert_shows(
+        &owner,
+        &["Approve the proposal to create access group", "Nora Vale (nora) may not"],
+        &[],
+    );
+    apply(&mut owner);
+    assert_eq!(group(&owner), Some(id("self-checkout-with-points")));
+}
+
+#[test]
+fn a_preview_and_a_card_name_what_they_refer_to() {
+    let mut driver = Driver::over(shop());
+    find(&mut driver, "tess");
+    driver.press("enter");
+    assert_shows(&driver, &["Places Norwich Church Street (north-4)"], &["store:"]);
+    driver.press("m enter").type_text("north-8").press("enter p");
+    let named = ["Tess Lowe (tess)", "+ Store desk at Cardiff Church Street (north-8)"];
+    assert_shows(&driver, &named, &["user:", "store:", "store-desk", "permission "]);
+}

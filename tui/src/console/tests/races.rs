@@ -236,8 +236,7 @@ fn a_late_answer_takes_nobody_from_what_they_type() {
     assert!(driver.screen().contains("open Results (`:results`)"), "{}", driver.screen());
     driver.press("enter :").type_text("results").press("enter");
     assert!(
-        driver.screen().contains("what-can --subject user:")
-            && !driver.model.answers.lines.is_empty(),
+        driver.screen().contains("What user:") && !driver.model.answers.lines.is_empty(),
         "{}",
         driver.screen()
     );
@@ -256,11 +255,7 @@ fn a_second_question_takes_the_place_of_the_first() {
     driver.wait(0).settle();
     driver.waiting.extend(first);
     driver.settle();
-    assert!(
-        driver.screen().contains(&format!("what-can --subject user:{second}")),
-        "{}",
-        driver.screen()
-    );
+    assert!(driver.screen().contains(&format!("What user:{second} can do")), "{}", driver.screen());
 }
 
 #[test]

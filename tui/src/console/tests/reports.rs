@@ -486,7 +486,7 @@ fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
         "mine    Mine.",
         "theirs  Theirs.",
         "description  ▲ both",
-        "access-group:self-checkout, by first operator in r",
+        "Self-checkout, by first operator in r",
     ] {
         assert!(screen.contains(part), "{part}:\n{screen}");
     }

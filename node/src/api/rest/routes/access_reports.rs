@@ -7,6 +7,7 @@ use bailiwick_admin::results::schema;
 use bailiwick_admin::results::tenures::TenureReport;
 use bailiwick_admin::rights;
 use bailiwick_pdp::Error;
+use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::whoami::WhoAmI as Holdings;
 use bailiwick_rpc::api::{
     CheckContext, HoldersRequest, HoldingsRequest, ScopesRequest, WhatCanRequest,
@@ -137,18 +138,8 @@ async fn who_can(
     Consistency(at): Consistency,
 ) -> Result<Response, Problem> {
     let (service, caller) = (call.service(), call.caller());
-    let action = query.action.unwrap_or_default();
-    let (action, resource) = action_and_resource(&action, &query.resource)?;
-    let mut request = HoldersRequest {
-        org: Some(org),
-        action,
-        resource,
-        context: CheckContext { place: query.place, ..CheckContext::default() },
-        kind: query.kind.map(|kind| kind.prefix().to_owned()),
-        cursor: paging.after,
-        max: paging.limit,
-        at,
-    };
+    let holders = holders(org, query.action, &query.resource, query.place, query.kind, paging)?;
+    let mut request = HoldersRequest { at, ..holders };
     if query.format != Some(TableFormat::Csv) {
         let is_first = request.cursor.is_none();
         let reply = service.read(caller, request).await?;
@@ -179,23 +170,33 @@ async fn who_could(
     Query(query): Query<WhoCouldQuery>,
     paging: Paging,
 ) -> Result<Reply<Paged<TenureReport>>, Problem> {
-    let (action, resource) =
-        action_and_resource(&query.action.unwrap_or_default(), &query.resource)?;
-    let holders = HoldersRequest {
-        org: Some(org),
-        action,
-        resource,
-        context: CheckContext { place: query.place, ..CheckContext::default() },
-        kind: query.kind.map(|kind| kind.prefix().to_owned()),
-        cursor: paging.after,
-        max: paging.limit,
-        ..HoldersRequest::default()
-    };
+    let holders = holders(org, query.action, &query.resource, query.place, query.kind, paging)?;
     let (since, until) = (query.since.0, query.until.0);
     let reply =
         call.service().read(call.caller(), TenuresRequest::new(holders, since, until)).await?;
     let (revision, next) = (reply.revision, reply.next.clone());
     Ok(Reply::new(&call, revision, None, Paged::new(TenureReport::new(since..until, reply), next)))
+}
+
+fn holders(
+    org: OrgCode,
+    action: Option<String>,
+    resource: &str,
+    place: Option<String>,
+    kind: Option<SubjectKind>,
+    paging: Paging,
+) -> Result<HoldersRequest, Problem> {
+    let (action, resource) = action_and_resource(&action.unwrap_or_default(), resource)?;
+    Ok(HoldersRequest {
+        org: Some(org),
+        action,
+        resource,
+        context: CheckContext { place, ..CheckContext::default() },
+        kind: kind.map(|kind| kind.prefix().to_owned()),
+        cursor: paging.after,
+        max: paging.limit,
+        ..HoldersRequest::default()
+    })
 }
 
 async fn what_can(

@@ -145,7 +145,7 @@ fn add_fixes(model: &Model, sheet: &mut Sheet) -> Option<Range<usize>> {
             if !model.sees_all() && reply(model).is_some_and(|it| it.reply.decision == "deny") {
                 sheet.heading(theme, "Suggested fix");
                 sheet.line(
-                    "  None that you may make. If the access is needed, ask an owner.",
+                    "  None that you may make or propose. If the access is needed, ask an owner.",
                     theme.text,
                 );
             }

@@ -110,8 +110,9 @@ fn cluster_issues(model: &Model) -> Vec<Issue> {
     }
     let (tone, text) = if quorum(status).0 {
         (Tone::Bad, "changes cannot be saved: too few servers are running")
-    } else if faults.iter().any(|(is_bad, _)| *is_bad) {
-        (Tone::Warn, "a server has a problem: tell a platform operator if it lasts")
+    } else if status.nodes.iter().any(|node| node.error.is_some()) {
+        // Alarms are left out: most are about credentials, quotas or other organisations.
+        (Tone::Warn, "a server is not responding: tell a platform operator if it lasts")
     } else {
         return Vec::new();
     };

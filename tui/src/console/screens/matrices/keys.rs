@@ -23,7 +23,7 @@ pub const KEYS: &[Binding] = &[
         .when(edit::can_edit),
     Binding::new(
         "filter-columns",
-        "f",
+        "|",
         "Columns",
         "Filter the columns, as in `POS,Kiosk`",
         options::filter_columns,
@@ -75,7 +75,7 @@ pub const KEYS: &[Binding] = &[
     .rowless(),
     Binding::new(
         "limit-to-place",
-        "@",
+        "f",
         "Place",
         "Limit the matrix to a zone, store or concept, or remove the limit",
         options::limit_to_place,
@@ -92,7 +92,7 @@ pub const KEYS: &[Binding] = &[
     .rowless(),
     Binding::new(
         "before",
-        "B",
+        "@",
         "Earlier",
         "Compare the matrix with an earlier revision or date",
         options::compare_with_earlier,

@@ -4,8 +4,10 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::styled::{self, Spans};
+use crate::console::model::Model;
+use crate::console::names;
 use crate::console::theme::Theme;
-use crate::console::widgets::canvas::{Canvas, width, wrap};
+use crate::console::widgets::canvas::{Canvas, TextLine, width, wrap};
 
 /// The columns between two columns of a card.
 const GAP: u16 = 3;
@@ -13,8 +15,11 @@ const GAP: u16 = 3;
 const LABEL_WIDTH: u16 = 12;
 
 pub struct Card<'a> {
+    model: &'a Model,
     theme: &'a Theme,
     sections: Vec<Section>,
+    /// The values that refer to objects, before their names were put in.
+    pub prose: Vec<TextLine>,
 }
 
 struct Section {
@@ -23,8 +28,8 @@ struct Section {
 }
 
 impl<'a> Card<'a> {
-    pub fn new(theme: &'a Theme) -> Self {
-        Self { theme, sections: Vec::new() }
+    pub fn new(model: &'a Model) -> Self {
+        Self { model, theme: &model.theme, sections: Vec::new(), prose: Vec::new() }
     }
 
     /// Starts a section, unless the current one has this title. Sections without rows are hidden.
@@ -37,6 +42,12 @@ impl<'a> Card<'a> {
     /// Adds a row, unless its value is empty. A row without a label has the full width.
     pub fn fact(&mut self, label: &str, value: impl ToString) {
         self.styled(label, value, self.theme.text);
+    }
+
+    /// Adds a row whose value refers to objects as `type:id`.
+    pub fn named(&mut self, label: &str, value: String, style: Style) {
+        self.styled(label, names::in_text(self.model, &value), style);
+        self.prose.push((value, style));
     }
 
     pub fn optional(&mut self, label: &str, value: Option<impl ToString>) {

@@ -21,8 +21,8 @@ use super::{attached, directory, group_sets};
 use crate::console::screens::access_groups::default_word;
 use crate::console::screens::bundles::is_predefined;
 use crate::console::screens::prelude::*;
-use crate::console::screens::tills;
-use crate::console::screens::users;
+use crate::console::screens::{proposals, tills, users};
+use crate::sentence::capitalised;
 use crate::show;
 
 /// The name, the type and the status of a record.
@@ -56,7 +56,7 @@ pub fn heading(model: &Model, item: &Item) -> Spans {
 }
 
 pub fn card<'a>(model: &'a Model, item: &Item) -> Card<'a> {
-    let mut card = Card::new(&model.theme);
+    let mut card = Card::new(model);
     card.section("Staged");
     if let Some(object) = id(item) {
         for staged in model.stage.edits.iter().filter(|staged| staged.is_about(&object)) {
@@ -161,7 +161,7 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
         Item::Till { till, closed_by } => {
             card.section("Access");
             add_closure(card, model, closed_by.as_ref());
-            card.fact("Store", &till.store);
+            card.named("Store", format!("store:{}", till.store), model.theme.text);
             if let Some(store) = tills::store_of(model, item) {
                 add_effective_group(card, model, store);
             }
@@ -211,7 +211,8 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
         Item::Credential { credential } => add_credential(card, credential),
         Item::Proposal { proposal } => {
             card.section("Proposal");
-            card.fact("Proposed by", value(item, "proposed_by"));
+            card.styled("", capitalised(&proposals::change(model, proposal)), model.theme.title);
+            card.named("Proposed by", value(item, "proposed_by"), model.theme.text);
             card.optional("Reason", proposal.reason.as_ref());
             card.fact("Expires", styled::date_and_time(proposal.until));
         }
@@ -310,7 +311,7 @@ fn add_user(card: &mut Card<'_>, model: &Model, item: &Item, user: &User) {
     } else if more.places.is_empty() {
         card.styled("Places", "▲ none: the user cannot act anywhere", theme.warn);
     } else {
-        card.fact("Places", styled::places(&more.places));
+        card.named("Places", styled::typed_places(&more.places), theme.text);
     }
     for it in attached::fields(model, item).and_then(|it| it.temporary_places).unwrap_or_default() {
         let [not_before, not_after] =
@@ -340,7 +341,10 @@ fn add_user(card: &mut Card<'_>, model: &Model, item: &Item, user: &User) {
     let inherited = group_sets::of_user(model, user);
     for held in &inherited {
         let group = held.group.map_or("", |group| group.as_str());
-        let name = format!("{} through {group}", users::set_name(model, held.grant.set.as_str()));
+        let name = format!(
+            "{} through user-group:{group}",
+            users::set_name(model, held.grant.set.as_str())
+        );
         add_assignment(card, model, &name, Some(&held.grant.places), held.bounds);
     }
     if more.sets.is_empty() && inherited.is_empty() && user.user_type != UserType::Owner {
@@ -348,7 +352,13 @@ fn add_user(card: &mut Card<'_>, model: &Model, item: &Item, user: &User) {
     }
     card.section("User groups");
     for membership in &more.groups {
-        add_assignment(card, model, membership.group.as_str(), None, membership.bounds);
+        add_assignment(
+            card,
+            model,
+            &format!("user-group:{}", membership.group),
+            None,
+            membership.bounds,
+        );
     }
     add_roles(card, model, &more.roles);
     card.section("Contact");
@@ -365,14 +375,26 @@ fn add_user_group(card: &mut Card<'_>, model: &Model, group: &UserGroup, members
     card.fact("Audience", group.audience);
     card.section("Access controls");
     for grant in group.controls.iter() {
-        add_assignment(card, model, grant.control.as_str(), Some(&grant.places), grant.bounds);
+        add_assignment(
+            card,
+            model,
+            &format!("access-control:{}", grant.control),
+            Some(&grant.places),
+            grant.bounds,
+        );
     }
     if group.controls.is_empty() {
         card.styled("", "none", model.theme.dim);
     }
     card.section("Permission sets");
     for (_, grant) in group_sets::all(model).filter(|(id, _)| **id == group.id) {
-        add_assignment(card, model, grant.set.as_str(), Some(&grant.places), grant.bounds);
+        add_assignment(
+            card,
+            model,
+            &format!("permission-set:{}", grant.set),
+            Some(&grant.places),
+            grant.bounds,
+        );
     }
 }
 
@@ -392,7 +414,13 @@ fn add_set(card: &mut Card<'_>, model: &Model, set: &PermissionSet, users: u64) 
     card.fact("Users", count(users));
     card.section("User groups");
     for (group, grant) in group_sets::all(model).filter(|(_, grant)| grant.set == set.id) {
-        add_assignment(card, model, group.as_str(), Some(&grant.places), grant.bounds);
+        add_assignment(
+            card,
+            model,
+            &format!("user-group:{group}"),
+            Some(&grant.places),
+            grant.bounds,
+        );
     }
     for grant in set.grants.iter() {
         let (module, name) = styled::split_module(grant.module.as_str());
@@ -436,7 +464,7 @@ fn add_action_table(card: &mut Card<'_>, table: &ActionTableRecord) {
 fn add_roles(card: &mut Card<'_>, model: &Model, roles: &[RoleGrant]) {
     card.section("Roles");
     for grant in roles {
-        add_assignment(card, model, grant.role.as_str(), None, grant.bounds);
+        add_assignment(card, model, &format!("role:{}", grant.role), None, grant.bounds);
     }
 }
 
@@ -448,11 +476,11 @@ fn add_assignment(
     bounds: Bounds,
 ) {
     let mut parts = vec![name.to_owned()];
-    parts.extend(places.map(styled::places));
+    parts.extend(places.map(styled::typed_places));
     parts.push(styled::period(model.wall_ms, bounds));
     parts.retain(|part| !part.is_empty());
     let style = if bounds.hold(Tick(model.wall_ms)) { model.theme.text } else { model.theme.dim };
-    card.styled("", parts.join(" · "), style);
+    card.named("", parts.join(" · "), style);
 }
 
 fn add_list(card: &mut Card<'_>, title: &str, entries: &[impl ToString]) {
@@ -464,9 +492,9 @@ fn add_list(card: &mut Card<'_>, title: &str, entries: &[impl ToString]) {
 
 fn add_timestamps(card: &mut Card<'_>, model: &Model, meta: &Meta) {
     let event = |at: Tick, by: &str| format!("{} by {by}", ago(model.wall_ms, at.0));
-    card.fact("Created", event(meta.created_at, &meta.created_by));
+    card.named("Created", event(meta.created_at, &meta.created_by), model.theme.text);
     if (meta.updated_at, &meta.updated_by) != (meta.created_at, &meta.created_by) {
-        card.fact("Updated", event(meta.updated_at, &meta.updated_by));
+        card.named("Updated", event(meta.updated_at, &meta.updated_by), model.theme.text);
     }
     card.fact("Revision", format!("r{}", meta.revision));
 }

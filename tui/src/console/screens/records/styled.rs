@@ -92,6 +92,14 @@ pub fn places(places: &[Place]) -> String {
     places.iter().map(name).collect::<Vec<_>>().join(", ")
 }
 
+/// Like [`places`], but as `type:id`, which a screen can replace with names.
+pub fn typed_places(all: &[Place]) -> String {
+    if all.is_empty() || all.contains(&Place::Org) {
+        return places(all);
+    }
+    all.iter().map(Place::to_string).collect::<Vec<_>>().join(", ")
+}
+
 /// `26 Mar 2027 14:30 UTC`.
 pub fn date_and_time(tick: Tick) -> String {
     let (day, year, time) = date_parts(tick);

@@ -32,6 +32,16 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
+pub fn prose(model: &Model) -> Vec<TextLine> {
+    let Some(record) = record(model) else { return Vec::new() };
+    match (shown_tab(model), tab_response(model)) {
+        (None | Some(Tab::Overview), _) => overview::card(model, record).prose,
+        (Some(Tab::Rights), _) => rights::prose(model),
+        (Some(Tab::Text { lines, .. }), Some(response)) => lines(model, record, response),
+        _ => Vec::new(),
+    }
+}
+
 /// Like `draw`, but with the summary in the space that a short list leaves free.
 pub fn draw_list_above_summary(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let rows = u16::try_from(model.rows(QueryKey::Rows(model.view, 0)).len()).unwrap_or(u16::MAX);
@@ -188,7 +198,7 @@ fn draw_text(
     lines: fn(&Model, &Item, &Response) -> Vec<TextLine>,
 ) {
     let Some(response) = tab_response(model) else { return draw_pending(model, canvas, area) };
-    let lines = lines(model, record, response).into_iter();
+    let lines = names::in_lines(model, lines(model, record, response)).into_iter();
     let inner = padded(canvas.titled(area, "", "", true), 2);
     let lines = folded(lines.chain(refresh_failure(model)), usize::from(inner.width) + 2);
     canvas.paged(inner, &lines, model.cursor(model.view).scroll);

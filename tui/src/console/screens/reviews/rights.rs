@@ -46,6 +46,7 @@ pub static SCREEN: Screen = Screen {
         Ok(Vec::from_iter(request(model)?.map(read)))
     },
     respond,
+    prose: footer,
     focus: |model| Focus::Rows(rows(model).len()),
     copied: |model| current(model).map(|item| item.target().to_string()),
     trail: |model| {
@@ -338,7 +339,8 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     table.rows(canvas, list, rows, Some(model.cursor(View::Review)), |_, item| {
         cells(model, item, staged.get(&item.target()))
     });
-    let footer = folded(footer(model), usize::from(area.width.saturating_sub(4)));
+    let footer =
+        folded(names::in_lines(model, footer(model)), usize::from(area.width.saturating_sub(4)));
     canvas.lines(styled::padded(below, 2), &footer);
 }
 
@@ -413,7 +415,7 @@ fn footer(model: &Model) -> Vec<TextLine> {
             .push(("▲ usage data is incomplete: no right counts as unused".to_owned(), theme.warn));
     }
     let Some(right) = current(model).map(ReviewRight::from) else { return lines };
-    let mut facts = vec![format!("{} of {}", right.right_name, right.user)];
+    let mut facts = vec![format!("{} of user:{}", right.right_name, right.user)];
     facts.push(right.describe_places());
     facts
         .extend(right.until.map(|until| format!("until {}", styled::date(model.wall_ms, until.0))));

@@ -55,7 +55,7 @@ pub fn draw_grid(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         let error = model.requests.error(query_key(model)).cloned();
         return absent(canvas, area, &error.map_or(Load::Loading, Load::Failed), false, ("", ""));
     };
-    let summary = folded(summary(model, rights), usize::from(area.width));
+    let summary = folded(names::in_lines(model, summary(model, rights)), usize::from(area.width));
     let is_tall = area.height >= 14;
     let heights = [
         Constraint::Length(summary.len().min(3) as u16 + u16::from(area.height > 20)),
@@ -73,6 +73,10 @@ pub fn draw_grid(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     draw_selection(model, canvas, foot, &columns);
 }
 
+pub fn prose(model: &Model) -> Vec<TextLine> {
+    loaded(model).map(|rights| summary(model, rights)).unwrap_or_default()
+}
+
 /// What applies to all rights of the subject.
 fn summary(model: &Model, rights: &Rights) -> Vec<TextLine> {
     let theme = &model.theme;
@@ -84,7 +88,7 @@ fn summary(model: &Model, rights: &Rights) -> Vec<TextLine> {
         let reason = reasons::describe(reason.as_str()).unwrap_or(reason.as_str());
         lines.push((format!("✗ Access is denied: {reason}"), theme.bad));
     }
-    let places = styled::places(&rights.places);
+    let places = styled::typed_places(&rights.places);
     lines.extend(rights.user_type.map(|user_type| match user_type {
         UserType::Owner => ("Owner: holds every right, everywhere".to_owned(), theme.text),
         _ if rights.places.is_empty() => {

@@ -236,7 +236,7 @@ fn reference(noun: &str, name: &str, removes: bool) -> Option<Field> {
         }
         ("widen to", _) => {
             let hint = "Optional: places to add to the user's own, for as long as this lasts.";
-            field("Widen to", hint, Kind::Place).list().extra()
+            field("Let them act at", hint, Kind::Place).list().extra()
         }
         ("from place", _) => field("From", "The store, zone or concept that is left.", Kind::Place),
         ("to place", _) => field("To", "The new store, zone or concept.", Kind::Place),
@@ -342,7 +342,7 @@ fn choice(noun: &str, name: &str) -> Option<Field> {
         )
         .extra(),
         ("widen places", _) => one_of(
-            "Widen places",
+            "Let them act there",
             "Adds the places to the user's own, for as long as the assignment lasts.",
             &[
                 ("auto", "if one of them lies outside the user's own"),

@@ -266,8 +266,12 @@ fn files(model: &Model, form: &Form) -> Vec<Suggestion> {
     else {
         return Vec::new();
     };
-    let is_wanted =
-        |name: &&String| name.starts_with(start) && (!start.is_empty() || !name.starts_with('.'));
+    let takes_files = matches!(form.field(form.focus).kind, Kind::File { must_exist: true });
+    let is_wanted = |name: &&String| {
+        name.starts_with(start)
+            && (!start.is_empty() || !name.starts_with('.'))
+            && (takes_files || name.ends_with('/'))
+    };
     let paths = names.iter().filter(is_wanted).take(SHOWN);
     paths.map(|name| Suggestion::new(format!("{directory}{name}"), "")).collect()
 }
