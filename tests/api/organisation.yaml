@@ -40,6 +40,8 @@ permission-sets:
   spare: { name: Spare, grants: { Administration/Stores: V } }
 roles:
   spare: { name: Spare, rights: [endpoint.ccadmin.getSite] }
+exclusions:
+  duties: { roles: [endpoint.ccadmin.executeExport, endpoint.ccadmin.getItemType] }
 users:
   ci: { name: CI, type: owner, places: [org], service-account: true }
   olga: { name: Olga, type: standard, places: [org], roles: [{ id: media }] }

@@ -152,12 +152,14 @@ step_scim() {
 
 step_schemathesis() {
     save_document
+    # The hooks supply objects and callers only for the management API.
+    jq '.paths |= with_entries(select(.key | startswith("/access/") | not))' openapi.json >management.json
     bailiwick --dev credential create operator test-operator --token-out operator.key >/dev/null
     export SEED=${SEED:-1}
     local checks=not_a_server_error,status_code_conformance,content_type_conformance
     checks+=,response_headers_conformance,response_schema_conformance,negative_data_rejection
     checks+=,unsupported_method,allow_header_conformance
-    SCHEMATHESIS_HOOKS=schemathesis_hooks PYTHONPATH=$here schemathesis run openapi.json \
+    SCHEMATHESIS_HOOKS=schemathesis_hooks PYTHONPATH=$here schemathesis run management.json \
         --url "$API_URL" --tls-verify "$API_CA" --max-redirects 0 --request-timeout 60 \
         --phases "${PHASES:-examples,coverage,fuzzing}" --max-examples "${EXAMPLES:-20}" --seed "$SEED" \
         --checks "$checks" --generation-database none --generation-with-security-parameters false \
@@ -167,7 +169,7 @@ step_schemathesis() {
     echo "Responses by phase and status:"
     cut -f1,3 responses.tsv | sort | uniq -c
     ! grep -P '\t(401|429)$' responses.tsv || fail "these requests were locked out or throttled"
-    jq -r '.paths[][].operationId' openapi.json | grep -E "${OPERATIONS:-.}" | sort >operations
+    jq -r '.paths[][].operationId' management.json | grep -E "${OPERATIONS:-.}" | sort >operations
     local failed
     failed=$(awk '$3 < 300 && $3 != 202 { print $2 }' responses.tsv | sort -u | comm -13 - operations)
     [ -z "$failed" ] || fail "these operations never succeeded: $failed"

@@ -2,6 +2,7 @@
 //! `node/src/api/http/tests/authzen`.
 
 mod action_tables;
+mod conditions;
 mod credentials;
 
 use bailiwick_tests::harness::script::Shell;

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::action_table::{ActionRow, ActionTable, Condition, PropertySource, Scalar};
+use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar, Table};
+use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::document::ActionTablePart;
 use serde_json::Value;
@@ -12,18 +13,18 @@ use crate::yaml::{self, Budget, YamlError};
 /// A row can't be parsed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
-    "{0}: expected ACTION=SCOPE[,SCOPE…], or with a condition \
+    "{0}: expected ACTION=SCOPE[,SCOPE…], optionally followed by `if TEST and TEST…`, or \
      ACTION[resource.PROPERTY=VALUE]=SCOPE[,SCOPE…]"
 )]
 pub struct RowSyntaxError(String);
 
 /// Parses a file that has the form of an entry of `action-tables` in a policy file.
-pub fn load(bytes: &[u8], budget: Budget) -> Result<ActionTable, YamlError> {
+pub fn load(bytes: &[u8], budget: Budget) -> Result<Table, YamlError> {
     yaml::load::<ActionTablePart>(bytes, budget, "an action table").map(Into::into)
 }
 
-/// Parses `ACTION=SCOPE,…` or `ACTION[SOURCE.PROPERTY=VALUE]=SCOPE,…`.
-pub fn parse_row(text: &str) -> Result<ActionRow, RowSyntaxError> {
+/// Parses `ACTION=SCOPE,…`, `ACTION=SCOPE,… if TESTS` or `ACTION[SOURCE.PROPERTY=VALUE]=SCOPE,…`.
+pub fn parse_row(text: &str) -> Result<Row, RowSyntaxError> {
     let error = |problem: &str| RowSyntaxError(problem.to_owned());
     let (head, scopes) = text.split_once('=').ok_or_else(|| error("the row has no scopes"))?;
     let (action, when, scopes) = match text.split_once('[').filter(|_| head.contains('[')) {
@@ -37,10 +38,15 @@ pub fn parse_row(text: &str) -> Result<ActionRow, RowSyntaxError> {
     if action.trim().is_empty() {
         return Err(error("the row has no action"));
     }
+    // The name of a scope can have spaces, but a test always has an operator.
+    let has_operator =
+        |(_, tests): &(&str, &str)| tests.contains(['<', '>', '=']) || tests.contains(" in ");
+    let (scopes, tests) = scopes.split_once(" if ").filter(has_operator).unwrap_or((scopes, ""));
+    let require = parse_all(tests).map_err(RowSyntaxError)?;
     let scopes = scopes.split(',').map(|scope| scope.trim().parse());
     let scopes =
         scopes.collect::<Result<_, _>>().map_err(|bad| RowSyntaxError(format!("{bad}")))?;
-    Ok(ActionRow { action: action.trim().into(), when, scopes })
+    Ok(Row { action: action.trim().into(), when, require, scopes })
 }
 
 fn parse_condition(text: &str) -> Result<Condition, RowSyntaxError> {
@@ -83,14 +89,21 @@ fn parse_scalar(text: &str) -> Scalar {
 }
 
 /// Formats a row as [`parse_row`] reads it.
-pub fn format_row(row: &ActionRow) -> String {
+pub fn format_row(row: &Row) -> String {
     let when = row.when.as_ref().map(|when| format!("[{}]", format_condition(when)));
     let scopes: Vec<&str> = row.scopes.iter().map(|scope| scope.as_str()).collect();
-    format!("{}{}={}", row.action, when.unwrap_or_default(), scopes.join(","))
+    let text = format!("{}{}={}", row.action, when.unwrap_or_default(), scopes.join(","));
+    if row.require.is_empty() { text } else { format!("{text} if {}", format_tests(row)) }
+}
+
+/// Formats the condition or the tests of a row. Empty if it has neither.
+pub fn format_tests(row: &Row) -> String {
+    let when = row.when.iter().map(format_condition);
+    Vec::from_iter(when.chain(row.require.iter().map(ToString::to_string))).join(" and ")
 }
 
 /// Formats a condition as `resource.status=archived`.
-pub fn format_condition(when: &Condition) -> String {
+fn format_condition(when: &Condition) -> String {
     let value = match &when.equals {
         Scalar::Bool(value) => value.to_string(),
         Scalar::Integer(value) => value.to_string(),
@@ -115,6 +128,7 @@ mod tests {
         let text = |text: &str| Some(Scalar::Text(text.into()));
         for (line, equals) in [
             ("read=a.read,a.manage", None),
+            ("pay=a.pay if resource.sum <= 5 and creator != subject", None),
             ("write[resource.status=archived]=a.archive", text("archived")),
             ("write[resource.status=a]=b]=a.archive", text("a]=b")),
             ("delete[action.soft=true]=a.manage", Some(Scalar::Bool(true))),
@@ -158,7 +172,7 @@ mod tests {
         let json = r#"{"creator_property": "ownerID", "rows": [{"action": "write", "when":
             {"of": "resource", "property": "locked", "equals": true}, "scopes": ["a.unlock"]}]}"#;
         let rows = vec![parse_row("write[resource.locked=true]=a.unlock").unwrap()];
-        let table = ActionTable { creator_property: Some("ownerID".into()), rows };
+        let table = Table { creator_property: Some("ownerID".into()), rows, ..Table::default() };
         assert_eq!(load(yaml), Ok(table.clone()));
         assert_eq!(load(json), Ok(table));
         for (from, to) in [("true", "1.5"), ("true", "[1]"), ("of: resource", "of: subject")] {

@@ -9,6 +9,7 @@ mod other_org;
 mod source;
 #[cfg(test)]
 mod source_tests;
+mod standalone;
 #[cfg(test)]
 mod tests;
 
@@ -23,6 +24,7 @@ use bailiwick_rpc::api::{ApiError, encode_command};
 pub use self::export::{Caller, PolicyExport, export};
 pub use self::locate::locate_rejection;
 pub use self::source::{Source, load};
+pub use self::standalone::Standalone;
 use crate::submit::{BATCH_BYTES_MAX, TOO_LARGE, can_be_previewed};
 use crate::yaml::YamlError;
 

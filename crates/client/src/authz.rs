@@ -9,6 +9,7 @@
 mod builder;
 mod decision;
 mod error;
+mod property;
 mod request;
 
 use bailiwick_rpc::api::{CHECKS_MAX, CheckManyRequest, CheckRequest};
@@ -17,6 +18,7 @@ use tokio::runtime::Handle;
 pub use builder::AuthorizerBuilder;
 pub use decision::{Decision, Obligation, Verdict};
 pub use error::{Error, ErrorKind};
+pub use property::PropertyValue;
 pub use request::{Consistency, EntityAction, ModuleAction, Place, Request, Subject};
 
 use crate::Client;

@@ -52,11 +52,12 @@ fn main() -> Result<(), Box<dyn Error>> {
         (("", "scope:order.order_read"), None),
         (call, Some(SubjectKind::Store)),
     ] {
-        let request = SubjectlessRequest {
+        let request = &SubjectlessRequest {
             org: ORG,
             ask: Ask::parse(action, resource)?,
             context: Context::default(),
-        };
+        }
+        .into();
         let mut results = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
             for (changes, results) in [CHANGES / 10, CHANGES].into_iter().zip(&mut results) {

@@ -22,7 +22,10 @@ pub use model::{
     version,
 };
 #[doc(hidden)]
-pub use model::{audit_retention, codec, intent, mutation, provider_session, reassignment, stored};
+pub use model::{
+    action_resource, audit_retention, codec, condition, exclusion, intent, modules, mutation,
+    provider_session, reassignment, stored,
+};
 pub use plan::execute;
 pub use report::{
     audit, compare, document, entitlements, explain, impact, lint, preview, selector, suggest,

@@ -286,6 +286,29 @@ pub const ACTION_ROWS_MAX: usize = 200;
 /// An AuthZEN evaluation may check each of them.
 pub const ACTION_SCOPES_MAX: usize = 20;
 
+/// Maximum number of properties that an action table declares.
+pub const ACTION_PROPERTIES_MAX: usize = 16;
+
+/// Maximum number of rows per action in an action table with conditions.
+///
+/// A preview compares each row with the union of the others.
+pub const ACTION_ALTERNATIVES_MAX: usize = 12;
+
+/// Maximum number of tests in one row of an action table.
+pub const ROW_TESTS_MAX: usize = 8;
+
+/// Maximum number of values or networks in one test.
+pub const TEST_OPERANDS_MAX: usize = 32;
+
+/// Maximum number of exclusions per organisation.
+pub const EXCLUSIONS_MAX: usize = 100;
+
+/// Maximum number of permission sets, user groups and roles in one exclusion.
+pub const EXCLUSION_MEMBERS_MAX: usize = 32;
+
+/// Maximum number of sub-modules that an organisation adds to the platform's.
+pub const CUSTOM_MODULES_MAX: usize = 500;
+
 /// Maximum number of commands in one compound change.
 ///
 /// The leader plans and validates each command separately.

@@ -2,10 +2,10 @@
 //! the current decision on a request.
 
 use bailiwick_pdp::Error;
-use bailiwick_pdp::check::{build_reply, normalize_action};
+use bailiwick_pdp::check::{Parsed, build_reply, normalize_action};
 use bailiwick_policy::authority::visibility::Viewer;
-use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::request::{Ask, Request, Subject};
+use bailiwick_policy::decide::request::{Decision, Request};
+use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::limits::REQUEST_AHEAD_MS;
 use bailiwick_policy::moment::moment;
@@ -111,18 +111,29 @@ fn decision_history(
     let action = normalize_action(&request.action);
     let parsed = parse(&org, &request, &action)?;
     let (read, state, viewer) = (&snapshot.read, snapshot.state(), snapshot.viewer()?);
+    let target = parsed.target(state, || snapshot.now);
+    let selected = target.select(parsed.org, parsed.subject, |it| decide(&read.view.index, it));
     // The caller must be able to ask about the subject at both ends of the period.
     let may_check = |viewer: &Viewer, state: &State| {
-        viewer.may_check(state, org.as_str(), parsed.subject, parsed.context.place)
+        viewer.may_check(state, org.as_str(), parsed.subject, selected.request.context.place)
     };
     if !may_check(&past.viewer()?, past.state()) || !may_check(&viewer, state) {
         return Err(Error::NotFound(format!("`{}` not found", request.subject)));
     }
     let mut reply = DecisionHistoryReply {
-        current: build_reply(decide(&read.view.index, &parsed), read, &parsed),
+        current: build_reply(decide(&read.view.index, &selected.request), read, state, &selected),
         ..DecisionHistoryReply::default()
     };
-    match find_change(audit, state, &org, parsed, request.since)? {
+    let decide_in = |state: &State| {
+        let decide = |request: &Request<'_>| evaluate::decide(state, request);
+        decide(
+            &parsed
+                .target(state, || snapshot.now)
+                .select(parsed.org, parsed.subject, decide)
+                .request,
+        )
+    };
+    match find_change(audit, state, &org, &decide_in, request.since)? {
         Search::Found(row) => {
             reply.changed_at = Some(row.revision);
             reply.is_time_limit = advances_clock(&row).is_some();
@@ -138,13 +149,8 @@ fn parse<'a>(
     org: &'a OrgCode,
     request: &'a DecisionHistoryRequest,
     action: &'a str,
-) -> Result<Request<'a>, Error> {
-    Ok(Request {
-        org: org.as_str(),
-        subject: Subject::parse(&request.subject).map_err(Error::BadRequest)?,
-        ask: Ask::parse(action, &request.resource).map_err(Error::BadRequest)?,
-        context: request.context.read(),
-    })
+) -> Result<Parsed<'a>, Error> {
+    Parsed::new(org.as_str(), &request.subject, action, &request.resource, &request.context)
 }
 
 /// The index keys of the entries that can change an organisation's decisions.
@@ -167,12 +173,12 @@ fn find_change(
     audit: &dyn AuditLog,
     state: &State,
     org: &OrgCode,
-    request: Request<'_>,
+    decide: &dyn Fn(&State) -> Decision,
     since: Revision,
 ) -> Result<Search, Error> {
     let subjects = deciding_subjects(org);
     let page = AuditPage { from: state.revision, order: Order::Down, max: SEARCHED_ENTRIES + 1 };
-    let (mut rewind, mut read) = (Rewind::new(state, request), 0);
+    let (mut rewind, mut read) = (Rewind::new(state, decide), 0);
     for row in audit.about(&subjects, page)? {
         let row = row?;
         if row.revision <= since {

@@ -2,9 +2,9 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::normalize_action;
-use bailiwick_policy::decide::request::Ask;
-use bailiwick_policy::report::holders::holders;
-use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest};
+use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::report::holders::Sought;
+use bailiwick_policy::report::who_can::{PageOf, SubjectKind};
 use bailiwick_rpc::api::{HoldersReply, HoldersRequest, WhoCanReply, WhoCanRequest};
 
 use crate::page::{Cursor, page_at, page_size};
@@ -33,17 +33,16 @@ impl Read for WhoCanRequest {
 /// A page of the permitted subjects that the caller sees.
 fn page(snapshot: &Snapshot, request: HoldersRequest) -> Result<HoldersReply, Error> {
     let action = normalize_action(&request.action);
-    let ask = Ask::parse(&action, &request.resource).map_err(Error::BadRequest)?;
+    let asked = Asked::parse(&action, &request.resource).map_err(Error::BadRequest)?;
     let kind = request.kind.as_deref().map(SubjectKind::from_prefix);
     let kind = kind.transpose().map_err(Error::BadRequest)?;
     let cursor = request.cursor.as_deref().map(Cursor::parse).transpose()?;
     let (view, viewer) = (&snapshot.read.view, snapshot.viewer()?);
     let org = snapshot.caller.resolve_org(request.org.clone())?;
-    let query = SubjectlessRequest { org: org.as_str(), ask, context: request.context.read() };
+    let query = Sought { org: org.as_str(), asked, context: request.context.read() };
     let after = cursor.map(|cursor| cursor.after.into());
     let page = PageOf { kind, after, rows: page_size(request.max) };
-    let found =
-        holders(&view.state, &view.index, &viewer, &query, &page).map_err(Error::BadRequest)?;
+    let found = query.holders(view, &viewer, &page).map_err(Error::BadRequest)?;
     let totals = found.totals.into_iter();
     Ok(HoldersReply {
         rows: found.rows,

@@ -3,9 +3,10 @@
 //! Each request type under `policy` in [`bailiwick_rpc::call`] implements [`Read`]. Most select a
 //! state, and pass it to a pure function of a [`Snapshot`] and, if needed, an
 //! [`AuditLog`](audit::AuditLog). This crate uses no clock, disk, network or runtime. It gets its
-//! inputs from a [`Host`], which is a node or the in-memory cluster of the console's tests.
+//! inputs from a [`Host`], which is a node, a policy file, or the console's test cluster.
 
 mod abilities;
+mod actions;
 mod advice;
 mod attachments;
 pub mod audit;
@@ -14,6 +15,7 @@ mod context;
 mod denials;
 mod directories;
 mod erasure;
+mod fixed_host;
 mod history;
 mod holders;
 mod host;
@@ -39,6 +41,7 @@ use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::Call;
 
 pub use context::{Caller, Context, Snapshot};
+pub use fixed_host::FixedHost;
 pub use host::{AuditJob, Host, Job, NodeInfo};
 
 /// The implementation of a read. The host applies `callers`, `cost` and `size` before `serve`.

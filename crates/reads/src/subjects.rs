@@ -92,7 +92,7 @@ fn resolve_subject(viewer: &Viewer, requested: &str) -> Result<String, Error> {
 /// Visibility is evaluated on the latest view, which is at least as new as the snapshot: a lagging
 /// node must not report as missing what other nodes know. A store or till must exist in the
 /// snapshot.
-fn resolve_org_and_subject(
+pub(crate) fn resolve_org_and_subject(
     snapshot: &Snapshot,
     org: Option<OrgCode>,
     subject: &str,

@@ -2,10 +2,11 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::normalize_action;
-use bailiwick_policy::decide::request::Ask;
+use bailiwick_policy::decide::target::Asked;
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
+use bailiwick_policy::report::holders::Sought;
 use bailiwick_policy::report::holders::period::PeriodSearch;
-use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest};
+use bailiwick_policy::report::who_can::{PageOf, SubjectKind};
 use bailiwick_rpc::api::{At, HoldersRequest, RevisionAtRequest};
 use bailiwick_rpc::call::{TenuresReply, TenuresRequest};
 
@@ -57,7 +58,7 @@ fn page(
     // The caller's rights may have changed during the wait for the state.
     end.caller.resolve_whole_org(Some(org.clone()))?;
     let action = normalize_action(&request.action);
-    let ask = Ask::parse(&action, &request.resource).map_err(Error::BadRequest)?;
+    let asked = Asked::parse(&action, &request.resource).map_err(Error::BadRequest)?;
     let kind = request.kind.as_deref().map(SubjectKind::from_prefix);
     let cursor = request.cursor.as_deref().map(Cursor::parse).transpose()?;
     let page = PageOf {
@@ -65,8 +66,8 @@ fn page(
         after: cursor.map(|cursor| cursor.after.into()),
         rows: if request.max == 0 { PAGE_ROWS } else { request.max.min(PAGE_ROWS) },
     };
-    let query = SubjectlessRequest { org: org.as_str(), ask, context: request.context.read() };
-    let mut search = PeriodSearch::new(&end.read.view, query, &page).map_err(Error::BadRequest)?;
+    let query = Sought { org: org.as_str(), asked, context: request.context.read() };
+    let mut search = PeriodSearch::new(&end.read.view, &query, &page).map_err(Error::BadRequest)?;
 
     let entries = AuditPage { from: end.revision(), order: Order::Down, max: WORK_MAX };
     let mut earlier = 0;

@@ -27,6 +27,8 @@ macro_rules! with_calls {
         $callback! {
             policy {
                 "abilities": AbilitiesRequest => AbilitiesReply,
+                "action_matrix": ActionMatrixRequest => ActionMatrixReply,
+                "actions": ActionsRequest => ActionsReply,
                 "attachments": AttachmentsRequest => AttachmentsReply,
                 "audit": AuditQuery => AuditReply,
                 "audit_entry": AuditEntryRequest => AuditEntry,

@@ -1,5 +1,5 @@
 //! AuthZEN searches, for the credentials that may run `who-can` and `what-can`, and for enforcement
-//! points with the search right.
+//! points with the search right. Every enforcement point may ask for a list filter.
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::authzen::{SearchReply, SearchRequest};
@@ -25,8 +25,11 @@ async fn page(cx: Context, request: SearchRequest) -> Result<SearchReply, Error>
     let org = request.org().or(cx.viewer().org()).cloned().ok_or_else(Error::org_required)?;
     cx.caller().ensure_own_org(Some(&org))?;
     let (read, viewer) = cx.read_with_viewer(&request.at()).await?;
-    ensure_search_right(&cx)?;
-    cx.run_blocking(move || request.run(&read, &viewer, &org)).await
+    if !request.is_filter() {
+        ensure_search_right(&cx)?;
+    }
+    let now = cx.service.pdp.reader().now();
+    cx.run_blocking(move || request.run(&read, &viewer, &org, now)).await
 }
 
 /// The right is looked up in the latest view, so that a page token does not outlast it. Call this

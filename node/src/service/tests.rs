@@ -17,16 +17,16 @@ use bailiwick_policy::report::list::{List, ListQuery};
 use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::call::{
-    AuditEntryRequest, DiffRequest, FaultsRequest, GetRequest, HistoryRequest, InverseRequest,
-    LintRequest, ListRequest, OutcomeRequest, SummariesRequest, TenuresRequest, WhoAmIRequest,
-    ZoneGroupsRequest,
+    ActionMatrixRequest, AuditEntryRequest, DiffRequest, FaultsRequest, GetRequest, HistoryRequest,
+    InverseRequest, LintRequest, ListRequest, OutcomeRequest, SummariesRequest, TenuresRequest,
+    WhoAmIRequest, ZoneGroupsRequest,
 };
 use tokio::sync::Semaphore;
 
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 31] = [
+const BROWSE: [&str; 32] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -48,6 +48,7 @@ const BROWSE: [&str; 31] = [
     "tenures",
     "summaries",
     "zone_groups",
+    "action_matrix",
     "revision_at",
     "denials",
     "abilities",
@@ -193,6 +194,10 @@ async fn call_all(
         ),
         ("summaries", service.read(caller, SummariesRequest::new(None, Vec::new())).await.err()),
         ("zone_groups", service.read(caller, ZoneGroupsRequest::new(None, At::Local)).await.err()),
+        (
+            "action_matrix",
+            service.read(caller, ActionMatrixRequest::new(None, At::Local)).await.err(),
+        ),
         ("revision_at", service.read(caller, RevisionAtRequest::default()).await.err()),
         ("denials", service.read(caller, DenialsRequest::default()).await.err()),
         ("abilities", service.read(caller, AbilitiesRequest::default()).await.err()),

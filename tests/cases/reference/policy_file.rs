@@ -1,6 +1,7 @@
 //! Compares the tables of `policy-file.md` with the fields that the parsers accept.
 
-use bailiwick_policy::action_table::{ActionRow, Condition};
+use bailiwick_policy::action_table::{Condition, Row};
+use bailiwick_policy::exclusion::Exclusion;
 use bailiwick_policy::model::issuer::{
     Algorithm, Issuer, KeyNumbers, KeySource, PublicKey, SignIn, TokenSubject,
 };
@@ -39,8 +40,9 @@ fn every_section_and_field_is_listed() {
         part::<NarrowedCell>("Narrowed cells"),
         part::<ScopeInFile>("scopes"),
         part::<ActionTablePart>("action-tables"),
-        part::<ActionRow>("Action rows"),
+        part::<Row>("Action rows"),
         part::<Condition>("Conditions"),
+        part::<Exclusion>("exclusions"),
         part::<ControlInFile>("access-controls"),
         part::<UserGroupInFile>("user-groups"),
         part::<SetInFile>("permission-sets"),

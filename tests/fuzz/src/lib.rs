@@ -3,6 +3,7 @@
 //! A target takes arbitrary bytes, and panics if a property does not hold. Each module describes
 //! its input format.
 
+mod conditions;
 mod csv_files;
 mod framing;
 mod import;
@@ -20,7 +21,8 @@ pub mod grpc;
 pub type Target = fn(&[u8]);
 
 /// Each name also has a directory in `corpus` and a file in `dictionaries`.
-pub const TARGETS: [(&str, Target); 5] = [
+pub const TARGETS: [(&str, Target); 6] = [
+    ("conditions", conditions::check),
     ("csv", csv_files::check),
     ("grpc", framing::check),
     ("openapi", openapi::check),

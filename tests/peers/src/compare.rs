@@ -38,6 +38,7 @@ const CLASSES: &[(&str, &str, bool)] = &[
     ("till", "entity", false),
     ("till", "module", false),
     ("till", "scope", false),
+    ("user", "action", true),
     ("user", "call", true),
     ("user", "entity", true),
     ("user", "module", true),
@@ -98,6 +99,10 @@ pub fn compare(
         answers.push(theirs.permit);
         counts.add(question, permit, by_rules.reason);
     }
+    differences.extend(
+        crate::conditions::compare(made, &translation, &index, counts)
+            .map_err(|why| why.to_string())?,
+    );
     Ok((answers, differences))
 }
 

@@ -3,6 +3,7 @@
 
 mod chance;
 mod compare;
+mod conditions;
 mod corpus;
 mod files;
 mod options;

@@ -13,7 +13,10 @@ use crate::harness::script::Shell;
 use crate::harness::stats::percentile;
 use crate::harness::{Authzen, Cluster, Settings};
 
-const POLICY: &str = include_str!("../../data/authzen/interop.sh");
+const POLICY: &str = concat!(
+    include_str!("../../data/authzen/interop.sh"),
+    include_str!("../../data/authzen/refunds.sh")
+);
 const CASES: &str = include_str!("../../data/authzen/todo/decisions.json");
 
 /// The start of each subject's ID, with the address and the role that Cerbos needs in a request.
@@ -73,7 +76,12 @@ pub async fn compare(
     let (ca, node) = (cluster.ca(), &cluster.node(1).web_addr);
     let cerbos = Cerbos::start(&ca.with_file_name("n1.pem"), &ca).await?;
 
-    let cases = cases();
+    let mut cases = cases();
+    cases.extend([
+        (refund(50, "rick"), true),
+        (refund(51, "rick"), false),
+        (refund(50, "morty"), false),
+    ]);
     for (name, address) in [("Bailiwick", node), ("Cerbos", &cerbos.address)] {
         let client = Authzen::new(address, &ca, &key);
         for (request, expected) in &cases {
@@ -85,7 +93,6 @@ pub async fn compare(
     }
 
     let body = cluster.folder().join("evaluation.json");
-    std::fs::write(&body, measured(&cases).to_string()).map_err(|error| error.to_string())?;
     let loads = [node, &cerbos.address, &nginx.address].map(|address| {
         Load::new(format!("https://{address}/access/v1/evaluation"))
             .http1()
@@ -93,7 +100,25 @@ pub async fn compare(
             .header("authorization", &format!("Bearer {key}"))
             .body(&body)
     });
-    CONNECTIONS.iter().map(|connections| measure(&loads, *connections, seconds, rounds)).collect()
+    let mut results = Vec::new();
+    for (name, request) in [("AuthZEN", measured(&cases)), ("AuthZEN refund", &refund(50, "rick"))]
+    {
+        std::fs::write(&body, request.to_string()).map_err(|error| error.to_string())?;
+        for connections in CONNECTIONS {
+            results.push(measure(name, &loads, connections, seconds, rounds)?);
+        }
+    }
+    Ok(results)
+}
+
+/// An editor refunds a sale.
+fn refund(amount: u32, seller: &str) -> Value {
+    let properties = json!({"place": "store:dover", "amount": amount, "soldBy": seller});
+    json!({
+        "subject": {"type": "user", "id": "morty", "properties": {"cerbos.roles": ["editor"]}},
+        "action": {"name": "issue"},
+        "resource": {"type": "payback", "id": "7", "properties": properties},
+    })
 }
 
 /// The single evaluations of the todo cases with their expected decisions. Bailiwick ignores the
@@ -122,6 +147,7 @@ fn measured(cases: &[(Value, bool)]) -> &Value {
 
 /// `loads` are those of the node, of Cerbos and of nginx.
 fn measure(
+    of: &'static str,
     loads: &[Load; 3],
     connections: usize,
     seconds: u64,
@@ -141,7 +167,7 @@ fn measure(
     let [p99_us, cerbos_p99_us, nginx_p99_us] = tails.map(median);
     Ok(Comparison {
         connections,
-        of: "AuthZEN",
+        of,
         per_s,
         p99_us,
         cerbos_per_s,

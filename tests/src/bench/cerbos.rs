@@ -1,4 +1,4 @@
-//! Cerbos, another AuthZEN decision point, with the policy of the todo interop cases.
+//! Cerbos, another AuthZEN decision point, with the policies of the todo cases and of refunds.
 
 use std::fs::File;
 use std::path::Path;
@@ -10,7 +10,8 @@ use tempfile::TempDir;
 use crate::harness::web::Web;
 use crate::harness::{BOUND, ports, process, until};
 
-const POLICIES: [(&str, &str); 2] = [
+const POLICIES: [(&str, &str); 3] = [
+    ("payback.yaml", include_str!("../../data/authzen/cerbos/payback.yaml")),
     ("todo.yaml", include_str!("../../data/authzen/cerbos/todo.yaml")),
     ("user.yaml", include_str!("../../data/authzen/cerbos/user.yaml")),
 ];

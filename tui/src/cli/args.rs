@@ -223,6 +223,12 @@ pub enum Subcommand {
     /// Manage roles (sets of privileges assigned to applications)
     #[command(subcommand, arg_required_else_help = true)]
     Role(RoleVerb),
+    /// Manage exclusions: permission sets, user groups and roles of which nobody may hold two
+    #[command(subcommand, arg_required_else_help = true)]
+    Exclusion(ExclusionVerb),
+    /// Manage the organisation's own sub-modules, on which permission sets grant actions
+    #[command(subcommand, arg_required_else_help = true)]
+    Module(ModuleVerb),
     /// Manage applications and their keys
     #[command(subcommand, arg_required_else_help = true)]
     Application(ApplicationVerb),
@@ -265,7 +271,7 @@ pub enum Subcommand {
     Compare(Compare),
     /// Show a permission matrix as a table, CSV or JSON
     #[command(subcommand, arg_required_else_help = true)]
-    Matrix(MatrixVerb),
+    Matrix(AnyMatrix),
     /// Import a CSV file, a workbook or an OpenAPI document; if any part is invalid, nothing is
     /// imported
     #[command(after_help = "\

@@ -19,6 +19,16 @@ use super::{build, versions};
 use crate::api::{Api, CallError};
 use crate::show::object_of;
 
+/// The request for the attachments of one object.
+pub(crate) fn request(org: &OrgCode, target: ObjectId, at: At) -> AttachmentsRequest {
+    AttachmentsRequest {
+        org: Some(org.clone()),
+        targets: vec![target],
+        at,
+        ..AttachmentsRequest::default()
+    }
+}
+
 /// Reads all pages of a request. Nodes that predate attachments have none.
 pub(crate) async fn read_all<A: Api>(
     api: &A,

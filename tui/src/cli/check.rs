@@ -5,11 +5,13 @@ use bailiwick_admin::check::{Target, unknown_target};
 use bailiwick_admin::results::decision::{Decision, ExplanationRecord, NoDecision};
 use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_policy::decide::request::Subject;
+use bailiwick_policy::moment::moment;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest};
 use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
 
 use super::args::{Asked, Question};
+use super::as_of::pinned_time;
 use super::context::Context;
 use super::exit::{CliError, Exit};
 use super::render::{Render, Text};
@@ -79,7 +81,7 @@ pub(crate) async fn explain<A: Api>(
         Err(error) => return Ok(CheckResult::Unavailable(error.try_into()?)),
     };
     let mut view = DecisionView {
-        explanation: reply.explanation.map(Into::into),
+        explanation: reply.explanation.map(|it| ExplanationRecord::new(it, &reply.reply)),
         is_explain: true,
         ..DecisionView::new(&reply.reply, question)
     };
@@ -129,7 +131,11 @@ pub(crate) fn request<A: Api>(
     question: &Question,
 ) -> Result<CheckRequest, CliError> {
     validate_subject(&question.subject)?;
-    let (action, resource) = action_and_resource(&question.asked)?;
+    let mut asked = question.asked.clone();
+    if asked.table.is_some() && asked.time.is_none() {
+        asked.time = pinned_time(context.common).map(moment);
+    }
+    let (action, resource) = action_and_resource(&asked)?;
     Ok(CheckRequest {
         org: context.org.as_ref().map(ToString::to_string),
         subject: question.subject.clone(),
@@ -155,6 +161,9 @@ pub fn validate_subject(text: &str) -> Result<(), CliError> {
 /// The action and the resource of a request, from the flags.
 pub fn action_and_resource(flags: &Asked) -> Result<(String, String), CliError> {
     let target = Target {
+        table: flags.table.as_deref(),
+        properties: &flags.properties,
+        time: flags.time.as_deref(),
         module: flags.module.as_deref(),
         scope: flags.scope.as_deref(),
         entity: flags.entity.as_deref(),
@@ -227,6 +236,7 @@ impl Render for CheckResult {
         } else {
             let Decision { decision: word, reason, .. } = decision;
             text.line(format!("{word}: {reason} ({})", freshness(decision)));
+            text.lines(&decision.detail);
             if view.stale {
                 text.line("stale: the node cannot confirm that this policy is still current");
             }

@@ -7,11 +7,13 @@ use bailiwick_rpc::api::{MemberChange, encode_command};
 use futures::TryFutureExt;
 
 use super::action::{Action, Change, Download, Follow, Plan};
-use super::args::{Cli, ClusterVerb, Lint, ProposalVerb, Question, Subcommand, TestFiles, Verb};
+use super::args::{
+    AnyMatrix, Cli, ClusterVerb, Lint, ProposalVerb, Question, Subcommand, TestFiles, Verb,
+};
 use super::check::CheckResult;
 use super::commands::{
-    access_groups, applications, directories, endpoints, groups, issuers, orgs, places, platform,
-    roles, scopes, sets, users,
+    access_groups, applications, directories, endpoints, exclusions, groups, issuers, orgs, places,
+    platform, roles, scopes, sets, users,
 };
 use super::context::Context;
 use super::exit::CliError;
@@ -38,7 +40,8 @@ pub(crate) fn action<'a, A: Api>(
         Subcommand::WhoCan(args) => Action::query(holders::who_can(context, args)),
         Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
         Subcommand::Compare(args) => Action::query(compare::compare(context, args)),
-        Subcommand::Matrix(verb) => Action::query(matrix::matrix(context, verb)),
+        Subcommand::Matrix(AnyMatrix::Actions) => Action::query(matrix::actions::read(context)),
+        Subcommand::Matrix(AnyMatrix::Grants(verb)) => Action::query(matrix::matrix(context, verb)),
         Subcommand::Test(args) => Action::query(test(context, args)),
         Subcommand::Whoami => Action::query(whoami::whoami(context)),
 
@@ -64,6 +67,8 @@ pub(crate) fn action<'a, A: Api>(
         Subcommand::User(verb) => users::action(context, verb),
         Subcommand::PermissionSet(verb) => sets::action(context, verb),
         Subcommand::Role(verb) => roles::action(context, verb),
+        Subcommand::Exclusion(verb) => exclusions::action(context, verb),
+        Subcommand::Module(verb) => sets::module_action(context, verb),
         Subcommand::EndpointPrivilege(verb) => roles::endpoint_privilege_action(context, verb),
         Subcommand::Application(verb) => applications::action(context, verb),
         Subcommand::Directory(verb) => directories::action(context, verb),

@@ -1,5 +1,6 @@
 //! The `matrix` command: reads a whole permission matrix at one revision, and prints or saves it.
 
+pub(super) mod actions;
 pub(super) mod bands;
 mod text;
 

@@ -16,6 +16,7 @@ pub(crate) mod exit;
 mod http;
 mod mail;
 mod narrow;
+pub(crate) mod offline;
 mod open_console;
 mod out;
 mod render;

@@ -232,6 +232,8 @@ pub(super) fn can_be_proposed(subcommand: &Subcommand) -> bool {
         | Subcommand::UserGroup(_)
         | Subcommand::PermissionSet(_)
         | Subcommand::Role(_)
+        | Subcommand::Exclusion(_)
+        | Subcommand::Module(_)
         | Subcommand::Application(_)
         | Subcommand::EndpointPrivilege(_)
         | Subcommand::Directory(_)

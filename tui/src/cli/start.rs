@@ -25,7 +25,7 @@ use super::login::{self, LoginResult, Place};
 use super::out::Out;
 use super::settings::{self, Settings};
 use super::sso::{self, Refresher};
-use super::{lint, open_console, run, scheduling};
+use super::{lint, offline, open_console, run, scheduling};
 use crate::remote::{Remote, call_error};
 use crate::show;
 
@@ -55,6 +55,9 @@ pub fn main() -> ExitCode {
         on_batch: None,
     };
     let ended = match &cli.verb {
+        _ if let Some(file) = &cli.common.policy => {
+            block_on(Builder::new_current_thread(), offline::run(&cli, file, &mut out))
+        }
         None | Some(Verb::Tour) => {
             open_console::run(&cli.common, matches!(cli.verb, Some(Verb::Tour)), &mut out)
         }

@@ -5,7 +5,7 @@ use bailiwick_admin::check::unknown_target;
 use bailiwick_admin::results::access::{EffectiveScopes, WhatCanReport};
 use bailiwick_admin::results::people::GroupSet;
 use bailiwick_admin::rights::read_rights;
-use bailiwick_rpc::api::{CheckContext, ScopesRequest, WhatCanRequest};
+use bailiwick_rpc::api::{ApiError, CheckContext, ScopesRequest, WhatCanRequest};
 use bailiwick_rpc::call::WhoAmIRequest;
 use serde::Serialize;
 use serde_json::Value;
@@ -54,7 +54,13 @@ pub(crate) async fn what_can<A: Api>(
         ..WhatCanRequest::default()
     };
     let page = |request| context.api.call(request);
-    let report = WhatCanReport::from(read_rights(&page, request, args.limit).await?);
+    let mut report = WhatCanReport::from(read_rights(&page, request.clone(), args.limit).await?);
+    if let Some(actions) = report.actions_request(request) {
+        report.actions = match context.api.call(actions).await {
+            Err(error) if error.code() == ApiError::UNSUPPORTED => Vec::new(),
+            rights => rights?.iter().map(Into::into).collect(),
+        };
+    }
     let reason = report.closed.unwrap_or_default();
     let unknown_target = unknown_target(reason, &subject, args.place.as_deref(), None);
     let inherited_sets = inherited_sets(context, subject, &report).await?;
@@ -116,6 +122,11 @@ impl Render for WhatCanView {
             }
             text.line(format!("{title}:"));
             sparse_table(columns, rows, text);
+        }
+        if !report.actions.is_empty() {
+            text.lines(["", "actions:"]);
+            let columns = ["entity", "action", "conditions", "own_only", "places"];
+            sparse_table(&columns, &fields_of(&report.actions), text);
         }
         group_sets::render(&self.inherited_sets, text);
         if report.more {

@@ -96,7 +96,7 @@ fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
         (View::Allocate, "observe") => &[Allocate],
         (View::Groups, "suspend-or-resume") => &[EditAccessGroup, EditStore],
         (View::Tree, "suspend-or-resume") => &[EditPlace, EditStore],
-        (View::Reviews, "remove") => &[EditOrg],
+        (View::Reviews, "remove") | (View::LimitMatrix | View::Exclusions, _) => &[EditOrg],
         (View::Reviews | View::Review, _) => &[ManageUser],
         (View::Users, "new" | "new-like") => &[CreateUser],
         (View::Users, "edit" | "suspend-or-resume") => &[EditUser],

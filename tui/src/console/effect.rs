@@ -18,7 +18,10 @@ use bailiwick_rpc::api::{
     SchedulesReply, SchedulesRequest, SubmitRequest, UsageReply, UsageRequest, VersionReport,
     WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
-use bailiwick_rpc::call::{SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest};
+use bailiwick_rpc::call::{
+    ActionMatrixReply, ActionMatrixRequest, SummariesRequest, TenuresReply, ZoneGroupsReply,
+    ZoneGroupsRequest,
+};
 use crossterm::event::Event;
 
 use super::query::Ticket;
@@ -60,6 +63,7 @@ pub enum Read {
     /// The tenures of a period, page by page, up to about this number.
     Tenures(HoldersRequest, Range<Tick>, usize),
     ZoneGroups(ZoneGroupsRequest),
+    ActionMatrix(ActionMatrixRequest),
     RevisionAt(RevisionAtRequest),
     DecisionHistory(DecisionHistoryRequest),
     Denials(DenialsRequest),
@@ -108,6 +112,7 @@ pub enum Response {
     Tenures(TenuresReply),
     Summaries(Vec<ChangeSummary>),
     ZoneGroups(ZoneGroupsReply),
+    ActionMatrix(ActionMatrixReply),
     RevisionAt(Box<RevisionAtReply>),
     DecisionHistory(Box<DecisionHistoryReply>),
     Denials(Box<DenialsReply>),

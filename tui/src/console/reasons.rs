@@ -1,9 +1,15 @@
 //! Short descriptions of the reason codes of decisions, for display next to the code.
 
 use bailiwick_policy::decide::request::Reason;
+use bailiwick_policy::decide::target::{ACTION_UNKNOWN, CONDITION_FAILED};
 
 /// Describes a reason code. Returns `None` for an unknown code, which a newer node may send.
 pub fn describe(code: &str) -> Option<&'static str> {
+    match code {
+        CONDITION_FAILED => return Some("a limit or condition is not met"),
+        ACTION_UNKNOWN => return Some("unknown action"),
+        _released => {}
+    }
     let reason = Reason::ALL.iter().find(|reason| reason.as_str() == code)?;
     Some(match reason {
         Reason::PermitGroup => "granted by the access group",

@@ -351,6 +351,7 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
             crate::cli::tenures::read(api, request, period, limit).await.map(Response::Tenures)
         }
         Read::ZoneGroups(request) => api.call(request).await.map(Response::ZoneGroups),
+        Read::ActionMatrix(request) => api.call(request).await.map(Response::ActionMatrix),
         Read::AuditEntry(revision) => api
             .call(AuditEntryRequest::new(revision))
             .await

@@ -62,11 +62,12 @@ views! {
         Credentials => credentials::SCREEN, Directories => directories::SCREEN;
     "5" "Sets":
         Sets => bundles::SETS, Controls => bundles::CONTROLS, Roles => bundles::ROLES,
-        Scopes => catalogue::SCOPES, Entities => catalogue::ENTITIES;
+        Scopes => catalogue::SCOPES, Entities => catalogue::ENTITIES,
+        Exclusions => exclusions::SCREEN;
     "6" "Matrix":
         GroupMatrix => matrices::GROUPS, SetMatrix => matrices::SETS, UserMatrix => matrices::USERS,
         ControlMatrix => matrices::CONTROLS, RoleMatrix => matrices::ROLES,
-        ZoneMatrix => zone_groups::SCREEN;
+        LimitMatrix => limits::SCREEN, ZoneMatrix => zone_groups::SCREEN;
     "7" "Checks":
         Denies => denies::SCREEN, Explain => explain::SCREEN, WhoCan => who_can::SCREEN,
         Answers => answers::ANSWERS, Lint => lint::SCREEN;

@@ -57,6 +57,14 @@ pub fn attached(attached: &AttachedFields) -> Map<String, Value> {
         ];
         all.extend(parts.map(|(name, value)| (name.to_owned(), value)));
     }
+    all.remove("exclusions");
+    for exclusion in attached.exclusions.iter().flatten() {
+        all.insert(format!("exclusion {}", exclusion.id), exclusion.describe().into());
+    }
+    all.remove("modules");
+    for (id, offered) in attached.modules.iter().flatten() {
+        all.insert(format!("sub-module {id}"), fields(offered));
+    }
     all.remove("labels");
     for (key, value) in attached.labels.iter().flatten() {
         all.insert(format!("{LABEL_PREFIX}{key}"), value.as_str().into());

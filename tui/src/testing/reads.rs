@@ -3,9 +3,7 @@
 use std::any::Any;
 
 use bailiwick_pdp::Error;
-use bailiwick_pdp::check::explain_at;
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_reads::Read;
 use bailiwick_reads::audit::read_feed;
 use bailiwick_reads::outcome::receipt;
 use bailiwick_reads::watch::read_events;
@@ -14,9 +12,7 @@ use bailiwick_rpc::call::*;
 
 use super::{CLUSTER, Fake, cluster};
 use crate::api::CallError;
-
-/// A request or a reply.
-type Message = Box<dyn Any + Send>;
+use crate::cli::offline::{self, Message};
 
 /// The rows in a page of most reports, so that callers have to read on.
 const SHORT_PAGE: usize = 2;
@@ -104,7 +100,7 @@ impl Fake {
 
     /// The cluster knows neither `verify_audit` nor `check_assuming`, like a node of release
     /// 4a0de200.
-    async fn dispatch(&self, request: Message) -> Result<Message, CallError> {
+    async fn dispatch(&self, mut request: Message) -> Result<Message, CallError> {
         macro_rules! serve {
             ($kind:ty, |$request:pat_param| $reply:expr) => {
                 if request.is::<$kind>() {
@@ -114,29 +110,27 @@ impl Fake {
                 }
             };
         }
-        macro_rules! serve_policy_reads {
-            (policy { $($name:literal: $kind:ty => $reply:ty,)* } node $node:tt) => {$(
-                serve!($kind, |read| Box::pin(read.serve(self.context()?)).await.map_err(to_error)?);
-            )*};
-        }
-        bailiwick_rpc::with_calls!(serve_policy_reads);
         serve!(AuditFeedRequest, |feed| {
             read_feed(self.context()?, feed.query, feed.start).await.map_err(to_error)?
         });
-        serve!(CheckRequest, |check| self.explain(check).await?.reply);
-        serve!(ExplainRequest, |explain| self.explain(explain.check).await?);
         serve!(MemberRef, |member| self.member(member));
         serve!(StatusRequest, |status| self.cluster_status(status.hashes));
         serve!(VersionsRequest, |_| cluster::report(self));
         serve!(WatchRequest, |watch| self.watch(watch).await?);
-        Err(unsupported())
-    }
-
-    async fn explain(&self, mut request: CheckRequest) -> Result<ExplainReply, CallError> {
-        request.org = request.org.or_else(|| Some(self.first_org()?.to_string()));
-        let snapshot = self.context()?.snapshot(&request.at).await.map_err(to_error)?;
-        let viewer = snapshot.viewer().map_err(to_error)?;
-        explain_at(&viewer, &request, &snapshot.read, snapshot.now, drop).map_err(to_error)
+        if request.is::<AssumedChecksRequest>() {
+            return Err(unsupported());
+        }
+        let check = match request.downcast_mut::<ExplainRequest>() {
+            Some(explain) => Some(&mut explain.check),
+            None => request.downcast_mut::<CheckRequest>(),
+        };
+        if let Some(CheckRequest { org: org @ None, .. }) = check {
+            *org = self.first_org().map(|org| org.to_string());
+        }
+        Box::pin(offline::serve(self.context()?, request))
+            .await
+            .map_err(to_error)?
+            .ok_or_else(unsupported)
     }
 
     /// Returns when something has happened, or at once if `wait_ms` is 0.

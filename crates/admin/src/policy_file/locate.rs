@@ -24,6 +24,9 @@ pub(super) fn line_of(text: &str, place: &str) -> Option<u64> {
 /// the first entry or value that the message quotes.
 pub fn locate_rejection(bytes: &[u8], code: &str, message: &str) -> Option<String> {
     let text = yaml::decode(bytes, Budget::LOCAL, KIND).ok()?;
+    if let Some(place) = locate_row(&text, message) {
+        return Some(place);
+    }
     let parts: Vec<&str> = message.split('`').collect();
     // Each quoted value, with the text before it.
     let quoted: Vec<(&str, &str)> = parts
@@ -50,6 +53,25 @@ pub fn locate_rejection(bytes: &[u8], code: &str, message: &str) -> Option<Strin
     // A value that occurs twice may be valid in one of its places.
     let only_value = values.pop().filter(|_| values.is_empty());
     named.or(only_value)
+}
+
+/// Finds the row of an action table that a message names by its number.
+fn locate_row(text: &str, message: &str) -> Option<String> {
+    let (entity, rest) = message.split_once("action table of `entity:")?.1.split_once("`: row ")?;
+    let (number, problem) = rest.split_once(':')?;
+    let (number, mut lines): (usize, _) = (number.parse().ok()?, Vec::new());
+    let is_about_tests = problem.contains("test") || problem.contains("can meet");
+    yaml::search(text, |node| {
+        if [0, 1, 2].map(|at| node.key_at(at)) != ["action-tables", entity, "rows"].map(Some) {
+            return;
+        }
+        match (node.path.len(), node.key_at(4), lines.last_mut()) {
+            (4, ..) => lines.push(node.line),
+            (5, Some("require"), Some(line)) if is_about_tests => *line = node.line,
+            _other => {}
+        }
+    });
+    Some(format!("line {} (`action-tables.{entity}`)", lines.get(number.checked_sub(1)?)?))
 }
 
 /// Whether the node is the entry of an object that a message names as ``zone `north` `` or as

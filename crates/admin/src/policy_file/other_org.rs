@@ -58,6 +58,6 @@ fn other_name(file: &PolicyFile, org: &OrgState) -> Option<String> {
     (is_complete && *name != org.org.name && !shares_an_owner).then(|| name.to_string())
 }
 
-fn is_owner(user: &Option<UserInFile>) -> bool {
+pub(super) fn is_owner(user: &Option<UserInFile>) -> bool {
     user.as_ref().is_some_and(|user| user.user_type == Some(UserType::Owner))
 }

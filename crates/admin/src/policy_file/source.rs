@@ -106,6 +106,8 @@ fn merge(file: &mut PolicyFile, document: PolicyFile) -> Result<(), String> {
         scopes,
         entities,
         action_tables,
+        modules,
+        exclusions,
         access_controls,
         user_groups,
         permission_sets,

@@ -1,5 +1,7 @@
 //! One test: its request, and its verdict on a decision.
 
+use std::collections::BTreeMap;
+
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
@@ -18,6 +20,10 @@ pub(super) struct TestCase {
     module: Option<String>,
     scope: Option<String>,
     entity: Option<String>,
+    table: Option<String>,
+    #[serde(default)]
+    properties: BTreeMap<String, serde_json::Value>,
+    time: Option<String>,
     #[serde(rename = "do")]
     verb: Option<String>,
     place: Option<String>,
@@ -56,7 +62,12 @@ impl TestCase {
             return Err(format!("missing field {field}"));
         }
         Subject::parse(&self.subject).map_err(|error| format!("subject: {error}"))?;
+        let properties: Vec<_> =
+            self.properties.iter().map(|(name, value)| (name.clone(), value.to_string())).collect();
         let target = Target {
+            table: self.table.as_deref(),
+            properties: &properties,
+            time: self.time.as_deref(),
             module: self.module.as_deref(),
             scope: self.scope.as_deref(),
             entity: self.entity.as_deref(),
@@ -112,7 +123,7 @@ impl TestCase {
     fn missing_field(&self) -> Option<&'static str> {
         let is_set =
             |field: &Option<String>| field.as_ref().is_some_and(|it| !it.trim().is_empty());
-        if self.module.is_some() || self.entity.is_some() {
+        if self.module.is_some() || self.entity.is_some() || self.table.is_some() {
             return (!is_set(&self.verb) && !is_set(&self.action))
                 .then_some("`do`: add the action, as in `do: view`");
         }
@@ -156,7 +167,7 @@ impl TestCase {
             return Some(format!("expected {expected}, got {decision} ({reason})"));
         }
         if let Some(expected) = &self.reason
-            && expected != reason
+            && expected != reply.reason_and_detail().0
         {
             return Some(format!("expected reason {expected}, got {reason}"));
         }

@@ -11,10 +11,12 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::what_can::EndpointCan;
 use bailiwick_policy::scopes::HeldScope;
 use bailiwick_policy::whoami::WhoAmI as Holdings;
-use bailiwick_rpc::api::{WhatCanReply, WhoAmI};
+use bailiwick_rpc::api::{At, WhatCanReply, WhatCanRequest, WhoAmI};
+use bailiwick_rpc::call::ActionsRequest;
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
+use super::actions::ConditionalAction;
 use super::people::GroupSet;
 use super::schema;
 use super::time::Validity;
@@ -43,6 +45,9 @@ pub struct WhatCanReport {
     pub scopes: Vec<ScopeGrant>,
     pub nodes: Vec<NavigationNode>,
     pub privileges: Vec<HeldPrivilege>,
+    /// The rows of action tables. Only the first page has them, and `total` does not count them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub actions: Vec<ConditionalAction>,
     /// The number of rows, including those beyond the limit.
     pub total: u64,
     /// Whether the limit cut the lists short.
@@ -50,6 +55,15 @@ pub struct WhatCanReport {
     #[schemars(with = "u64")]
     pub revision: Revision,
     pub staleness_ms: u64,
+}
+
+impl WhatCanReport {
+    /// The request for the `actions` that belong to this report, if it can have any.
+    pub fn actions_request(&self, of: WhatCanRequest) -> Option<ActionsRequest> {
+        (self.closed.is_none() && !of.nodes && of.cursor.is_none()).then(|| {
+            ActionsRequest::new(of.org, of.subject, of.context.place, At::AtExactly(self.revision))
+        })
+    }
 }
 
 impl From<WhatCanReply> for WhatCanReport {
@@ -72,6 +86,7 @@ impl From<WhatCanReply> for WhatCanReport {
             validity: row.bounds.into(),
         });
         Self {
+            actions: Vec::new(),
             closed: can.closed.map(|reason| reason.as_str()),
             endpoints: can.endpoints.into_iter().map(Into::into).collect(),
             permissions: permissions.collect(),

@@ -3,16 +3,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bailiwick_policy::action_table::{ActionRow, ActionTable, Condition};
+use bailiwick_policy::action_table::{Condition, Row, Table};
+use bailiwick_policy::condition::{Property, PropertyType, Test};
 use bailiwick_policy::ids::{EntityId, IssuerId, Revision, ScopeId};
 use bailiwick_policy::issuer::{EmailVerification, IssuerOptions};
 use bailiwick_policy::labels::Labels;
+use bailiwick_policy::modules::CustomModules;
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use serde::Serialize;
 
 use super::directories::{DirectoryLink, DirectorySettings};
+use super::exclusions::ExclusionRecord;
 use super::people::{SetAssignment, TemporaryPlaceRecord};
-use crate::action_table::format_row;
+use crate::action_table::{format_row, format_tests};
 
 /// One field for each kind of attachment. A field is omitted if the kind doesn't apply, and is
 /// `null` or `false` if the object has no such attachment.
@@ -47,6 +50,12 @@ pub struct AttachedFields {
     /// The labels of a store.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub labels: Option<Labels>,
+    /// The exclusions of an organisation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exclusions: Option<Vec<ExclusionRecord>>,
+    /// The sub-modules that an organisation defines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub modules: Option<CustomModules>,
 }
 
 impl AttachedFields {
@@ -62,6 +71,8 @@ impl AttachedFields {
                 AttachmentKind::ServiceAccount => fields.service_account = Some(false),
                 AttachmentKind::ActionTable => fields.actions = Some(None),
                 AttachmentKind::Labels => fields.labels = Some(Labels::new()),
+                AttachmentKind::Exclusions => fields.exclusions = Some(Vec::new()),
+                AttachmentKind::Modules => fields.modules = Some(CustomModules::new()),
                 AttachmentKind::SignIn
                 | AttachmentKind::Author
                 | AttachmentKind::Intent
@@ -80,6 +91,10 @@ impl AttachedFields {
                 AttachmentValue::ServiceAccount => fields.service_account = Some(true),
                 AttachmentValue::ActionTable(table) => fields.actions = Some(Some(table.into())),
                 AttachmentValue::SignIn(it) => fields.sign_in_issuer = Some(it.issuer.clone()),
+                AttachmentValue::Exclusions(all) => {
+                    fields.exclusions = Some(all.iter().map(Into::into).collect())
+                }
+                AttachmentValue::Modules(all) => fields.modules = Some(all.clone()),
                 AttachmentValue::Author(_)
                 | AttachmentValue::Intent(_)
                 | AttachmentValue::ProviderSessions(_) => {}
@@ -152,6 +167,8 @@ pub struct ActionTableView {
 #[derive(Clone, Debug, Serialize)]
 pub struct ActionTableRecord {
     pub creator_property: Option<Arc<str>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub properties: BTreeMap<Property, PropertyType>,
     pub rows: Vec<ActionRowRecord>,
 }
 
@@ -159,26 +176,37 @@ pub struct ActionTableRecord {
 pub struct ActionRowRecord {
     pub action: Arc<str>,
     pub when: Option<Condition>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub require: Vec<Test>,
     pub scopes: Vec<ScopeId>,
     /// The row as `--row` takes it.
     #[serde(skip)]
     pub text: String,
+    /// `when` or `require` as text.
+    #[serde(skip)]
+    pub tests: String,
 }
 
-impl From<&ActionTable> for ActionTableRecord {
-    fn from(table: &ActionTable) -> Self {
+impl From<&Table> for ActionTableRecord {
+    fn from(table: &Table) -> Self {
         let rows = table.rows.iter().map(Into::into).collect();
-        Self { creator_property: table.creator_property.clone(), rows }
+        Self {
+            creator_property: table.creator_property.clone(),
+            properties: table.properties.clone(),
+            rows,
+        }
     }
 }
 
-impl From<&ActionRow> for ActionRowRecord {
-    fn from(row: &ActionRow) -> Self {
+impl From<&Row> for ActionRowRecord {
+    fn from(row: &Row) -> Self {
         Self {
             action: row.action.clone(),
             when: row.when.clone(),
             scopes: row.scopes.clone(),
+            require: row.require.clone(),
             text: format_row(row),
+            tests: format_tests(row),
         }
     }
 }

@@ -24,6 +24,9 @@ pub struct Decision {
     pub decision: String,
     pub code: u16,
     pub reason: String,
+    /// With the reason `condition_failed`: the row and the test.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
     pub obligations: Vec<String>,
     #[schemars(with = "u64")]
     pub revision: Revision,
@@ -39,10 +42,12 @@ pub struct Decision {
 
 impl From<&CheckReply> for Decision {
     fn from(reply: &CheckReply) -> Self {
+        let (reason, detail) = reply.reason_and_detail();
         Self {
             decision: reply.decision.clone(),
             code: reply.code,
-            reason: reply.reason.clone(),
+            reason: reason.to_owned(),
+            detail: detail.map(str::to_owned),
             obligations: reply.obligations.clone(),
             revision: reply.revision,
             staleness_ms: (reply.staleness_ms != u64::MAX).then_some(reply.staleness_ms),
@@ -105,10 +110,10 @@ pub struct ExplanationRecord {
     pub lines: Vec<String>,
 }
 
-impl From<Explanation> for ExplanationRecord {
-    fn from(explanation: Explanation) -> Self {
+impl ExplanationRecord {
+    pub fn new(explanation: Explanation, reply: &CheckReply) -> Self {
         Self {
-            lines: explanation.lines(),
+            lines: explanation.lines_with_reason(reply.reason_and_detail().0),
             subject: explanation.subject,
             method: explanation.method,
             path: explanation.path,

@@ -4,6 +4,7 @@
 //! Fields marked `#[serde(skip)]` carry context that only the text form shows.
 
 pub mod access;
+pub mod actions;
 pub mod attachments;
 pub mod audit;
 pub mod change;
@@ -12,6 +13,7 @@ pub mod decision;
 pub mod denies;
 pub mod directories;
 pub mod error;
+pub mod exclusions;
 pub mod holders;
 pub mod item;
 pub mod lint;

@@ -15,6 +15,7 @@ const UNSUPPORTED_RESPONSE: &str = "unsupported_response";
 pub struct Decision {
     verdict: Verdict,
     reason: String,
+    detail: Option<String>,
     would_deny: Option<String>,
     revision: u64,
     staleness: Duration,
@@ -75,6 +76,11 @@ impl Decision {
         &self.reason
     }
 
+    /// With the reason `condition_failed`, returns a sentence that names the test that failed.
+    pub fn detail(&self) -> Option<&str> {
+        self.detail.as_deref()
+    }
+
     /// If the action is permitted only because an access group is in observe mode, returns the
     /// reason code with which it would otherwise be denied.
     pub fn would_deny(&self) -> Option<&str> {
@@ -98,14 +104,17 @@ impl Decision {
     }
 
     pub(super) fn decode(reply: CheckReply, exceeds_bound: bool) -> Self {
+        let (reason, detail) = reply.reason_and_detail();
+        let (reason, detail) = (reason.to_owned(), detail.map(str::to_owned));
         let (verdict, reason, would_deny) = match decode_verdict(&reply) {
-            Some(verdict) => (verdict, reply.reason, reply.would_deny),
+            Some(verdict) => (verdict, reason, reply.would_deny),
             None => (Verdict::Indeterminate, UNSUPPORTED_RESPONSE.to_owned(), None),
         };
         Self {
             is_stale: exceeds_bound && verdict != Verdict::Indeterminate,
             verdict,
             reason,
+            detail,
             would_deny,
             revision: reply.revision.0,
             staleness: Duration::from_millis(reply.staleness_ms),

@@ -3,11 +3,12 @@
 use std::fmt;
 use std::time::Duration;
 
+use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_rpc::api::{At, CheckContext, Receipt};
 
-use super::{Error, ErrorKind};
+use super::{Error, ErrorKind, PropertyValue};
 
 /// A subject, an action on a resource, and optional context.
 ///
@@ -25,6 +26,7 @@ pub struct Request {
     created_by: Option<Subject>,
     assigned_to: Option<Subject>,
     body_type: Option<String>,
+    properties: Vec<(String, PropertyValue)>,
 }
 
 impl Request {
@@ -61,6 +63,24 @@ impl Request {
             EntityAction::Manage => "manage",
         };
         Self::new(subject, action, "entity", entity.as_ref())
+    }
+
+    /// Asks whether the subject may do an action of an entity's action table, such as `issue` on
+    /// `payback`. The answer is that of AuthZEN.
+    pub fn table_action(
+        subject: Subject,
+        action: impl AsRef<str>,
+        entity: impl AsRef<str>,
+    ) -> Self {
+        let resource = ActionResource::new(entity.as_ref(), action.as_ref()).to_string();
+        Self { resource, ..Self::new(subject, action.as_ref(), "", "") }
+    }
+
+    /// Adds a property that the conditions of an action table read, such as `resource.amount`. A
+    /// check fails unless the request is a [`table_action`](Self::table_action()).
+    pub fn property(mut self, name: impl Into<String>, value: impl Into<PropertyValue>) -> Self {
+        self.properties.push((name.into(), value.into()));
+        self
     }
 
     /// Sets where the action takes place.
@@ -101,6 +121,7 @@ impl Request {
             created_by: None,
             assigned_to: None,
             body_type: None,
+            properties: Vec::new(),
         }
     }
 
@@ -114,7 +135,21 @@ impl Request {
             body_type: self.body_type.clone(),
             ..CheckContext::default()
         };
-        Ok(((self.subject.encode()?, self.action.clone(), self.resource.clone()), context))
+        let resource =
+            self.encode_resource().map_err(|it| Error::new(ErrorKind::InvalidRequest, it))?;
+        Ok(((self.subject.encode()?, self.action.clone(), resource), context))
+    }
+
+    fn encode_resource(&self) -> Result<String, String> {
+        if self.properties.is_empty() {
+            return Ok(self.resource.clone());
+        }
+        let mut resource = ActionResource::parse(&self.resource)?
+            .ok_or("only a `table_action` request has properties")?;
+        for (name, value) in &self.properties {
+            resource.insert(name, value.encode()?)?;
+        }
+        Ok(resource.to_string())
     }
 }
 

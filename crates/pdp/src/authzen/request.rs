@@ -1,11 +1,11 @@
 //! Parses the bodies of requests. A field whose value is `null` counts as absent.
 
+use bailiwick_policy::condition::{Properties, PropertyMap};
 use serde::Deserialize;
 
-use super::OBLIGATION_TYPE;
 use super::json::{Array, Object, Text, decode};
 use super::page::PageRequest;
-use super::properties::{Properties, PropertyMap};
+use super::properties::{ContextFields, of_action, of_resource, overhead};
 use crate::Error;
 
 /// One complete evaluation.
@@ -61,14 +61,34 @@ pub(crate) enum SearchKind {
     Subject,
     Resource,
     Action,
+    /// The conditions under which a subject may act on instances.
+    Filter,
 }
 
 /// The part of an evaluation that a search is given.
 #[derive(Debug)]
 pub(super) enum Criteria {
-    Subject { kind: Text, action: Text, resource: Entity },
-    Resource { subject: Entity, action: Text, kind: Text },
-    Action { subject: Entity, resource: Entity },
+    Subject {
+        kind: Text,
+        action: Text,
+        resource: Entity,
+    },
+    Resource {
+        subject: Entity,
+        action: Text,
+        kind: Text,
+    },
+    Action {
+        subject: Entity,
+        resource: Entity,
+    },
+    /// The resource has no ID if it is an entity.
+    Filter {
+        subject: Entity,
+        action: Text,
+        resource: Entity,
+        lists_stores: bool,
+    },
 }
 
 /// The body of a search.
@@ -144,19 +164,29 @@ impl Search {
                 action: name()?,
                 kind: resource.kind(None)?,
             },
+            SearchKind::Filter => Criteria::Filter {
+                subject: subject.entity(None)?,
+                action: name()?,
+                resource: Entity {
+                    kind: resource.kind(None)?,
+                    id: resource.id.clone().unwrap_or_else(|| Text("".into())),
+                },
+                lists_stores: page.is_some(),
+            },
             SearchKind::Action => Criteria::Action {
                 subject: subject.entity(None)?,
                 resource: resource.entity(None)?,
             },
         };
-        let Object(page) = page.unwrap_or_default();
+        let (Object(page), context) = (page.unwrap_or_default(), context.unwrap_or_default());
         Ok(Self {
             criteria,
             properties: Properties {
                 resource: resource.properties.clone(),
                 action: action.map(|action| action.properties.clone()).unwrap_or_default(),
+                context: context.properties,
             },
-            accepts_obligations: context.is_some_and(|context| context.accepts_obligations()),
+            accepts_obligations: context.accepts_obligations,
             page: PageRequest::parse(page.token.as_deref(), page.limit)?,
         })
     }
@@ -168,7 +198,7 @@ struct Fields {
     subject: Option<Object<SubjectFields>>,
     action: Option<Object<ActionFields>>,
     resource: Option<Object<ResourceFields>>,
-    context: Option<Object<ContextFields>>,
+    context: Option<ContextFields>,
 }
 
 // `#[serde(flatten)]` would buffer every unknown field, so the bodies repeat those of `Fields`.
@@ -177,7 +207,7 @@ struct BatchBody {
     subject: Option<Object<SubjectFields>>,
     action: Option<Object<ActionFields>>,
     resource: Option<Object<ResourceFields>>,
-    context: Option<Object<ContextFields>>,
+    context: Option<ContextFields>,
     evaluations: Option<Array<Object<Fields>>>,
     options: Option<Object<OptionFields>>,
 }
@@ -187,7 +217,7 @@ struct SearchBody {
     subject: Option<Object<SubjectFields>>,
     action: Option<Object<ActionFields>>,
     resource: Option<Object<ResourceFields>>,
-    context: Option<Object<ContextFields>>,
+    context: Option<ContextFields>,
     page: Option<Object<PageFields>>,
 }
 
@@ -203,7 +233,7 @@ struct SubjectFields {
 #[derive(Deserialize)]
 struct ActionFields {
     name: Option<Text>,
-    #[serde(default, deserialize_with = "PropertyMap::of_action")]
+    #[serde(default, deserialize_with = "of_action")]
     properties: PropertyMap,
 }
 
@@ -212,13 +242,8 @@ struct ResourceFields {
     #[serde(rename = "type")]
     kind: Option<Text>,
     id: Option<Text>,
-    #[serde(default, deserialize_with = "PropertyMap::of_resource")]
+    #[serde(default, deserialize_with = "of_resource")]
     properties: PropertyMap,
-}
-
-#[derive(Deserialize)]
-struct ContextFields {
-    supported_obligations: Option<Array<Text>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -245,7 +270,7 @@ impl Fields {
         let subject = self.subject.as_deref().or(default_subject);
         let action = self.action.as_deref().or(defaults.action.as_deref());
         let resource = self.resource.as_deref().or(default_resource);
-        let context = self.context.as_deref().or(defaults.context.as_deref());
+        let context = self.context.as_ref().or(defaults.context.as_ref());
         let subject = subject.ok_or(MissingField("subject"))?.entity(default_subject)?;
         let action = action.ok_or(MissingField("action"))?;
         let resource = resource.ok_or(MissingField("resource"))?;
@@ -256,15 +281,17 @@ impl Fields {
             properties: Properties {
                 resource: resource.properties.clone(),
                 action: action.properties.clone(),
+                context: context.map(|context| context.properties.clone()).unwrap_or_default(),
             },
-            accepts_obligations: context.is_some_and(ContextFields::accepts_obligations),
+            accepts_obligations: context.is_some_and(|context| context.accepts_obligations),
         })
     }
 
     /// The memory that the properties take in addition to their text.
     fn overhead(&self) -> usize {
-        self.action.as_ref().map_or(0, |action| action.properties.overhead())
-            + self.resource.as_ref().map_or(0, |resource| resource.properties.overhead())
+        self.action.as_ref().map_or(0, |action| overhead(&action.properties))
+            + self.resource.as_ref().map_or(0, |resource| overhead(&resource.properties))
+            + self.context.as_ref().map_or(0, |context| overhead(&context.properties))
     }
 }
 
@@ -293,12 +320,5 @@ impl ResourceFields {
     fn entity(&self, default: Option<&Self>) -> Result<Entity, MissingField> {
         let kind = self.kind(default)?;
         Ok(Entity { kind, id: self.id.clone().ok_or(MissingField("resource.id"))? })
-    }
-}
-
-impl ContextFields {
-    fn accepts_obligations(&self) -> bool {
-        let mut types = self.supported_obligations.iter().flat_map(|types| &types.0);
-        types.any(|kind| &**kind == OBLIGATION_TYPE)
     }
 }

@@ -2,15 +2,15 @@
 //! decisions have equal bodies.
 
 use bailiwick_policy::decide::request::{Decision, Obligations, Reason, Verdict};
+use bailiwick_policy::decide::target::Selected;
 use bailiwick_policy::ids::Revision;
+use bailiwick_policy::place::Place;
+use bailiwick_policy::state::State;
 use serde::Serialize;
 
 use super::OBLIGATION_TYPE;
 use super::request::MissingField;
 
-/// The reason for denying an action that the resource's type does not have, or to which no row of
-/// its action table applies.
-pub(crate) const ACTION_UNKNOWN: &str = "action_unknown";
 /// The reason for denying a permit with obligations to a caller that would ignore them.
 pub(crate) const OBLIGATIONS_UNSUPPORTED: &str = "obligations_unsupported";
 
@@ -40,6 +40,9 @@ pub(crate) struct Answer {
 struct Context {
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<&'static str>,
+    /// The test that has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    detail: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     would_deny: Option<&'static str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -50,7 +53,7 @@ struct Context {
 
 impl Context {
     fn is_empty(&self) -> bool {
-        let Self { reason, would_deny, obligations, error } = self;
+        let Self { reason, detail: _, would_deny, obligations, error } = self;
         reason.is_none() && would_deny.is_none() && obligations.is_empty() && error.is_none()
     }
 }
@@ -63,13 +66,17 @@ struct ItemError {
 
 impl Answer {
     /// The answer for a decision whose obligations, if any, the caller enforces.
-    pub fn new(decision: Decision, places: Vec<String>) -> Self {
+    pub fn new(decision: Decision, selected: &Selected<'_>, state: &State) -> Self {
         Self {
             decision: decision.verdict() == Verdict::Permit,
             context: Context {
-                reason: Some(decision.reason.as_str()),
+                reason: selected.refusal(decision).or(Some(decision.reason.as_str())),
+                detail: selected.detail(decision),
                 would_deny: decision.would_deny.map(Reason::as_str),
-                obligations: Obligation::list(decision.obligations, places),
+                obligations: Obligation::list(
+                    decision.obligations,
+                    &selected.places(state, decision),
+                ),
                 error: None,
             },
         }
@@ -86,7 +93,10 @@ impl Answer {
     }
 
     pub fn without_reasons(self) -> Self {
-        Self { context: Context { reason: None, would_deny: None, ..self.context }, ..self }
+        Self {
+            context: Context { reason: None, detail: None, would_deny: None, ..self.context },
+            ..self
+        }
     }
 
     /// The number of places that the answer lists.
@@ -113,9 +123,9 @@ struct ObligationProperties {
 }
 
 impl Obligation {
-    pub fn list(obligations: Obligations, mut places: Vec<String>) -> Vec<Self> {
+    pub fn list(obligations: Obligations, places: &[Place]) -> Vec<Self> {
         let obligation = |name: &'static str| {
-            let places = (name == "places").then(|| std::mem::take(&mut places));
+            let places = (name == "places").then(|| places.iter().map(Place::to_string).collect());
             Self {
                 id: name,
                 kind: OBLIGATION_TYPE,

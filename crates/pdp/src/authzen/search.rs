@@ -4,8 +4,11 @@
 use std::ops::Bound;
 
 use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::condition::Properties;
+use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Subject, Verdict};
-use bailiwick_policy::ids::{OrgCode, Revision, StoreCode, TillCode};
+use bailiwick_policy::ids::{OrgCode, Revision, StoreCode, Tick, TillCode};
+use bailiwick_policy::report::holders::filter::{self, FilterClause};
 use bailiwick_policy::report::who_can::SubjectKind;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::At;
@@ -13,9 +16,9 @@ use ring::digest::{SHA256, digest};
 use serde::Serialize;
 use serde_json::json;
 
-use super::mapping::{ResourceType, Target};
+use super::mapping::{Mapped, ResourceType};
 use super::page::{PageToken, invalid_token};
-use super::properties::Properties;
+use super::properties::overhead;
 use super::request::{Criteria, Entity, Search, SearchKind};
 use super::response::Obligation;
 use super::{Selection, subjects};
@@ -38,11 +41,19 @@ pub struct SearchRequest {
 #[derive(Debug, Serialize)]
 pub struct SearchReply {
     page: PageFields,
-    results: Vec<SearchResult>,
+    #[serde(flatten)]
+    found: Found,
     #[serde(skip)]
     pub(crate) revision: Revision,
     #[serde(skip)]
     pub(crate) staleness_ms: u64,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Found {
+    Results(Vec<SearchResult>),
+    Clauses(Vec<FilterClause>),
 }
 
 #[derive(Debug, Serialize)]
@@ -89,14 +100,19 @@ impl SearchRequest {
         body: &[u8],
     ) -> Result<Self, Error> {
         let search = Search::parse(kind, body)?;
-        let Properties { resource, action } = &search.properties;
-        let bytes = body.len() + resource.overhead() + action.overhead();
+        let Properties { resource, action, context } = &search.properties;
+        let bytes = body.len() + overhead(resource) + overhead(action) + overhead(context);
         Ok(Self { search, selection, bytes })
     }
 
     /// Whether the search lists subjects, rather than what one subject may do.
     pub fn lists_subjects(&self) -> bool {
         matches!(self.search.criteria, Criteria::Subject { .. })
+    }
+
+    /// Whether the request is for a list filter, which needs no search right.
+    pub fn is_filter(&self) -> bool {
+        matches!(self.search.criteria, Criteria::Filter { .. })
     }
 
     /// The size of the request in bytes.
@@ -124,6 +140,7 @@ impl SearchRequest {
         read: &ReadView,
         viewer: &Viewer,
         org: &OrgCode,
+        now: Tick,
     ) -> Result<SearchReply, Error> {
         let (state, page) = (&read.view.state, &self.search.page);
         let stored = state.orgs.get(org).ok_or_else(|| Error::org_not_found(org))?;
@@ -133,9 +150,27 @@ impl SearchRequest {
             Some(token) => token.after.clone(),
             None => String::new(),
         };
-        let scan = Scan { search: &self.search, read, viewer, org: org.as_str(), stored };
-        let (matches, has_more) = scan.page(&after).unwrap_or_default();
-        if let Some((last, _)) = matches.last() {
+        let scan = Scan { search: &self.search, read, viewer, org: org.as_str(), stored, now };
+        let (found, ids, has_more): (_, Vec<String>, _) = match &self.search.criteria {
+            Criteria::Filter { subject, action, resource, lists_stores } => {
+                let mut clauses = scan.filter(subject, action, resource).unwrap_or_default();
+                let expanded =
+                    lists_stores.then(|| filter::expand(stored, &mut clauses, &after, page.limit));
+                let (stores, has_more) = expanded.unwrap_or_default();
+                (
+                    Found::Clauses(clauses),
+                    stores.iter().map(ToString::to_string).collect(),
+                    has_more,
+                )
+            }
+            _search => {
+                let (matches, has_more) = scan.page(&after).unwrap_or_default();
+                let ids = matches.iter().map(|(id, _)| id.clone()).collect();
+                let results = matches.into_iter().map(|found| self.result(stored, found));
+                (Found::Results(results.collect()), ids, has_more)
+            }
+        };
+        if let Some(last) = ids.last() {
             after.clone_from(last);
         }
         let revision = read.view.revision;
@@ -143,9 +178,9 @@ impl SearchRequest {
         Ok(SearchReply {
             page: PageFields {
                 next_token: next.map(|token| token.to_string()).unwrap_or_default(),
-                count: matches.len(),
+                count: ids.len(),
             },
-            results: matches.into_iter().map(|found| self.result(stored, found)).collect(),
+            found,
             revision,
             staleness_ms: read.staleness_ms(),
         })
@@ -162,27 +197,31 @@ impl SearchRequest {
             Criteria::Resource { kind, .. } => {
                 ResultKey::Entity { kind: kind.to_string(), id, properties: None }
             }
-            Criteria::Action { .. } => ResultKey::Action { name: id },
+            Criteria::Action { .. } | Criteria::Filter { .. } => ResultKey::Action { name: id },
         };
         SearchResult { key, obligations }
     }
 
-    /// Covers everything that the results depend on, except the revision. It includes the
-    /// incarnation, because revisions repeat after a restore.
+    /// Identifies a search. It leaves out the context, in which callers send timestamps and trace
+    /// IDs. It includes the incarnation, because revisions repeat after a restore.
     fn digest(&self, state: &State, org: &OrgCode) -> String {
         let Search { criteria, properties, accepts_obligations, page: _ } = &self.search;
-        let criteria: [&str; 5] = match criteria {
+        let criteria: &[&str] = match criteria {
+            Criteria::Filter { subject, action, resource, .. } => {
+                &["filter", &subject.kind, &subject.id, action, &resource.kind, &resource.id]
+            }
             Criteria::Subject { kind, action, resource } => {
-                ["subject", kind, action, &resource.kind, &resource.id]
+                &["subject", kind, action, &resource.kind, &resource.id]
             }
             Criteria::Resource { subject, action, kind } => {
-                ["resource", &subject.kind, &subject.id, action, kind]
+                &["resource", &subject.kind, &subject.id, action, kind]
             }
             Criteria::Action { subject, resource } => {
-                ["action", &subject.kind, &subject.id, &resource.kind, &resource.id]
+                &["action", &subject.kind, &subject.id, &resource.kind, &resource.id]
             }
         };
         let cluster = state.cluster.as_ref().map(|cluster| (&*cluster.id, cluster.incarnation));
+        let properties = json!({ "resource": properties.resource, "action": properties.action });
         let text = json!([cluster, org, criteria, properties, accepts_obligations]).to_string();
         let mut hex = hex::encode(digest(&SHA256, text.as_bytes()));
         hex.truncate(DIGEST_CHARS);
@@ -197,6 +236,7 @@ struct Scan<'a> {
     viewer: &'a Viewer,
     org: &'a str,
     stored: &'a OrgState,
+    now: Tick,
 }
 
 impl Scan<'_> {
@@ -209,7 +249,7 @@ impl Scan<'_> {
                 let kind = subjects::kind(kind)?;
                 let target =
                     self.target(action, ResourceType::parse(&resource.kind), &resource.id)?;
-                let permit = |id: &str| self.permit(subjects::with_id(kind, id), &target);
+                let permit = |id: &str| self.permit(kind.with_id(id), &target);
                 Some(self.collect(subject_ids(self.stored, kind, after), permit))
             }
             Criteria::Resource { subject, action, kind } => {
@@ -219,10 +259,16 @@ impl Scan<'_> {
                     other => other,
                 };
                 let subject = self.subject(subject)?;
-                let ids = kind.ids(platform, self.stored, action).into_iter();
                 let permit = |id: &str| self.permit(subject, &self.target(action, kind, id)?);
+                if kind.action_at_store(Some(self.stored), action).is_some() {
+                    return Some(
+                        self.collect(subject_ids(self.stored, SubjectKind::Store, after), permit),
+                    );
+                }
+                let ids = kind.ids(platform, self.stored, action).into_iter();
                 Some(self.collect(ids.filter(|id| id.as_str() > after), permit))
             }
+            Criteria::Filter { .. } => None,
             Criteria::Action { subject, resource } => {
                 let kind = ResourceType::parse(&resource.kind);
                 let subject = self.subject(subject)?;
@@ -256,21 +302,56 @@ impl Scan<'_> {
         subjects::find(Some(self.stored), subjects::kind(&entity.kind)?, &entity.id)
     }
 
-    fn target<'t>(&self, action: &'t str, kind: ResourceType<'_>, id: &str) -> Option<Target<'t>> {
+    fn target<'t>(
+        &'t self,
+        action: &'t str,
+        kind: ResourceType<'t>,
+        id: &'t str,
+    ) -> Option<Mapped<'t>> {
         let platform = &self.read.view.state.platform;
-        Target::new(platform, Some(self.stored), action, (kind, id), &self.search.properties)
-            .filter(|target| !target.is_unknown_route)
+        Some(Mapped::new(platform, Some(self.stored), action, (kind, id)))
+            .filter(|it| !it.is_unknown_route)
     }
 
     /// The obligations of an evaluation whose decision is `true`.
-    fn permit(&self, subject: Subject<'_>, target: &Target<'_>) -> Option<Vec<Obligation>> {
+    fn permit(&self, subject: Subject<'_>, mapped: &Mapped<'_>) -> Option<Vec<Obligation>> {
         let view = &self.read.view;
-        let check = target.check(view, self.org, subject)?;
-        let obligations = check.decision.obligations;
-        let is_permitted = check.decision.verdict() == Verdict::Permit
-            && (self.search.accepts_obligations || obligations.is_empty())
-            && self.viewer.may_check(&view.state, self.org, subject, check.request.context.place);
-        is_permitted.then(|| Obligation::list(obligations, target.places(view, &check)))
+        let target = mapped.target(&self.search.properties, || self.now);
+        let selected = target.select(self.org, subject, |request| decide(&view.index, request));
+        let decision = decide(&view.index, &selected.request);
+        let is_permitted = decision.verdict() == Verdict::Permit
+            && (self.search.accepts_obligations || decision.obligations.is_empty())
+            && self.viewer.may_check(
+                &view.state,
+                self.org,
+                subject,
+                selected.request.context.place,
+            );
+        is_permitted.then(|| {
+            Obligation::list(decision.obligations, &selected.places(&view.state, decision))
+        })
+    }
+
+    /// The clauses of a list filter, within the places that the viewer may check.
+    fn filter(
+        &self,
+        subject: &Entity,
+        action: &str,
+        resource: &Entity,
+    ) -> Option<Vec<FilterClause>> {
+        let (view, subject) = (&self.read.view, self.subject(subject)?);
+        let mapped = self.target(action, ResourceType::parse(&resource.kind), &resource.id)?;
+        let target = mapped.target(&self.search.properties, || self.now);
+        let may_check =
+            |place: String| self.viewer.may_check(&view.state, self.org, subject, Some(&place));
+        let mut clauses = filter::clauses(view, self.org, subject, &target, self.now);
+        clauses.retain_mut(|clause| {
+            clause.places.retain(|place| may_check(place.to_string()));
+            clause.except_stores.retain(|store| may_check(format!("store:{store}")));
+            !clause.places.is_empty()
+                && (self.search.accepts_obligations || clause.obligations.is_empty())
+        });
+        Some(clauses)
     }
 }
 

@@ -6,17 +6,17 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Decision, Reason};
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::assumed::{any_owner, is_resource_unknown, state_after};
 use bailiwick_rpc::api::{
-    AssumedAnswer, AssumedCheck, AssumedChecksReply, AssumedChecksRequest, CHECKS_MAX, CheckReply,
+    AssumedAnswer, AssumedCheck, AssumedChecksReply, AssumedChecksRequest, CHECKS_MAX,
     PREVIEW_COMMANDS_MAX, RejectionBody, decode_command,
 };
 use bailiwick_rpc::identity::CallerIdentity;
 
 use super::record::hidden_reason;
 use super::{
-    authorize_check, context_size, decision_reply, normalize_action, parse, receipt_size,
-    resolve_org,
+    Parsed, authorize_check, build_reply, context_size, normalize_action, receipt_size, resolve_org,
 };
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use crate::authn::Authenticated;
@@ -63,53 +63,53 @@ impl Pdp {
         };
         let viewer = self.viewer_at(&authenticated, &request.at, &read.view)?.into_owned();
         let pool = self.admission().pool().clone();
-        pool.run_blocking(move || self.assume_at(&viewer, &request, &read)).await?
+        pool.run_blocking(move || assume_at(&viewer, &request, &read, self.reader().now())).await?
     }
+}
 
-    fn assume_at(
-        &self,
-        viewer: &Viewer,
-        request: &AssumedChecksRequest,
-        read: &ReadView,
-    ) -> Result<AssumedChecksReply, Error> {
-        let org = resolve_org(viewer, request.org.as_deref())?;
-        let commands = request.given.iter().map(|bytes| decode_command(bytes));
-        let commands = commands.collect::<Result<Vec<_>, _>>()?;
-        let actor = Actor::Credential(viewer.credential.clone());
-        let state = match state_after(&read.view.state, &actor, &commands, self.reader().now()) {
-            Ok(state) => state,
-            Err(rejection) => {
-                // The examples may name objects that the caller may not see.
-                let rejected = Some(RejectionBody {
-                    code: rejection.code_name().to_owned(),
-                    message: rejection.message.to_string(),
-                    ..RejectionBody::default()
-                });
-                return Ok(AssumedChecksReply { rejected, answers: Vec::new() });
-            }
-        };
-        let owner = any_owner(&state, org).filter(|_| viewer.sees_all(&read.view.state, org));
-        let mut answers = Vec::new();
-        for AssumedCheck { subject, action, resource, context } in &request.checks {
-            let action = normalize_action(action);
-            let check = parse(org, subject, &action, resource, context)?;
-            // A state that is only assumed has no index.
-            let decision: Decision = match hidden_reason(viewer, &state, &check) {
-                Some(reason) => reason.into(),
-                None => evaluate::decide(&state, &check),
-            };
-            let reply = CheckReply {
-                revision: read.view.revision,
-                staleness_ms: read.staleness_ms(),
-                obligations: decision.obligations.names().map(str::to_owned).collect(),
-                ..decision_reply(decision)
-            };
-            let is_resource_unknown = decision.reason == Reason::ScopeMissing
-                && owner.is_some_and(|owner| is_resource_unknown(&state, &check, owner));
-            answers.push(AssumedAnswer { reply, is_resource_unknown });
+/// Decides the checks on the state that the commands would make of a view.
+pub fn assume_at(
+    viewer: &Viewer,
+    request: &AssumedChecksRequest,
+    read: &ReadView,
+    now: Tick,
+) -> Result<AssumedChecksReply, Error> {
+    let org = resolve_org(viewer, request.org.as_deref())?;
+    let commands = request.given.iter().map(|bytes| decode_command(bytes));
+    let commands = commands.collect::<Result<Vec<_>, _>>()?;
+    let actor = Actor::Credential(viewer.credential.clone());
+    let state = match state_after(&read.view.state, &actor, &commands, now) {
+        Ok(state) => state,
+        Err(rejection) => {
+            // The examples may name objects that the caller may not see.
+            let rejected = Some(RejectionBody {
+                code: rejection.code_name().to_owned(),
+                message: rejection.message.to_string(),
+                ..RejectionBody::default()
+            });
+            return Ok(AssumedChecksReply { rejected, answers: Vec::new() });
         }
-        Ok(AssumedChecksReply { rejected: None, answers })
+    };
+    let owner = any_owner(&state, org).filter(|_| viewer.sees_all(&read.view.state, org));
+    let mut answers = Vec::new();
+    for AssumedCheck { subject, action, resource, context } in &request.checks {
+        let action = normalize_action(action);
+        let parsed = Parsed::new(org, subject, &action, resource, context)?;
+        let target = parsed.target(&state, || now);
+        // A state that is only assumed has no index.
+        let selected = target.select(org, parsed.subject, |it| evaluate::decide(&state, it));
+        let check = selected.request;
+        let decision: Decision = match hidden_reason(viewer, &state, &check) {
+            Some(reason) => reason.into(),
+            None => evaluate::decide(&state, &check),
+        };
+        let reply = build_reply(decision, read, &state, &selected);
+        let is_resource_unknown = decision.reason == Reason::ScopeMissing
+            && selected.refusal(decision).is_none()
+            && owner.is_some_and(|owner| is_resource_unknown(&state, &check, owner));
+        answers.push(AssumedAnswer { reply, is_resource_unknown });
     }
+    Ok(AssumedChecksReply { rejected: None, answers })
 }
 
 fn request_size(request: &AssumedChecksRequest) -> usize {

@@ -4,17 +4,20 @@
 use std::time::Instant;
 
 use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::condition::Properties;
+use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Decision, Reason};
+use bailiwick_policy::decide::target::ACTION_UNKNOWN;
 use bailiwick_policy::ids::OrgCode;
 
 use super::record::{Purpose, hidden_reason};
 use super::{PLACES_MAX, cooperate, is_historical, loggable_path, resolve_org};
 use crate::admission::Tenant;
 use crate::authn::Authenticated;
-use crate::authzen::mapping::{Check, ResourceType, Target};
+use crate::authzen::mapping::{Mapped, ResourceType};
 use crate::authzen::request::{Evaluation, Evaluations};
 use crate::authzen::response::{
-    ACTION_UNKNOWN, Answer, EvaluationsBody, EvaluationsReply, OBLIGATIONS_UNSUPPORTED,
+    Answer, EvaluationsBody, EvaluationsReply, OBLIGATIONS_UNSUPPORTED,
 };
 use crate::authzen::{Selection, subjects};
 use crate::consistency::{ReadError, ReadView};
@@ -118,17 +121,16 @@ impl Pdp {
         };
         let unknown = if stored.is_some() { ACTION_UNKNOWN } else { Reason::OrgUnknown.as_str() };
         let resource = (ResourceType::parse(&resource.kind), &*resource.id);
-        let Some(target) = Target::new(&state.platform, stored, action, resource, properties)
-        else {
+        let mapped = Mapped::new(&state.platform, stored, action, resource);
+        let target = mapped.target(properties, || self.reader().now());
+        let selected = target.select(org, subject, |request| decide(&view.index, request));
+        if selected.is_unknown() {
             return unresolved(unknown);
-        };
-        let Some(check) = target.check(view, org, subject) else {
-            return unresolved(unknown);
-        };
-        let Check { request, label, decision } = check;
+        }
+        let (label, decision) = (&mapped.label, decide(&view.index, &selected.request));
 
         // These denials are not the index's, and must not be recorded as the use of a grant.
-        let refusal: Option<(Decision, Option<&'static str>)> = if target.is_unknown_route {
+        let refusal: Option<(Decision, Option<&'static str>)> = if mapped.is_unknown_route {
             Some((Reason::EndpointUnknown.into(), None))
         } else if *accepts_obligations || decision.obligations.is_empty() {
             None
@@ -137,15 +139,15 @@ impl Pdp {
         };
         // A refusal would reveal that a hidden subject exists.
         let Some((decision, vetoed)) =
-            refusal.filter(|_| hidden_reason(viewer, state, &request).is_none())
+            refusal.filter(|_| hidden_reason(viewer, state, &selected.request).is_none())
         else {
-            let decision = self.decide(viewer, &request, label, purpose, read);
-            return Answer::new(decision, target.places(view, &Check { request, label, decision }));
+            let decision = self.decide(viewer, &selected, label, purpose, read);
+            return Answer::new(decision, &selected, state);
         };
         self.count(decision, read);
         if let Purpose::Enforce(caller) = purpose {
             self.usage().traffic().count(state, org, true);
-            self.record(caller, &request, label, read, decision, vetoed);
+            self.record(caller, &selected, label, read, decision, vetoed);
         }
         Answer::denied(vetoed.unwrap_or(decision.reason.as_str()))
     }
@@ -162,14 +164,13 @@ impl Pdp {
         if let Purpose::Enforce(caller) = purpose
             && self.decision_log().should_log(true)
         {
-            let place = properties.place();
             let asked = Asked {
                 org,
                 subject: &format!("{}:{}", &*subject.kind, &*subject.id),
                 action,
                 resource: &format!("{}:{}", &*resource.kind, loggable_path(&resource.id)),
                 endpoint: Some("*"),
-                place: place.as_deref(),
+                place: properties.resource.text(Properties::PLACE),
             };
             let answer = self.answered(read, Reason::SubjectUnknown.into(), Some(reason));
             self.decision_log().decision(caller, &asked, &answer);

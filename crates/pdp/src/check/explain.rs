@@ -4,15 +4,15 @@ use std::time::Instant;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
-use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::request::{Decision, Reason, Request};
-use bailiwick_policy::explain::{Explanation, Remedy, as_request, explain, without_approval};
+use bailiwick_policy::decide::request::{Reason, Request};
+use bailiwick_policy::decide::{decide, evaluate};
+use bailiwick_policy::explain::{
+    Explanation, Remedy, as_request, explain_selected, without_approval,
+};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_rpc::api::{
-    CheckReply, CheckRequest, ExplainReply, PREVIEW_COMMANDS_MAX, decode_command,
-};
+use bailiwick_rpc::api::{CheckRequest, ExplainReply, PREVIEW_COMMANDS_MAX, decode_command};
 use bailiwick_rpc::identity::CallerIdentity;
 
 use super::record::hidden_reason;
@@ -77,23 +77,25 @@ pub fn explain_at(
     let parsed = parse_request(viewer, request, &action)?;
     let hypothetical = apply_given(viewer, request, &read.view.state, now)?;
     let state = hypothetical.as_ref().unwrap_or(&read.view.state);
-    if let Some(reason) = hidden_reason(viewer, state, &parsed) {
+    // A hypothetical state has no index.
+    let decide = |request: &Request<'_>| match &hypothetical {
+        Some(state) => evaluate::decide(state, request),
+        None => decide(&read.view.index, request),
+    };
+    let target = parsed.target(state, || now);
+    let selected = target.select(parsed.org, parsed.subject, decide);
+    if let Some(reason) = hidden_reason(viewer, state, &selected.request) {
         count(reason);
-        let reply = build_reply(reason.into(), read, &parsed);
+        let reply = build_reply(reason.into(), read, state, &selected);
         return Ok(ExplainReply { reply, explanation: None });
     }
-    let explanation = explain_for(viewer, state, &parsed, now);
-    let reply = if hypothetical.is_some() {
-        // A hypothetical state has no index, so the explanation supplies the decision.
-        let Explanation { reason, obligations, would_deny, .. } = explanation;
-        let places = explanation.places.iter().map(ToString::to_string).collect();
-        let decision = Decision { reason, obligations, would_deny };
-        CheckReply { places, ..build_reply(decision, read, &parsed) }
-    } else {
-        let decision = decide(&read.view.index, &parsed);
+    let decision = decide(&selected.request);
+    if hypothetical.is_none() {
         count(decision.reason);
-        build_reply(decision, read, &parsed)
-    };
+    }
+    let reply = build_reply(decision, read, state, &selected);
+    let explanation =
+        limit_fixes(viewer, state, explain_selected(state, &parsed.asked, &selected), now);
     Ok(ExplainReply { reply, explanation: Some(explanation) })
 }
 
@@ -128,16 +130,20 @@ fn apply_given(
     Ok(Some(after))
 }
 
-/// Explains a decision to a viewer. Suggested fixes name objects and count their holders, so the
-/// viewer gets only the fixes that they could apply or propose.
-fn explain_for(viewer: &Viewer, state: &State, request: &Request<'_>, now: Tick) -> Explanation {
-    let mut explanation = explain(state, request);
-    if viewer.sees_all(state, request.org) {
+/// Suggested fixes name objects and count their holders, so a viewer gets only the fixes that they
+/// could apply or propose.
+fn limit_fixes(
+    viewer: &Viewer,
+    state: &State,
+    mut explanation: Explanation,
+    now: Tick,
+) -> Explanation {
+    if viewer.sees_all(state, &explanation.org) {
         return explanation;
     }
     let actor = Actor::Credential(viewer.credential.clone());
     // The console proposes a change by itself where approval is required.
-    let unchecked = without_approval(state, request.org);
+    let unchecked = without_approval(state, &explanation.org);
     let offer = |remedy: &Remedy| match preview(&unchecked, &actor, &remedy.commands, now, false)
         .rejected
     {

@@ -11,8 +11,10 @@ use std::time::{Duration, Instant};
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
-use bailiwick_policy::decide::evaluate::people;
-use bailiwick_policy::decide::request::{Ask, Decision, Obligations, Reason, Request, Subject};
+use bailiwick_policy::decide::decide;
+use bailiwick_policy::decide::request::{Context, Decision, Reason, Subject};
+use bailiwick_policy::decide::target::{Asked, Selected, Target};
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{
     At, CHECKS_MAX, CheckContext, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest,
@@ -24,6 +26,7 @@ use crate::authn::{Authenticated, invitation_forbidden};
 use crate::consistency::{ReadError, ReadView, time_left};
 use crate::freshness::millis_rounded_up;
 use crate::{Error, Pdp};
+pub use assumed::assume_at;
 pub use explain::explain_at;
 use record::Purpose;
 pub(crate) use record::loggable_path;
@@ -125,15 +128,17 @@ impl Pdp {
         let viewer = self.viewer_at(authenticated, &request.at, &read.view)?;
         let is_live = !request.is_test && veto.is_none() && !is_historical(&request.at);
         let purpose = if is_live { Purpose::Enforce(authenticated) } else { Purpose::Inspect };
-        let decision = self.decide(&viewer, &parsed, &request.resource, purpose, &read);
-        let reply = build_reply(decision, &read, &parsed);
+        let target = parsed.target(&read.view.state, || self.reader().now());
+        let selected = target.select(parsed.org, parsed.subject, |it| decide(&read.view.index, it));
+        let decision = self.decide(&viewer, &selected, &request.resource, purpose, &read);
+        let reply = build_reply(decision, &read, &read.view.state, &selected);
         if let Some(veto) = veto {
             let vetoed = veto(&reply);
             if vetoed.is_none() {
                 // Only now is it certain that the grant was used.
-                self.usage().decide(&read.view, &parsed);
+                self.usage().decide(&read.view, &selected.request);
             }
-            self.record(authenticated, &parsed, &request.resource, &read, decision, vetoed);
+            self.record(authenticated, &selected, &request.resource, &read, decision, vetoed);
         }
         Ok(reply)
     }
@@ -194,7 +199,7 @@ impl Pdp {
         {
             cooperate(index).await;
             let context = request.contexts.get(index).unwrap_or(&no_context);
-            let parsed = parse(org, subject, action, resource, context)
+            let parsed = Parsed::new(org, subject, action, resource, context)
                 .map_err(|error| Error::BadRequest(format!("check {index}: {error}")))?;
             batch.push((parsed, resource.as_str()));
         }
@@ -203,8 +208,9 @@ impl Pdp {
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
                 batch.iter().for_each(|_| self.metrics().count_decision(reason));
-                let CheckReply { revision, staleness_ms, .. } = self.indeterminate_reply(reason);
-                let answers = vec![batch_answer(reason.into()); batch.len()];
+                let CheckReply { decision, reason, revision, staleness_ms, .. } =
+                    self.indeterminate_reply(reason);
+                let answers = vec![(decision, reason); batch.len()];
                 return Ok(CheckManyReply {
                     answers,
                     revision,
@@ -227,15 +233,16 @@ impl Pdp {
         let mut places_listed = 0;
         for (index, (parsed, resource)) in batch.iter().enumerate() {
             cooperate(index).await;
-            let decision = self.decide(&viewer, parsed, resource, purpose, &read);
-            reply.answers.push(batch_answer(decision));
-            if let Some(reason) = decision.would_deny {
-                reply.would_deny.push((index as u64, reason.as_str().to_owned()));
-            }
-            if decision.obligations.is_empty() {
+            let target = parsed.target(&read.view.state, || self.reader().now());
+            let selected = target.select(org, parsed.subject, |it| decide(&read.view.index, it));
+            let decision = self.decide(&viewer, &selected, resource, purpose, &read);
+            let CheckReply { decision, reason, obligations, places, would_deny, .. } =
+                build_reply(decision, &read, &read.view.state, &selected);
+            reply.answers.push((decision, reason));
+            reply.would_deny.extend(would_deny.map(|reason| (index as u64, reason)));
+            if obligations.is_empty() {
                 continue;
             }
-            let (obligations, places) = list_obligations(decision, &read.view.state, parsed);
             reply.obligations.push((index as u64, obligations));
             places_listed += places.len();
             if places_listed > PLACES_MAX {
@@ -269,19 +276,6 @@ pub fn normalize_action(action: &str) -> Cow<'_, str> {
     } else {
         Cow::Borrowed(action)
     }
-}
-
-/// Lists the obligations of a decision, and the places to which it is limited.
-pub fn list_obligations(
-    decision: Decision,
-    state: &State,
-    request: &Request<'_>,
-) -> (Vec<String>, Vec<String>) {
-    let obligations = decision.obligations.names().map(str::to_owned).collect();
-    if !decision.obligations.contains(Obligations::PLACES) {
-        return (obligations, Vec::new());
-    }
-    (obligations, people::places(state, request).iter().map(ToString::to_string).collect())
 }
 
 /// Every credential may check, except an invitation or a platform role. Which subjects it may ask
@@ -323,21 +317,35 @@ fn parse_request<'a>(
     viewer: &'a Viewer,
     request: &'a CheckRequest,
     action: &'a str,
-) -> Result<Request<'a>, Error> {
+) -> Result<Parsed<'a>, Error> {
     let org = resolve_org(viewer, request.org.as_deref())?;
-    parse(org, &request.subject, action, &request.resource, &request.context)
+    Parsed::new(org, &request.subject, action, &request.resource, &request.context)
 }
 
-fn parse<'a>(
-    org: &'a str,
-    subject: &'a str,
-    action: &'a str,
-    resource: &'a str,
-    context: &'a CheckContext,
-) -> Result<Request<'a>, Error> {
-    let subject = Subject::parse(subject).map_err(Error::BadRequest)?;
-    let ask = Ask::parse(action, resource).map_err(Error::BadRequest)?;
-    Ok(Request { org, subject, ask, context: context.read() })
+/// A check whose action has not been looked up yet.
+pub struct Parsed<'a> {
+    pub org: &'a str,
+    pub subject: Subject<'a>,
+    asked: Asked<'a>,
+    context: Context<'a>,
+}
+
+impl<'a> Parsed<'a> {
+    pub fn new(
+        org: &'a str,
+        subject: &'a str,
+        action: &'a str,
+        resource: &'a str,
+        context: &'a CheckContext,
+    ) -> Result<Self, Error> {
+        let subject = Subject::parse(subject).map_err(Error::BadRequest)?;
+        let asked = Asked::parse(action, resource).map_err(Error::BadRequest)?;
+        Ok(Self { org, subject, asked, context: context.read() })
+    }
+
+    pub fn target(&'a self, state: &'a State, now: impl FnOnce() -> Tick) -> Target<'a> {
+        self.asked.target(state, self.org, self.context, || Some(now()))
+    }
 }
 
 fn is_historical(at: &At) -> bool {
@@ -355,20 +363,25 @@ fn decision_reply(decision: Decision) -> CheckReply {
     }
 }
 
-/// The reply to a check that was decided on this view.
-pub fn build_reply(decision: Decision, read: &ReadView, request: &Request<'_>) -> CheckReply {
-    let (obligations, places) = list_obligations(decision, &read.view.state, request);
-    CheckReply {
+/// The reply to a check that was decided on the view's state, or on one that is derived from it.
+pub fn build_reply(
+    decision: Decision,
+    read: &ReadView,
+    state: &State,
+    selected: &Selected<'_>,
+) -> CheckReply {
+    let mut reply = CheckReply {
         revision: read.view.revision,
         staleness_ms: read.staleness_ms(),
-        obligations,
-        places,
+        obligations: decision.obligations.names().map(str::to_owned).collect(),
+        places: selected.places(state, decision).iter().map(ToString::to_string).collect(),
         ..decision_reply(decision)
+    };
+    if let Some(code) = selected.refusal(decision) {
+        reply.reason =
+            selected.detail(decision).map_or(code.to_owned(), |it| format!("{code}: {it}"));
     }
-}
-
-fn batch_answer(decision: Decision) -> (String, String) {
-    (decision.verdict().as_str().to_owned(), decision.reason.as_str().to_owned())
+    reply
 }
 
 /// Keeps a large batch from monopolising its thread: Tokio yields after 128 units of budget.

@@ -7,6 +7,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::request::{Ask, Decision, Reason, Request, Subject, Verdict};
+use bailiwick_policy::decide::target::Selected;
 use bailiwick_policy::object::ApplicationType;
 use bailiwick_policy::path::query_once;
 use bailiwick_policy::state::State;
@@ -31,12 +32,12 @@ impl Pdp {
     pub(super) fn decide(
         &self,
         viewer: &Viewer,
-        request: &Request<'_>,
+        selected: &Selected<'_>,
         resource: &str,
         purpose: Purpose<'_>,
         read: &ReadView,
     ) -> Decision {
-        let view = &read.view;
+        let (view, request) = (&read.view, &selected.request);
         let hidden = hidden_reason(viewer, &view.state, request);
         let decision = match (hidden, purpose) {
             (Some(reason), _) => reason.into(),
@@ -48,10 +49,10 @@ impl Pdp {
             // The organisation sees probing for places outside one's scope, but no other requests
             // about hidden subjects.
             (Purpose::Enforce(caller), None | Some(Reason::OutOfScope)) => {
-                self.record(caller, request, resource, read, decision, None);
+                self.record(caller, selected, resource, read, decision, selected.refusal(decision));
             }
             (Purpose::Enforce(caller), Some(_)) => {
-                self.log(caller, request, resource, read, &self.answered(read, decision, None));
+                self.log(caller, selected, resource, read, decision, None);
             }
             (Purpose::Inspect, _) => {}
         }
@@ -67,19 +68,19 @@ impl Pdp {
     }
 
     /// Adds a denial to the deny feed, and a sample of all decisions to the decision log.
-    /// `vetoed` is the reason why the caller is told to deny a call that the policy permits.
+    /// `vetoed` is the reason for a denial that the caller is told instead of the decision's.
     pub(super) fn record(
         &self,
         caller: &Authenticated,
-        request: &Request<'_>,
+        selected: &Selected<'_>,
         resource: &str,
         read: &ReadView,
         decision: Decision,
         vetoed: Option<&'static str>,
     ) {
-        let answer = self.answered(read, decision, vetoed);
-        if answer.is_denial() {
-            let (action, target) = describe(request, resource);
+        let request = &selected.request;
+        if self.answered(read, decision, vetoed).is_denial() {
+            let (action, target) = describe(request, selected.label(decision), resource);
             let subject = request.subject.to_string();
             let denied = DeniedRequest {
                 org: request.org,
@@ -91,7 +92,7 @@ impl Pdp {
             };
             self.deny_feed().record(denied, (decision, vetoed));
         }
-        self.log(caller, request, resource, read, &answer);
+        self.log(caller, selected, resource, read, decision, vetoed);
     }
 
     /// A decision as the caller is told it.
@@ -114,15 +115,17 @@ impl Pdp {
     fn log(
         &self,
         caller: &Authenticated,
-        request: &Request<'_>,
+        selected: &Selected<'_>,
         resource: &str,
         read: &ReadView,
-        answer: &Answered,
+        decision: Decision,
+        vetoed: Option<&'static str>,
     ) {
+        let (request, answer) = (&selected.request, self.answered(read, decision, vetoed));
         if !self.decision_log().should_log(answer.is_denial()) {
             return;
         }
-        let (action, target) = describe(request, resource);
+        let (action, target) = describe(request, selected.label(decision), resource);
         let endpoint = match Ask::parse(&action, resource) {
             Ok(Ask::Endpoint { method, path }) => {
                 let state = &read.view.state;
@@ -146,7 +149,7 @@ impl Pdp {
             endpoint,
             place: request.context.place.or(store.as_deref()),
         };
-        self.decision_log().decision(caller, &asked, answer);
+        self.decision_log().decision(caller, &asked, &answer);
     }
 
     /// The age of the view in milliseconds, if it gives stale answers.
@@ -191,14 +194,19 @@ pub(crate) fn loggable_path(path: &str) -> Cow<'_, str> {
 }
 
 /// The action and target of a request, for display.
-fn describe<'a>(request: &Request<'a>, resource: &'a str) -> (Cow<'a, str>, Cow<'a, str>) {
+fn describe<'a>(
+    request: &Request<'a>,
+    label: Option<String>,
+    resource: &'a str,
+) -> (Cow<'a, str>, Cow<'a, str>) {
+    let named = || label.map_or_else(|| loggable_path(resource), Cow::Owned);
     match request.ask {
         Ask::Endpoint { method, .. } => {
             (method.into(), loggable_path(resource.strip_prefix("endpoint:").unwrap_or(resource)))
         }
         Ask::Module { action, .. } => (action.to_string().into(), resource.into()),
-        Ask::Scope { .. } => ("use".into(), resource.into()),
-        Ask::Entity { action, .. } => (action.to_string().into(), resource.into()),
+        Ask::Scope { .. } => ("use".into(), named()),
+        Ask::Entity { action, .. } => (action.to_string().into(), named()),
     }
 }
 
@@ -225,7 +233,7 @@ mod tests {
         ];
         for (path, kept) in paths {
             let request = Request::call("acme", Subject::User("ann"), "GET", path);
-            assert_eq!(describe(&request, path).1, kept);
+            assert_eq!(describe(&request, None, path).1, kept);
         }
     }
 }

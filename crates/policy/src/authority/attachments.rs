@@ -47,7 +47,29 @@ pub(super) fn check(
             return Err(Rejection::new(code, message));
         }
     }
-    Ok(())
+    if rights.is_owner() { Ok(()) } else { check_time_zones(rights, after, changes) }
+}
+
+/// A store's time zone moves the opening hours of action tables, which only owners may change.
+fn check_time_zones(
+    rights: &AdminRights<'_>,
+    after: &State,
+    changes: &[Delta],
+) -> Result<(), Rejection> {
+    let [Some(old), Some(new)] =
+        [rights.state, after].map(|state| state.orgs.get(&rights.user.org))
+    else {
+        return Ok(());
+    };
+    let moves_hours = |id: &ObjectId| {
+        matches!(id, ObjectId::Store(_, code) if old.time_zone(code.as_str()) != new.time_zone(code.as_str()))
+            && old.tables().any(|(_, table)| table.reads_time())
+    };
+    let edited = changes.iter().filter(|change| change.before.is_some() && change.after.is_some());
+    let message = "an action table has opening hours, so changing the time zone of a store \
+                   requires an owner";
+    Rejection::new(RejectionCode::OwnerOnly, message)
+        .if_any(edited.filter_map(Delta::id).filter(moves_hours))
 }
 
 /// Refuses an undo that names an attachment of a hidden object. Comparing it with the stored one
@@ -96,6 +118,8 @@ fn is_delegated(
         AttachmentKind::TemporaryPlaces => temporary_places::may_change(rights, after, target),
         AttachmentKind::ServiceAccount
         | AttachmentKind::ActionTable
+        | AttachmentKind::Exclusions
+        | AttachmentKind::Modules
         | AttachmentKind::SearchRight
         | AttachmentKind::SignIn
         | AttachmentKind::IssuerOptions

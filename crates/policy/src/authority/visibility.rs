@@ -22,7 +22,7 @@ use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::reach::{Reach, stores_in};
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, RecordId, RecordValue, Stored};
+use crate::model::stored::{AttachmentKind, Delta, RecordId, RecordValue, Stored};
 
 /// An authenticated credential on whose behalf something is read.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -329,6 +329,14 @@ pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
         }),
         ObjectId::Retired(..) => match id.classify() {
             IdKind::Record(record) => sees_record(rights, &record),
+            IdKind::Attachment(AttachmentKind::Exclusions, _) => {
+                rights.is_owner() || rights.is_admin()
+            }
+            IdKind::Attachment(AttachmentKind::Modules, _) => {
+                rights.is_owner()
+                    || rights.is_admin()
+                    || rights.holds_anywhere(AdminModule::PermissionSets, Action::View)
+            }
             IdKind::Attachment(_, target) => sees(rights, &target),
             IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::AuditRetention | IdKind::Object => {
                 false

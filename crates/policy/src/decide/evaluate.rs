@@ -83,7 +83,7 @@ impl<'a> Trace<'a> {
             Ask::Endpoint { method, path } => {
                 self.reach_endpoint(state, org, request, method, path)?
             }
-            Ask::Module { module, .. } if state.platform.module(module).is_none() => {
+            Ask::Module { module, .. } if org.offered(&state.platform, module).is_none() => {
                 return Err(Reason::ModuleUnknown);
             }
             Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => {}

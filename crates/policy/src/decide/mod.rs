@@ -26,8 +26,12 @@
 
 pub mod evaluate;
 pub mod index;
+#[doc(hidden)]
+pub mod names;
 pub mod recent_uses;
 pub mod request;
+#[doc(hidden)]
+pub mod target;
 mod view;
 
 pub use view::PolicyView;

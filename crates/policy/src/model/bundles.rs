@@ -22,14 +22,16 @@ pub fn set_grants(
     grant: &SetGrant,
     permission: &Permission,
 ) -> bool {
-    let Some(module) = state.platform.module(permission.module.as_str()) else { return false };
+    let Some(offered) = org.offered(&state.platform, permission.module.as_str()) else {
+        return false;
+    };
     let has = |grants: &[ModuleGrant]| {
         grants.iter().any(|granted| {
             granted.module == permission.module && granted.actions.has(permission.action)
         })
     };
     match org.sets.get(&grant.set) {
-        Some(set) => module.offered.has(permission.action) && has(&set.grants),
+        Some(set) => offered.has(permission.action) && has(&set.grants),
         None => state.platform.set(grant.set.as_str()).is_some_and(|set| has(&set.grants)),
     }
 }

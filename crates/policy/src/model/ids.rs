@@ -192,6 +192,10 @@ text_id!(
     ReviewId, "review ID", |what, text| check_code(what, text, true)
 );
 text_id!(
+    /// An exclusion, unique in its org.
+    ExclusionId, "exclusion ID", |what, text| check_code(what, text, true)
+);
+text_id!(
     /// A user of an org.
     UserId, "user ID", |what, text| check_code(what, text, true)
 );

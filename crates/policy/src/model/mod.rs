@@ -6,24 +6,31 @@
 //! change. `codec` converts between these types and the released encodings.
 
 pub mod access;
+#[doc(hidden)]
+pub mod action_resource;
 pub mod action_table;
-
 #[doc(hidden)]
 pub mod audit_retention;
 pub mod bundles;
 #[doc(hidden)]
 pub mod codec;
 pub mod command;
+#[doc(hidden)]
+pub mod condition;
 pub mod credential;
 pub mod directory;
 pub mod effects;
 pub mod erasure;
+#[doc(hidden)]
+pub mod exclusion;
 pub mod group_sets;
 pub mod ids;
 #[doc(hidden)]
 pub mod intent;
 pub mod issuer;
 pub mod labels;
+#[doc(hidden)]
+pub mod modules;
 pub mod moment;
 #[doc(hidden)]
 pub mod mutation;

@@ -252,6 +252,8 @@ codes! {
         DirectoryProtected = "directory_protected",
         DirectoryUnknown = "directory_unknown",
         ErasureAmbiguous = "erasure_ambiguous",
+        ExclusionInvalid = "exclusion_invalid",
+        ExclusionViolated = "exclusion_violated",
         ExternalIdTaken = "external_id_taken",
         IdTokenUsed = "id_token_used",
         IdempotencyKeyReused = "idempotency_key_reused",

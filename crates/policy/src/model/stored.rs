@@ -141,7 +141,7 @@ impl Stored {
     /// The feature that a cluster must support to store this. `None` if every version can.
     pub fn feature(&self) -> Option<Feature> {
         match self {
-            Self::Attachment(attachment) => Some(attachment.value.kind().feature()),
+            Self::Attachment(attachment) => Some(attachment.value.feature()),
             Self::Record(record) => Some(record.value.feature()),
             Self::Erasure(_) => Some(Feature::ERASURE),
             Self::AuditRetention(_) => Some(Feature::AUDIT_RETENTION),

@@ -1,20 +1,26 @@
 //! The rules for the action tables of entities.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::invariants::Transition;
+use super::objects::list_names;
 use super::scopes;
-use crate::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX, NAME_CHARS_MAX};
-use crate::model::action_table::{ActionRow, ActionTable, Scalar};
+use crate::limits::{
+    ACTION_ALTERNATIVES_MAX, ACTION_PROPERTIES_MAX, ACTION_ROWS_MAX, ACTION_SCOPES_MAX,
+    NAME_CHARS_MAX, ROW_TESTS_MAX,
+};
+use crate::model::action_table::{Row, Scalar, Table};
+use crate::model::condition::{Clause, is_time_zone};
 use crate::model::ids::{ObjectId, ScopeId};
 use crate::model::name::abbreviate;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::scopes::canonical;
-use crate::model::state::OrgState;
-use crate::model::stored::{AttachmentKind, AttachmentValue};
+use crate::model::state::{OrgState, State};
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// Gives the scopes of each row their canonical names, and sorts them.
-pub(super) fn normalise(org: &OrgState, table: &mut ActionTable) {
+pub(super) fn normalise(org: &OrgState, table: &mut Table) {
     for row in &mut table.rows {
         let scopes: BTreeSet<ScopeId> = row.scopes.iter().map(|id| canonical(org, id)).collect();
         row.scopes = scopes.into_iter().collect();
@@ -25,7 +31,7 @@ pub(super) fn normalise(org: &OrgState, table: &mut ActionTable) {
 pub(super) fn validate(
     org: Transition<'_>,
     entity: &ObjectId,
-    table: &ActionTable,
+    table: &Table,
 ) -> Result<(), Rejection> {
     let invalid = |fault: String| {
         let message = format!("invalid action table of `{entity}`: {fault}");
@@ -41,6 +47,9 @@ pub(super) fn validate(
     if let Some(property) = &table.creator_property {
         check_name("the creator property", property).map_err(invalid)?;
     }
+    if table.properties.len() > ACTION_PROPERTIES_MAX {
+        return Err(invalid(format!("it declares more than {ACTION_PROPERTIES_MAX} properties")));
+    }
     // A scope that the platform has dropped may stay, and so may a condition.
     let old = org.old.attachments.get(entity, AttachmentKind::ActionTable);
     let old_rows = match old.map(|old| &old.value) {
@@ -48,9 +57,13 @@ pub(super) fn validate(
         _none => &[],
     };
     let present: Vec<ScopeId> = old_rows.iter().flat_map(|row| row.scopes.clone()).collect();
+    let is_additive = table.is_additive();
     for (index, row) in table.rows.iter().enumerate() {
         let at = |fault: &str| format!("row {}: {fault}", index + 1);
-        check_row(row, table.rows.iter().take(index)).map_err(|fault| invalid(at(&fault)))?;
+        let check_kind = if is_additive { check_requirements } else { check_reachable };
+        check_row(row)
+            .and_then(|()| check_kind(table, index, row))
+            .map_err(|fault| invalid(at(&fault)))?;
         if let Some(condition) = &row.when
             && old_rows.iter().all(|old| old.when != row.when)
         {
@@ -81,22 +94,53 @@ pub(super) fn check_unused(
         .if_any(entities.map(|attachment| &attachment.target))
 }
 
+/// Warns where opening hours start to apply in another time zone, or cannot apply at all. The
+/// impact does not include that.
+pub(super) fn warn_of_time_zones(
+    before: &State,
+    after: &State,
+    changes: &[Delta],
+) -> Option<Arc<str>> {
+    let code = changes.iter().find_map(Delta::org)?;
+    let (old, new) = (before.orgs.get(code)?, after.orgs.get(code)?);
+    let reads_time = |org: &OrgState| org.tables().any(|(_, table)| table.reads_time());
+    let (stores, problem): (Vec<&str>, _) = match (reads_time(old), reads_time(new)) {
+        (_, false) => return None,
+        (false, true) => {
+            let lacking = new
+                .stores
+                .keys()
+                .filter(|it| !new.time_zone(it.as_str()).is_some_and(is_time_zone));
+            (lacking.map(|it| it.as_str()).collect(), "never hold at stores without a time zone")
+        }
+        (true, true) => {
+            let stores = changes.iter().filter_map(|change| match &change.after {
+                Some(Stored::Store(store)) if change.before.is_some() => Some(&store.code),
+                _other => None,
+            });
+            let moved = stores
+                .filter(|store| old.time_zone(store.as_str()) != new.time_zone(store.as_str()));
+            (moved.map(|it| it.as_str()).collect(), "change with the time zones of these stores")
+        }
+    };
+    (!stores.is_empty()).then(|| {
+        format!("the opening hours in action tables {problem}: {}", list_names(&stores)).into()
+    })
+}
+
 /// `amount>=500` would otherwise be stored as a test whether the property `amount>` is 500.
 fn check_no_operator(property: &str) -> Result<(), String> {
     if !property.contains(['<', '>', '!', '=']) && !property.ends_with(['~', '^', '*']) {
         return Ok(());
     }
     Err(format!(
-        "invalid property `{}`: a condition can test only for equality, so have the application \
-         send the result of a comparison as a property",
+        "invalid property `{}`: `when` can test only for equality, so declare the property and \
+         require a comparison instead",
         abbreviate(property)
     ))
 }
 
-fn check_row<'a>(
-    row: &ActionRow,
-    mut earlier: impl Iterator<Item = &'a ActionRow>,
-) -> Result<(), String> {
+fn check_row(row: &Row) -> Result<(), String> {
     check_name("the action", &row.action)?;
     if let Some(condition) = &row.when {
         check_name("the property", &condition.property)?;
@@ -111,10 +155,42 @@ fn check_row<'a>(
     if !(1..=ACTION_SCOPES_MAX).contains(&row.scopes.len()) {
         return Err(format!("specify between 1 and {ACTION_SCOPES_MAX} scopes"));
     }
-    let shadows = |other: &ActionRow| {
+    Ok(())
+}
+
+/// Checks a row of an additive table.
+fn check_requirements(table: &Table, index: usize, row: &Row) -> Result<(), String> {
+    if row.when.is_some() {
+        return Err("a table with conditions cannot use `when`: write it as a test".to_owned());
+    }
+    if row.require.len() > ROW_TESTS_MAX {
+        return Err(format!("it has more than {ROW_TESTS_MAX} tests"));
+    }
+    let earlier = table.rows.iter().take(index).filter(|other| other.action == row.action);
+    if earlier.count() >= ACTION_ALTERNATIVES_MAX {
+        return Err(format!("its action has more than {ACTION_ALTERNATIVES_MAX} rows"));
+    }
+    for (test, property) in row.require.iter().filter_map(|test| Some((test, test.property()?))) {
+        let problem = match table.properties.get(property) {
+            Some(declared) if test.accepts(*declared) => continue,
+            Some(declared) => format!(
+                "{property} is declared as {declared}; only numbers can be compared, and text \
+                 that looks like another type needs double quotes"
+            ),
+            None => format!("declare {property} as number, text, boolean or address"),
+        };
+        return Err(format!("invalid test `{test}`: {problem}"));
+    }
+    let clause = Clause { tests: row.require.clone(), ..Clause::default() };
+    if clause.is_satisfiable() { Ok(()) } else { Err(format!("no request can meet `{clause}`")) }
+}
+
+/// Checks a row of a table whose first matching row applies.
+fn check_reachable(table: &Table, index: usize, row: &Row) -> Result<(), String> {
+    let shadows = |other: &Row| {
         other.action == row.action && (other.when.is_none() || other.when == row.when)
     };
-    match earlier.position(shadows) {
+    match table.rows.iter().take(index).position(shadows) {
         None => Ok(()),
         Some(index) => Err(format!(
             "it can never apply, because row {} matches first: remove it, or move it up",

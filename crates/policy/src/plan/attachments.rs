@@ -14,7 +14,7 @@ use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::name::abbreviate;
 use crate::model::not_found;
 use crate::model::object::{CredentialKind, Meta};
-use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
+use crate::model::outcome::{Code, NewerCode, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
@@ -38,23 +38,53 @@ pub(super) fn edit(
         let message = format!("the {kind} of `{target}` cannot be edited");
         return Err(Rejection::new(RejectionCode::Forbidden, message));
     }
-    let is_visible =
-        Viewer::of_actor(state, actor).is_some_and(|viewer| visible(&viewer, state, target));
+    let id = kind.id(org, target);
+    let is_visible = Viewer::of_actor(state, actor).is_some_and(|viewer| {
+        visible(&viewer, state, target)
+            && (!matches!(target, ObjectId::Org(_)) || visible(&viewer, state, &id))
+    });
     if !is_visible || !exists_in(state, org, target) {
         return Err(not_found::attachment_target(target));
     }
-    let id = kind.id(org, target);
     match edit {
         AttachmentEdit::Clear { .. } => state.remove(&id),
         AttachmentEdit::Issuer { issuer, options, .. } => {
             issuer_options::edit(state, org, issuer, options, meta)?
         }
         AttachmentEdit::Labels { edits, .. } => labels::edit(state, org, target, edits, meta),
-        AttachmentEdit::Set { value: AttachmentValue::PermissionSets(sets), .. }
-            if sets.is_empty() =>
-        {
-            state.remove(&id)
+        AttachmentEdit::Exclusion { id: name, exclusion, .. } => {
+            let mut all = org_of(state, org)?.exclusions().clone();
+            match exclusion {
+                Some(exclusion) => _ = all.insert(name.clone(), exclusion.clone()),
+                None => {
+                    _ = all.remove(name).ok_or_else(|| {
+                        unknown(NewerCode::ExclusionInvalid, "exclusion", name.as_str())
+                    })?
+                }
+            }
+            let set = AttachmentEdit::Set {
+                target: target.clone(),
+                value: AttachmentValue::Exclusions(all),
+            };
+            return self::edit(state, actor, org, &set, meta);
         }
+        AttachmentEdit::Module { id: name, offered, .. } => {
+            let mut all = org_of(state, org)?.custom_modules().clone();
+            if all.insert(name.clone(), *offered).is_none() && offered.is_empty() {
+                return Err(unknown(
+                    RejectionCode::PermissionUnavailable,
+                    "custom sub-module",
+                    name.as_str(),
+                ));
+            }
+            all.retain(|_, offered| !offered.is_empty());
+            let set = AttachmentEdit::Set {
+                target: target.clone(),
+                value: AttachmentValue::Modules(all),
+            };
+            return self::edit(state, actor, org, &set, meta);
+        }
+        AttachmentEdit::Set { value, .. } if is_empty(value) => state.remove(&id),
         AttachmentEdit::Set { value, .. } => {
             let mut value = value.clone();
             match &mut value {
@@ -74,6 +104,20 @@ pub(super) fn edit(
         }
     }
     Ok(id)
+}
+
+/// Whether a value is one of those that are stored only if they have entries, and has none.
+fn is_empty(value: &AttachmentValue) -> bool {
+    match value {
+        AttachmentValue::PermissionSets(sets) => sets.is_empty(),
+        AttachmentValue::Exclusions(all) => all.is_empty(),
+        AttachmentValue::Modules(all) => all.is_empty(),
+        _other => false,
+    }
+}
+
+fn unknown(code: impl Into<Code>, kind: &str, id: &str) -> Rejection {
+    Rejection::new(code, format!("{kind} `{id}` not found"))
 }
 
 /// Records the actor as the author of the new credentials and reviews that have none yet. An
@@ -127,15 +171,14 @@ pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
         .collect();
     let warning = |change: &Delta| match change.attachment_key()? {
         (_, target) if removed.contains(&target) => None,
-        (AttachmentKind::ActionTable, target) => Some(format!(
-            "this changes the scopes that AuthZEN requests about `{target}` require, which the \
-             impact does not include"
-        )),
         (AttachmentKind::ExternalId, target) if change.before.is_some() => Some(format!(
             "requests that name `{target}` by its previous external ID will be denied"
         )),
         (
             AttachmentKind::ExternalId
+            | AttachmentKind::ActionTable
+            | AttachmentKind::Exclusions
+            | AttachmentKind::Modules
             | AttachmentKind::ServiceAccount
             | AttachmentKind::SearchRight
             | AttachmentKind::SignIn
@@ -168,6 +211,8 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         | AttachmentValue::Author(_)
         | AttachmentValue::Intent(_)
         | AttachmentValue::ProviderSessions(_) => Ok(()),
+        // These also depend on other objects, so `invariants` validates them with the whole change.
+        AttachmentValue::Exclusions(_) | AttachmentValue::Modules(_) => Ok(()),
         AttachmentValue::IssuerOptions(all) => issuer_options::validate(org.new, all),
         AttachmentValue::Directory(directory) => directories::validate(org, target, directory),
         AttachmentValue::Link(link) => {

@@ -9,8 +9,9 @@
 use std::collections::BTreeSet;
 
 use super::{
-    applications, attachments, catalogue, controls, directories, group_sets, groups, issuers,
-    names, proposals, removals, roles, routes, rows, scopes, sets, user_groups, users,
+    applications, attachments, catalogue, controls, directories, exclusions, group_sets, groups,
+    issuers, modules, names, proposals, removals, roles, routes, rows, scopes, sets, user_groups,
+    users,
 };
 use crate::limits::PLACES_REWRITTEN_MAX;
 use crate::model::ids::*;
@@ -174,6 +175,8 @@ impl Transition<'_> {
         }
         group_sets::check(self, changes)?;
         scopes::validate_use(self, changes)?;
+        exclusions::validate(self, changes)?;
+        modules::validate(self)?;
         let gone = changes
             .iter()
             .filter(|change| change.after.is_none())

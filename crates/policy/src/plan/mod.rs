@@ -20,6 +20,7 @@ mod dispatch;
 mod draft;
 mod erasure;
 mod events;
+mod exclusions;
 pub mod execute;
 mod group_sets;
 mod groups;
@@ -27,6 +28,7 @@ mod invariants;
 mod issuer_options;
 mod issuers;
 mod labels;
+mod modules;
 mod names;
 mod objects;
 mod orgs;
@@ -221,7 +223,12 @@ fn planned(
     complete(&mut draft, submission, origin)?;
     let mut plan = draft.finish(actor_label);
     if !plan.changes.is_empty() {
-        plan.after = Some(validate(state, submission, &plan.changes)?);
+        let after = validate(state, submission, &plan.changes)?;
+        // A later part can take away what an earlier one conflicts with.
+        if !matches!(origin, Origin::Part) && *submission.actor != Actor::System {
+            exclusions::check(state, &after, &plan.changes, now)?;
+        }
+        plan.after = Some(after);
     }
     plan.warnings = warnings(state, submission, origin, &plan);
     Ok(plan)
@@ -317,6 +324,8 @@ fn warnings(
     if !matches!(origin, Origin::Part) {
         all.extend(applications::warn_of_no_access(after, changes));
         all.extend(issuers::warnings(changes));
+        all.extend(exclusions::warn_of_violations(state, after, changes));
+        all.extend(action_tables::warn_of_time_zones(state, after, changes));
         all.extend(issuer_options::warnings(state, after, changes));
     }
     deduplicated(all)

@@ -12,10 +12,10 @@ use crate::authority::rights::can_administer;
 use crate::limits::MEMBERS_MAX;
 use crate::model::command::Actor;
 use crate::model::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
-use crate::model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId, UserId};
+use crate::model::ids::{ApplicationId, ObjectId, OrgCode, Tick, UserGroupId, UserId};
 use crate::model::name::{Name, fold};
 use crate::model::not_found;
-use crate::model::object::{Audience, User, UserGroup, UserMore, UserType};
+use crate::model::object::{Audience, Membership, User, UserGroup, UserMore, UserType};
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
 use crate::model::state::{EMAIL, OrgState};
@@ -213,12 +213,29 @@ impl<'a> Provisioner<'a> {
             return Err(Rejection::new(RejectionCode::TooMany, message));
         }
         for id in add {
-            user_groups::join(draft, self.user(id)?.0, group, Bounds::ALWAYS);
+            let (user, _) = self.user(id)?;
+            // A directory cannot wait for a correction, so its other members are still added.
+            if !self.is_excluded(user, group, draft.now()) {
+                user_groups::join(draft, user, group, Bounds::ALWAYS);
+            }
         }
         for (user, _) in remove.into_iter().filter_map(|id| self.user(id).ok()) {
             user_groups::remove_member(draft, user, group);
         }
         Ok(())
+    }
+
+    /// Whether joining a group would make a user violate an exclusion.
+    fn is_excluded(&self, user: &User, group: &UserGroupId, now: Tick) -> bool {
+        let all = self.org.exclusions();
+        if all.is_empty() {
+            return false;
+        }
+        let mut more = user.more().clone();
+        more.groups.push(Membership { group: group.clone(), bounds: Bounds::ALWAYS });
+        let [before, after] =
+            [user, &user.with_more(more)].map(|user| self.org.user_conflicts(all, user, now));
+        !after.is_subset(&before)
     }
 
     fn remove_group(&self, draft: &mut Draft<'_>, id: &UserGroupId) -> Result<(), Rejection> {

@@ -93,7 +93,7 @@ pub(super) fn faults(
     for permission in
         row.permissions.value().into_iter().flatten().filter(|permission| !had(permission))
     {
-        if state.platform.module(permission.module.as_str()).is_none() {
+        if org.offered(&state.platform, permission.module.as_str()).is_none() {
             let cause =
                 format!("module `{}` not found in the platform catalogue", permission.module);
             found.push(("permissions", RejectionCode::PermissionUnavailable.into(), cause));

@@ -68,11 +68,9 @@ pub(super) fn create(
     if let Some(reference) = clone_of {
         let source = find(draft.state, state, reference)?;
         for grant in grants_of_set(draft.state, state, &source) {
-            let offered = draft
-                .state
-                .platform
-                .module(grant.module.as_str())
-                .map_or(Actions::empty(), |module| module.offered);
+            let offered = state
+                .offered(&draft.state.platform, grant.module.as_str())
+                .unwrap_or(Actions::empty());
             let dropped = grant.actions - offered;
             if !dropped.is_empty() {
                 draft.warn(format!(
@@ -149,10 +147,9 @@ pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), R
     let missing = |grant: &ModuleGrant| {
         let missing = grant.actions
             - org
-                .after
-                .platform
-                .module(grant.module.as_str())
-                .map_or(Actions::empty(), |module| module.offered);
+                .new
+                .offered(&org.after.platform, grant.module.as_str())
+                .unwrap_or(Actions::empty());
         (!missing.is_empty()).then(|| format!("{} {missing}", grant.module))
     };
     let message = "the catalogue does not offer these permissions to custom sets";

@@ -11,12 +11,14 @@ use crate::model::stored::{Attachment, AttachmentKind, Delta, Stored};
 
 /// The kinds of attachment that an object can have.
 pub fn kinds_of(object: &Stored) -> Vec<AttachmentKind> {
-    if let Stored::Credential(credential) = object
-        && !matches!(credential.kind, CredentialKind::EnforcementPoint { .. })
-    {
-        return Vec::new();
+    match object {
+        Stored::Credential(it) if !matches!(it.kind, CredentialKind::EnforcementPoint { .. }) => {
+            Vec::new()
+        }
+        // An organisation's attachments have lists of their own.
+        Stored::Org(_) => Vec::new(),
+        _other => readable_kinds(&object.id()).collect(),
     }
-    readable_kinds(&object.id()).collect()
 }
 
 fn readable_kinds(target: &ObjectId) -> impl Iterator<Item = AttachmentKind> {
@@ -55,7 +57,14 @@ pub fn visible_attachments(
     };
     let all = all.filter(|attachment| !attachment.value.kind().is_internal());
     let all = all.filter(|attachment| kind.is_none_or(|kind| kind == attachment.value.kind()));
-    let seen = all.filter(|attachment| sees_all || visible(viewer, state, &attachment.target));
+    let seen = all.filter(|attachment| {
+        let id = if matches!(attachment.target, ObjectId::Org(_)) {
+            &attachment.id()
+        } else {
+            &attachment.target
+        };
+        sees_all || visible(viewer, state, id)
+    });
     seen.skip(skip).take(max).cloned().collect()
 }
 
@@ -84,6 +93,8 @@ pub(super) fn describe_change(change: &Delta) -> Option<(&'static str, &'static 
         (AttachmentKind::Labels, true) => ("changed the labels of", ""),
         (AttachmentKind::Labels, false) => ("removed all labels of", ""),
         (AttachmentKind::TemporaryPlaces, _) => ("changed the temporary places of", ""),
+        (AttachmentKind::Exclusions, _) => ("changed the exclusions of", ""),
+        (AttachmentKind::Modules, _) => ("changed the custom modules of", ""),
         (AttachmentKind::SignIn, _) => ("signed in with", ""),
         (AttachmentKind::SearchRight, true) => ("allowed", " to search"),
         (AttachmentKind::SearchRight, false) => ("forbade", " to search"),

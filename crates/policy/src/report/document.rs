@@ -82,6 +82,8 @@ impl Document {
             }),
             entities: parts(org.entities.values(), |one| (one.id.clone(), one.name.clone())),
             action_tables: action_tables(org),
+            modules: org.custom_modules().clone(),
+            exclusions: org.exclusions().clone(),
             access_controls: parts(org.controls.values(), |one| {
                 (one.id.clone(), control_part(one))
             }),
@@ -153,6 +155,7 @@ impl Document {
         prune: bool,
     ) -> Result<Vec<Delta>, BadDocument> {
         let mut made = Difference::new(state, &org.org.org);
+        made.prunes = prune;
         self.put(org, &mut made)?;
         // A group can be deactivated only once nothing has it.
         let (ended, mut changes): (Vec<_>, Vec<_>) =
@@ -194,6 +197,7 @@ impl Document {
     /// refer to it.
     fn put(&self, org: &OrgState, to: &mut Difference<'_>) -> Result<(), BadDocument> {
         let (code, meta) = (|| org.org.org.clone(), Meta::default);
+        self.put_modules(org, to)?;
         for (id, part) in parents_first(&self.zones, |zone| zone.parent.as_ref()) {
             let (name, parent, suspended) =
                 (part.name.clone(), part.parent.clone(), part.suspended);
@@ -393,7 +397,8 @@ impl Document {
                 },
             )?;
         }
-        self.put_attachments(to)
+        self.put_attachments(to)?;
+        self.put_exclusions(org, to)
     }
 }
 

@@ -18,6 +18,7 @@ use crate::decide::evaluate::{MatchedEndpoint, endpoints, own_group};
 use crate::decide::request::{Obligations, Subject};
 use crate::model::access::Level;
 use crate::model::bundles::{grants_of_set, rights_of, set_grants};
+use crate::model::condition::Clause;
 use crate::model::ids::*;
 use crate::model::object::{Audience, Endpoint, Group, User, UserType};
 use crate::model::permission::{ADMINISTRATION, Action, Permission};
@@ -45,6 +46,10 @@ pub enum What {
     /// Creating and removing standard users, and changing their assignments, as an admin (UM-3).
     StandardUsers,
 }
+
+/// [`What`] is released, so an action of an action table is reported as a node with this prefix. No
+/// node's ID has a space.
+const ACTION: &str = "action ";
 
 impl What {
     /// Returns whether one includes the other. A scope with an entity includes the same scope
@@ -77,6 +82,7 @@ impl fmt::Display for Entitlement {
             What::Everything => f.write_str("everything, as owner"),
             What::Scope(scope, ..) => write!(f, "scope {scope}"),
             What::Permission(permission) => write!(f, "permission {permission}"),
+            What::Node(action) if action.starts_with(ACTION) => f.write_str(action),
             What::Node(node) => write!(f, "node {node}"),
             What::Endpoint(endpoint) => write!(f, "{endpoint}"),
             What::StandardUsers => f.write_str("admin rights over standard users"),
@@ -118,6 +124,14 @@ impl Entitlement {
         Self::new(What::Everything, Place::Org, Obligations::empty())
     }
 
+    /// The entitlement to an action of an action table, for display.
+    pub(super) fn action(name: &str, clause: &Clause, place: Place) -> Self {
+        let tests = Some(clause.to_string()).filter(|tests| !tests.is_empty());
+        let tests = tests.map(|tests| format!(" if {tests}")).unwrap_or_default();
+        let own = if clause.is_own { Obligations::OWN_ONLY } else { Obligations::empty() };
+        Self::new(What::Node(format!("{ACTION}{name}{tests}").into()), place, own)
+    }
+
     fn new(what: What, place: Place, obligations: Obligations) -> Self {
         Self { what, place, obligations, by_instance: false, open: false }
     }
@@ -139,7 +153,7 @@ pub fn group_grants(group: &Group, (endpoint, resource): (&Endpoint, &ResourceId
 }
 
 /// A place where something is held, and the obligations of a permit there.
-type Extent = (Place, Obligations);
+pub(super) type Extent = (Place, Obligations);
 
 /// What a user or an application holds at the state's time. Used to find out what that permits.
 pub struct Held<'a> {
@@ -213,8 +227,8 @@ impl<'a> Held<'a> {
         {
             self.add_scope(&scope, &everywhere);
         }
-        for (module, action) in platform
-            .modules
+        for (module, action) in org
+            .modules(platform)
             .iter()
             .flat_map(|module| Action::ALL.map(|action| (module.id.clone(), action)))
         {
@@ -337,7 +351,7 @@ impl<'a> Held<'a> {
         self.extents.get(what).map_or(&[], Vec::as_slice)
     }
 
-    fn extents_of_scope(&self, scope: &ScopeId) -> &[Extent] {
+    pub(super) fn extents_of_scope(&self, scope: &ScopeId) -> &[Extent] {
         let first = self.extents.range(What::Scope(scope.clone(), None, None)..).next();
         first
             .filter(|(what, _)| matches!(what, What::Scope(of, ..) if of == scope))

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::decide::evaluate::people::Principal;
+use crate::decide::evaluate::people::{Principal, places_of};
 use crate::decide::evaluate::{Cell, MatchedEndpoint, Trace, evaluate};
 use crate::decide::request::{Decision, Obligations, Reason, Request, Verdict};
 use crate::model::access::{Class, Level, Levels, Narrow};
@@ -19,12 +19,15 @@ use crate::model::place::Place;
 use crate::model::reach::Reach;
 use crate::model::state::{State, Via};
 
+mod action;
 mod assign;
 mod miss;
 mod prose;
 mod remedy;
 mod way;
 
+#[doc(hidden)]
+pub use action::explain_selected;
 #[doc(hidden)]
 pub use remedy::{as_request, without_approval};
 pub use way::Way;
@@ -280,7 +283,7 @@ pub fn explain(state: &State, request: &Request<'_>) -> Explanation {
         .org
         .zip(trace.outcomes.as_ref())
         .filter(|_| limited)
-        .map(|(org, outcomes)| outcomes.reach().places(org));
+        .map(|(org, outcomes)| places_of(org, request.ask, outcomes));
     let mut explanation = Explanation {
         org: request.org.into(),
         subject: request.subject.to_string().into(),
@@ -316,7 +319,12 @@ impl Explanation {
 
     /// Returns lines for a terminal: the decision, the steps, and what would permit the request.
     pub fn lines(&self) -> Vec<String> {
-        prose::lines(self)
+        self.lines_with_reason(self.reason.as_str())
+    }
+
+    /// Like [`Self::lines`], with the reply's reason, which can be newer than [`Reason`].
+    pub fn lines_with_reason(&self, code: &str) -> Vec<String> {
+        prose::lines(self, code)
     }
 }
 

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible, visible_part};
-use crate::decide::evaluate::decide;
-use crate::decide::request::{Reason, Request, Subject, Verdict};
+use crate::decide::request::{Decision, Reason, Subject, Verdict};
 use crate::model::ids::{ObjectId, OrgCode, Revision, StoreCode, Tick};
 use crate::model::object::{CredentialKind, Store, User};
 use crate::model::outcome::AuditRow;
@@ -63,13 +62,13 @@ pub fn advances_clock(row: &AuditRow) -> Option<Tick> {
 /// Undoes audit log entries, newest first, to find the one that led to the current decision.
 pub struct Rewind<'a> {
     state: State,
-    request: Request<'a>,
+    decide: &'a dyn Fn(&State) -> Decision,
     current: Option<Reason>,
 }
 
 impl<'a> Rewind<'a> {
-    pub fn new(state: &State, request: Request<'a>) -> Self {
-        Self { state: state.clone(), request, current: denial(state, &request) }
+    pub fn new(state: &State, decide: &'a dyn Fn(&State) -> Decision) -> Self {
+        Self { state: state.clone(), decide, current: denial(decide(state)) }
     }
 
     /// Undoes an entry. Returns whether the request had another outcome before it.
@@ -77,13 +76,12 @@ impl<'a> Rewind<'a> {
         for change in row.changes.iter().rev() {
             self.state.apply(&change.inverse());
         }
-        denial(&self.state, &self.request) != self.current
+        denial((self.decide)(&self.state)) != self.current
     }
 }
 
 /// The reason for which a request is denied, or would be without observe mode.
-fn denial(state: &State, request: &Request<'_>) -> Option<Reason> {
-    let decision = decide(state, request);
+fn denial(decision: Decision) -> Option<Reason> {
     match decision.verdict() {
         Verdict::Permit => decision.would_deny,
         Verdict::Deny | Verdict::Indeterminate => Some(decision.reason),

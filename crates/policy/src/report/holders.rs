@@ -7,7 +7,10 @@
 
 mod affected;
 #[doc(hidden)]
+pub mod filter;
+#[doc(hidden)]
 pub mod period;
+mod sought;
 mod sources;
 mod users;
 
@@ -16,6 +19,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use self::sought::Sought;
 use self::sources::Describer;
 use self::users::UserSearch;
 use super::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
@@ -108,6 +113,16 @@ impl SubjectKind {
             Self::Application => "application",
             Self::Store => "store",
             Self::Till => "till",
+        }
+    }
+
+    /// The subject of this kind with exactly this ID.
+    pub fn with_id(self, id: &str) -> Subject<'_> {
+        match self {
+            Self::User => Subject::User(id),
+            Self::Application => Subject::Application(id),
+            Self::Store => Subject::Store(id),
+            Self::Till => Subject::Till(id),
         }
     }
 

@@ -3,6 +3,7 @@
 //! as it is.
 
 mod applications;
+mod conditions;
 mod directories;
 mod issuers;
 mod names;
@@ -167,6 +168,10 @@ codes! {
         MemberUnlinked = "member_unlinked",
         /// A user has a permission set outside their own places (UM-2).
         SetInactive = "set_inactive",
+        /// A user or an application holds two members of an exclusion.
+        ExclusionViolated = "exclusion_violated",
+        /// An action table tests the time, but a store has no valid time zone.
+        TimeZoneMissing = "time_zone_missing",
     }
 }
 
@@ -414,6 +419,8 @@ pub fn all(state: &State, of: &OrgState) -> Vec<Finding> {
     found.extend(applications(state, of));
     found.extend(directories(state, of));
     found.extend(issuers(state, of));
+    found.extend(conditions::violations(state, of));
+    found.extend(conditions::time_zones(of));
     found.extend(standard_sets(&state.platform));
     found
 }

@@ -2,6 +2,8 @@
 //! subject can do, the impact of a change, and likely mistakes.
 
 pub mod abilities;
+#[doc(hidden)]
+pub mod actions;
 pub mod assumed;
 pub mod attachments;
 pub mod audit;

@@ -235,10 +235,10 @@ impl Builder<'_> {
 
     fn add_modules(&mut self, user: &User, held: &WhoAmI) {
         let names: BTreeMap<_, _> = held.sets.iter().map(|set| (&set.set, &set.name)).collect();
-        let mut modules: BTreeMap<ModuleId, Vec<(Actions, usize)>> = self
-            .seen_platform
-            .modules
-            .iter()
+        let seen = Some(self.seen_platform).filter(|platform| !platform.modules.is_empty());
+        let mut modules: BTreeMap<ModuleId, Vec<(Actions, usize)>> = seen
+            .into_iter()
+            .flat_map(|platform| self.org.modules(platform))
             .map(|module| (module.id.clone(), Vec::new()))
             .collect();
         let mut granted = permissions(self.state, self.org, user);

@@ -207,7 +207,7 @@ pub(super) fn permissions<'a>(
     org: &'a OrgState,
     user: &'a User,
 ) -> Vec<(PermissionCan, Option<&'a UserGroupId>)> {
-    let modules = &state.platform.modules;
+    let modules = org.modules(&state.platform);
     if user.user_type == UserType::Owner {
         let everywhere = |module: &crate::model::platform::Module| PermissionCan {
             module: module.id.clone(),

@@ -111,7 +111,7 @@ pub fn who_can(
     };
     let place = deed.context.place.map(named).transpose()?;
     if let Ask::Module { module, .. } = deed.ask
-        && state.platform.module(module).is_none()
+        && org.offered(&state.platform, module).is_none()
     {
         return Err(format!(
             "{}: sub-module `{module}` not found in the catalogue",

@@ -287,11 +287,12 @@ fn set(state: &State, org: &OrgState, held: EffectiveSet<'_>, own: &Reach) -> Op
     };
     // A standard set may grant actions that custom sets may not. Neither can grant anything on a
     // sub-module that the catalogue no longer has.
-    let counts = |granted: &ModuleGrant| match (platform.module(granted.module.as_str()), origin) {
-        (None, _) | (_, Origin::Gone) => Actions::empty(),
-        (Some(module), Origin::Custom) => granted.actions & module.offered,
-        (Some(_), Origin::Predefined) => granted.actions,
-    };
+    let counts =
+        |granted: &ModuleGrant| match (org.offered(platform, granted.module.as_str()), origin) {
+            (None, _) | (_, Origin::Gone) => Actions::empty(),
+            (Some(offered), Origin::Custom) => granted.actions & offered,
+            (Some(_), Origin::Predefined) => granted.actions,
+        };
     let split = |of: &dyn Fn(&ModuleGrant) -> Actions| -> Vec<ModuleGrant> {
         let grants = all
             .iter()

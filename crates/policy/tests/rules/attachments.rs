@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::action_table::{ActionRow, ActionTable, Condition, PropertySource, Scalar};
+use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar, Table};
 use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::codec;
 use bailiwick_policy::codec::Compound;
@@ -59,17 +59,22 @@ fn gate() -> ObjectId {
     ObjectId::Credential(id("acme-gate"))
 }
 
-fn row(action: &str, status: Option<&str>, scopes: &[&str]) -> ActionRow {
+fn row(action: &str, status: Option<&str>, scopes: &[&str]) -> Row {
     let when = status.map(|status| Condition {
         of: PropertySource::Resource,
         property: "status".into(),
         equals: Scalar::Text(status.into()),
     });
-    ActionRow { action: action.into(), when, scopes: scopes.iter().map(|it| id(it)).collect() }
+    Row {
+        action: action.into(),
+        when,
+        require: Vec::new(),
+        scopes: scopes.iter().map(|it| id(it)).collect(),
+    }
 }
 
-fn table(rows: Vec<ActionRow>) -> AttachmentValue {
-    AttachmentValue::ActionTable(ActionTable { creator_property: None, rows })
+fn table(rows: Vec<Row>) -> AttachmentValue {
+    AttachmentValue::ActionTable(Table { rows, ..Table::default() })
 }
 
 fn one_of_each() -> [(ObjectId, AttachmentValue); 5] {
@@ -187,7 +192,7 @@ fn a_comparison_is_not_stored_as_an_equality_but_a_stored_one_may_stay() {
     let comparing = |property: &str| {
         let (of, equals) = (PropertySource::Resource, Scalar::Integer(500));
         let when = Some(Condition { of, property: property.into(), equals });
-        ActionRow { when, ..row("issue", None, &["acme.stock"]) }
+        Row { when, ..row("issue", None, &["acme.stock"]) }
     };
     for property in ["amount>", "amount <", "amount!", "amount~"] {
         let rejection = world.rejection(set(wish(), table(vec![comparing(property)])));

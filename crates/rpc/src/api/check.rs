@@ -21,7 +21,8 @@ pub struct CheckRequest {
     pub subject: String,
     /// The HTTP method; of a module or an entity what is done to it; of a scope anything.
     pub action: String,
-    /// `/path` or `endpoint:/path`, `module:MODULE/SUB-MODULE`, `scope:SCOPE` or `entity:ID`.
+    /// `/path` or `endpoint:/path`, `module:MODULE/SUB-MODULE`, `scope:SCOPE`, `entity:ID`, or
+    /// `action:ENTITY/ACTION?PROPERTY=VALUE&…` with percent-encoded parts and JSON values.
     pub resource: String,
     /// Which state.
     #[serde(default)]
@@ -95,7 +96,7 @@ pub struct CheckReply {
     pub decision: String,
     /// 0, 4000 or 4001.
     pub code: u16,
-    /// Why.
+    /// Why. For an `action:` resource, see [`Self::reason_and_detail`].
     pub reason: String,
     /// What the enforcement point must do besides.
     #[serde(default)]
@@ -113,6 +114,11 @@ pub struct CheckReply {
 }
 
 impl CheckReply {
+    /// The code of the reason, and the text that follows `condition_failed: ` and names the test.
+    pub fn reason_and_detail(&self) -> (&str, Option<&str>) {
+        self.reason.split_once(": ").map_or((&self.reason, None), |(code, it)| (code, Some(it)))
+    }
+
     /// Whether it is a permit without obligations. A permit with obligations holds only for who
     /// meets them, so callers that don't look at them must deny whenever this is false.
     pub fn permits_fully(&self) -> bool {

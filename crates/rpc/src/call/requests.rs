@@ -1,6 +1,7 @@
 //! Request types for the reads whose methods in the older services take plain arguments.
 
 use bailiwick_policy::ids::{ApplicationId, ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::report::actions::{ActionMatrix, ActionRight};
 use bailiwick_policy::report::holders::period::Tenure;
 use bailiwick_policy::report::list::ListQuery;
 use bailiwick_policy::report::overview::{ChangeSummary, Notice};
@@ -29,6 +30,13 @@ macro_rules! requests {
 }
 
 requests! {
+    /// Reads the rows of action tables that each user group gives to its members.
+    ActionMatrixRequest { org: Option<OrgCode>, at: At }
+    /// The actions and the user groups that the caller sees.
+    ActionMatrixReply { matrix: ActionMatrix, revision: Revision }
+    /// Lists the rows of action tables that a subject can use, anywhere or at a place. An empty
+    /// subject is the caller.
+    ActionsRequest { org: Option<OrgCode>, subject: String, place: Option<String>, at: At }
     /// Reads one audit log entry with its changes.
     AuditEntryRequest { revision: Revision }
     /// Returns the settings and the metrics of every member that answers.
@@ -100,3 +108,6 @@ pub type SkippedReply = Vec<Skipped>;
 
 /// The reply to a [`SummariesRequest`].
 pub type SummariesReply = Vec<ChangeSummary>;
+
+/// The reply to an [`ActionsRequest`].
+pub type ActionsReply = Vec<ActionRight>;

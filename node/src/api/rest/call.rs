@@ -43,7 +43,7 @@ const PREFIXES: [&str; 4] = ["/v1", "/v1/", "/v1/{*rest}", "/ccadmin/{*rest}"];
 static TABLE: LazyLock<(Vec<Operation>, String)> = LazyLock::new(|| {
     let mut api = Api::default();
     routes::register(&mut api);
-    let document = openapi::document(&mut api).to_string();
+    let document = openapi::with_authzen(openapi::document(&mut api)).to_string();
     (api.operations, document)
 });
 

@@ -1,5 +1,7 @@
 //! Builds the OpenAPI 3.1 document from the table of operations.
 
+mod authzen;
+
 use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
@@ -7,6 +9,7 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
+pub use self::authzen::with_authzen;
 use super::problem::{PROBLEM_JSON, ProblemDetails, meaning};
 use super::table::{Api, Location, Operation, Parameter, Success};
 
@@ -98,7 +101,7 @@ pub fn inline_schema<T: JsonSchema>() -> Value {
     T::json_schema(&mut settings.for_deserialize().into_generator()).to_value()
 }
 
-/// The whole document. This takes the schemas out of `api`.
+/// The document of the management API. This takes the schemas out of `api`.
 pub fn document(api: &mut Api) -> Value {
     let problem = api.schemas.output::<ProblemDetails>();
     let mut components = Components { problem, ..Components::default() };

@@ -3,6 +3,7 @@
 
 pub mod calls;
 pub mod demo;
+mod policy;
 mod state;
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use bailiwick_admin::policy_file::Standalone;
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::tls::KeyFiles;
 use rustix::process::{Pid, Signal, kill_process};
@@ -26,7 +28,7 @@ use state::{DevFile, DevNode, DevOperator};
 
 /// The name of the cluster that `dev` runs.
 const CLUSTER: &str = "dev";
-/// The number of nodes.
+/// The number of nodes, except with `--policy`.
 const NODES: u64 = 3;
 /// How long the cluster may take to form or recover, and to elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -53,6 +55,10 @@ pub struct Options {
     /// Do not send sample checks to the demo organisation
     #[arg(long)]
     no_traffic: bool,
+    /// Run one node that has only this policy file, for an application's tests; its data is
+    /// replaced at every start
+    #[arg(long, value_name = "FILE")]
+    policy: Option<PathBuf>,
 }
 
 /// Runs the cluster until a shutdown signal arrives.
@@ -65,8 +71,10 @@ async fn run_until_signal(options: Options) -> Result<(), BoxError> {
     let state = state::locate(options.state.clone(), |name| std::env::var_os(name))?;
     let _lock = state::lock(&state)?;
     let dev_json = state.join("dev.json");
-    let home = state.join("dev");
-    if options.fresh && home.exists() {
+    let policy = options.policy.as_deref().map(policy::read).transpose()?;
+    let (home, nodes) = if policy.is_some() { ("dev-policy", 1) } else { ("dev", NODES) };
+    let home = state.join(home);
+    if (options.fresh || policy.is_some()) && home.exists() {
         fs::remove_dir_all(&home)?;
     }
     fs::create_dir_all(&home)?;
@@ -80,16 +88,17 @@ async fn run_until_signal(options: Options) -> Result<(), BoxError> {
         Err(error) => return Err(error.into()),
     };
     let operator = operator_files(&authority, &home)?;
-    let configs = prepare_configs(&authority, &home, &operator, options.base_port)?;
+    let configs = prepare_configs(&authority, &home, &operator, nodes, options.base_port)?;
     // The path is resolved once: after a rebuild replaces the binary, the kernel reports the
     // running one as deleted.
     let binary = std::env::current_exe()?;
-    let mut cluster = Running { binary, configs, home, children: BTreeMap::new() };
+    let org = policy.as_ref().map_or(demo::ORG, |policy| policy.org.as_str()).to_owned();
+    let mut cluster = Running { org, binary, configs, home, children: BTreeMap::new() };
     cluster.start_missing()?;
     // The file is written early, so that a cluster that is still starting can be stopped by PID.
     cluster.write(&dev_json, &operator)?;
     let result = tokio::select! {
-        result = supervise(&dev_json, &operator, &mut cluster, &options) => result,
+        result = supervise(&dev_json, &operator, &mut cluster, &options, policy) => result,
         () = wait_for_shutdown_signal() => Ok(()),
     };
     info!("stopping the cluster");
@@ -105,12 +114,24 @@ async fn supervise(
     operator: &KeyFiles,
     cluster: &mut Running,
     options: &Options,
+    policy: Option<Standalone>,
 ) -> Result<(), BoxError> {
     let restart = signal(SignalKind::user_defined1())?;
     let addresses: Vec<String> =
         cluster.configs.iter().map(|(_, config)| config.client_listen.clone()).collect();
     let calls = calls::Calls::new(&cluster.home.join("ca.pem"), operator, addresses)?;
     calls.wait_until_ready(READY_TIMEOUT, || cluster.first_exit()).await?;
+    if let Some(policy) = policy {
+        let key = cluster.home.join("application.key");
+        policy::load(&calls, policy, &key).await?;
+        println!(
+            "ready: 1 node, org {}, {}, key {}",
+            cluster.org,
+            dev_json.display(),
+            key.display()
+        );
+        return watch_nodes(dev_json, operator, cluster, restart).await;
+    }
     if !options.no_demo {
         demo::load(&calls, &demo::ORG.parse()?).await?;
     }
@@ -151,7 +172,7 @@ async fn watch_nodes(
                 warn!(node = id, %status, "node exited");
             }
         }
-        if reported.len() as u64 == NODES {
+        if reported.len() == cluster.configs.len() {
             return Err("all nodes have exited: see their logs".into());
         }
     }
@@ -171,17 +192,18 @@ fn prepare_configs(
     authority: &Authority,
     home: &Path,
     operator: &KeyFiles,
+    nodes: u64,
     base_port: u16,
 ) -> Result<Vec<(PathBuf, Config)>, BoxError> {
     let files: Vec<PathBuf> =
-        (1..=NODES).map(|id| home.join(format!("n{id}")).join("node.toml")).collect();
+        (1..=nodes).map(|id| home.join(format!("n{id}")).join("node.toml")).collect();
     let saved = files
         .iter()
         .filter(|file| file.exists())
         .map(|file| Config::load(file, &crate::config::Overrides::default()));
     let mut configs = saved.collect::<Result<Vec<_>, _>>()?;
     if configs.len() < files.len() {
-        configs = (1..=NODES)
+        configs = (1..=nodes)
             .map(|id| new_config(authority, home, operator, id))
             .collect::<Result<_, _>>()?;
     }
@@ -206,7 +228,7 @@ fn prepare_configs(
         peer: peer.clone(),
         client: client.clone(),
     };
-    let members: Vec<InitialMember> = (1..=NODES).zip(&addresses).map(member).collect();
+    let members: Vec<InitialMember> = (1..=nodes).zip(&addresses).map(member).collect();
     for ((config, file), [peer, client, web]) in configs.iter_mut().zip(&files).zip(addresses) {
         (config.peer_listen, config.client_listen, config.web_listen) = (peer, client, Some(web));
         config.initial_members = members.clone();
@@ -274,6 +296,7 @@ fn free_ports(wanted: impl Iterator<Item = u16>) -> Result<Vec<u16>, BoxError> {
 
 /// The node processes.
 struct Running {
+    org: String,
     binary: PathBuf,
     configs: Vec<(PathBuf, Config)>,
     home: PathBuf,
@@ -333,7 +356,7 @@ impl Running {
         };
         let file = DevFile {
             cluster: CLUSTER.to_owned(),
-            org: demo::ORG.to_owned(),
+            org: self.org.clone(),
             ca: self.home.join("ca.pem"),
             pid: std::process::id(),
             nodes: self.configs.iter().map(node).collect(),

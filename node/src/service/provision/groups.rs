@@ -90,6 +90,22 @@ impl GroupEdit {
         ))
     }
 
+    /// Describes the members that planning has left out of a committed change, if there are any.
+    fn excluded_members(&self, view: &DirectoryView, group: &UserGroupId) -> Option<String> {
+        let excluded = self.additions(view, Some(group));
+        let shown = excluded.chunks(EXAMPLES_MAX).next()?.iter().map(|id| format!("user:{id}"));
+        Some(format!(
+            "members of `user-group:{group}` who would violate an exclusion ({}): {}; take the \
+             conflicting right away, and send the group again",
+            excluded.len(),
+            Vec::from_iter(shown).join(", ")
+        ))
+    }
+
+    fn skipped(&self, view: &DirectoryView, group: &UserGroupId) -> impl Iterator<Item = String> {
+        self.unknown_members(view, group).into_iter().chain(self.excluded_members(view, group))
+    }
+
     /// The current members to remove.
     fn removals(&self, view: &DirectoryView, group: &UserGroupId) -> Vec<UserId> {
         if self.replaces_members {
@@ -136,7 +152,7 @@ impl DirectorySession {
         };
         let later = batches(&id, None, &edit.additions(&view, Some(&id)), &[]);
         let view = self.commit_all(view, later).await?;
-        edit.unknown_members(&view, &id).into_iter().for_each(|it| self.report_skipped(it));
+        edit.skipped(&view, &id).for_each(|it| self.report_skipped(it));
         Ok((id, view))
     }
 
@@ -153,7 +169,7 @@ impl DirectorySession {
         let changes =
             batches(id, group, &edit.additions(&view, Some(id)), &edit.removals(&view, id));
         let view = self.commit_all(view, changes).await?;
-        edit.unknown_members(&view, id).into_iter().for_each(|it| self.report_skipped(it));
+        edit.skipped(&view, id).for_each(|it| self.report_skipped(it));
         Ok(view)
     }
 

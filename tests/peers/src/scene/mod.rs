@@ -6,6 +6,7 @@ mod machines;
 mod questions;
 mod shops;
 mod staff;
+mod table;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -26,6 +27,8 @@ pub struct Made {
     pub cluster: Cluster,
     /// What is asked.
     pub questions: Vec<Question>,
+    /// The rows of the action table: each scope, with its tests as a Cedar expression.
+    pub rows: Vec<(String, String)>,
 }
 
 /// What a scene is made with.
@@ -89,7 +92,9 @@ pub fn make(seed: u64, requests: usize, catalogue: &Platform) -> Result<Made, St
     shops::groups(&mut making)?;
     shops::stores(&mut making)?;
     staff::people(&mut making)?;
+    staff::group_sets(&mut making)?;
     machines::make(&mut making)?;
+    let rows = table::make(&mut making)?;
     shops::endings(&mut making)?;
     let mut scene = Scene {
         about: format!("seed {seed}"),
@@ -103,5 +108,5 @@ pub fn make(seed: u64, requests: usize, catalogue: &Platform) -> Result<Made, St
     scene.document = making.document()?;
     let questions =
         questions::ask(&mut making.chance, &scene, &scene.catalogue(catalogue), requests);
-    Ok(Made { scene, cluster: making.cluster, questions })
+    Ok(Made { scene, cluster: making.cluster, questions, rows })
 }

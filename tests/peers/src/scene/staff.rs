@@ -1,7 +1,9 @@
 //! Entities and scopes, access controls, user groups, permission sets, and users with all of them.
 
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, Reference, UserRow, Verb};
+use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Audience, UserType};
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
@@ -156,6 +158,18 @@ pub(super) fn people(making: &mut Making) -> Result<(), String> {
                 roles,
             })?;
         }
+    }
+    Ok(())
+}
+
+/// Gives permission sets to the user groups of employees.
+pub(super) fn group_sets(making: &mut Making) -> Result<(), String> {
+    for group in making.chance.some(&USER_GROUPS[..3], 0, 2) {
+        let (set, at) =
+            (making.chance.word(&["desk", "figures", "Front", "Back"]), places(making, 1));
+        let sets = vec![Assign { bounds: bounds(making), ..Assign::new(set).at(at) }];
+        let request = AssignGroupSets { group: Reference::from(group), verb: Verb::Add, sets };
+        making.cluster.run(Mutation::AssignGroupSets { org: id(ORG), request }.into_command())?;
     }
     Ok(())
 }

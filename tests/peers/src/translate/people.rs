@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_policy::document::AssignedPart;
 use serde_json::Value;
 
 use super::places::{Looks, is_closed, limits, place, within};
@@ -43,19 +44,10 @@ fn users(source: &Source<'_>, world: &mut World) {
         for role in part.roles.iter().filter(|one| source.in_force(one.from, one.until)) {
             user.within(uid("Role", &role.id));
         }
-        for grant in &part.permission_sets {
-            let places: Vec<Uid> = grant.at.iter().flatten().map(place).collect();
-            let (user, set) = (uid("User", id), &grant.id);
-            for (face, looks) in [("Views", Looks::Yes), ("Acts", Looks::No)] {
-                let when =
-                    format!("{} && {}", limits(source, grant), within(source, &places, looks));
-                let text = format!(
-                    "permit(principal == {user}, action, resource in {}) when {{ {when} }}",
-                    uid(face, set)
-                );
-                world.policy(format!("{user}: {set} {face}"), text);
-            }
-        }
+        sets(source, world, uid("User", id), &part.permission_sets);
+    }
+    for (id, part) in &source.document.user_groups {
+        sets(source, world, uid("UserGroup", id), &part.permission_sets);
     }
     for (id, part) in &source.document.applications {
         let application = world.entity(uid("Application", id));
@@ -66,6 +58,21 @@ fn users(source: &Source<'_>, world: &mut World) {
             for role in &part.inert_roles {
                 application.within(uid("Role", role));
             }
+        }
+    }
+}
+
+/// The permission sets of a user, or of the members of a user group.
+fn sets(source: &Source<'_>, world: &mut World, holder: Uid, grants: &[AssignedPart]) {
+    for grant in grants {
+        let places: Vec<Uid> = grant.at.iter().flatten().map(place).collect();
+        for (face, looks) in [("Views", Looks::Yes), ("Acts", Looks::No)] {
+            let when = format!("{} && {}", limits(source, grant), within(source, &places, looks));
+            let text = format!(
+                "permit(principal in {holder}, action, resource in {}) when {{ {when} }}",
+                uid(face, &grant.id)
+            );
+            world.policy(format!("{holder}: {} {face}", grant.id), text);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Arguments for permission sets and roles.
 
-use bailiwick_policy::permission::ModuleGrant;
+use bailiwick_policy::permission::{Actions, ModuleGrant};
 use clap::{Args, Subcommand};
 
 use super::{Listing, Transfer};
@@ -155,4 +155,65 @@ pub enum RoleVerb {
     /// List the privileges that roles can include
     #[command(after_help = "Example:\n  bailiwick --dev role privileges export")]
     Privileges(Listing),
+}
+
+/// Subcommands of `exclusion`.
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum ExclusionVerb {
+    /// Create or replace an exclusion; those who already violate it keep their access
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview exclusion set vendors --user-group Finance --user-group Marketing"
+    )]
+    Set {
+        /// Exclusion ID
+        id: String,
+        /// Permission set ID or name (repeatable)
+        #[arg(long = "permission-set", value_name = "SET")]
+        sets: Vec<String>,
+        /// User group ID or name (repeatable)
+        #[arg(long = "user-group", value_name = "GROUP")]
+        groups: Vec<String>,
+        /// Role ID or name (repeatable)
+        #[arg(long = "role", value_name = "ROLE")]
+        roles: Vec<String>,
+        /// Allow two of the permission sets at places without a common store
+        #[arg(long, value_name = "on|off", value_parser = crate::parse::parse_switch, action = clap::ArgAction::Set, num_args = 0..=1, require_equals = true, default_value = "off", default_missing_value = "on")]
+        overlapping_places_only: bool,
+    },
+    /// List the exclusions; `lint` lists those who violate them
+    #[command(after_help = "Example:\n  bailiwick --dev exclusion list")]
+    List,
+    /// Remove an exclusion
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview exclusion remove prices-and-payments"
+    )]
+    Remove {
+        /// Exclusion ID
+        id: String,
+    },
+}
+
+/// Subcommands of `module`.
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum ModuleVerb {
+    /// Create a sub-module, or replace its actions
+    #[command(
+        after_help = "Example:\n  bailiwick --dev module set Till/Refunds --actions view,create,approve"
+    )]
+    Set {
+        /// MODULE/SUB-MODULE
+        id: String,
+        /// Actions that permission sets can grant, as words or as letters (VCEDA)
+        #[arg(long, value_name = "ACTIONS")]
+        actions: Actions,
+    },
+    /// List the sub-modules of the platform and of the organisation
+    #[command(after_help = "Example:\n  bailiwick --dev module list Till")]
+    List(Listing),
+    /// Remove a sub-module that no permission set or endpoint names
+    #[command(after_help = "Example:\n  bailiwick --dev module remove Till/Refunds")]
+    Remove {
+        /// MODULE/SUB-MODULE
+        id: String,
+    },
 }

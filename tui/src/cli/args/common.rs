@@ -24,6 +24,9 @@ pub struct Common {
     /// Connect to the local development cluster started by `bailiwick-node dev`
     #[arg(long, global = true)]
     pub dev: bool,
+    /// Answer a query from this policy file alone, without a cluster
+    #[arg(long, global = true, value_name = "FILE", conflicts_with_all = ["dev", "nodes", "at", "as_of"])]
+    pub policy: Option<PathBuf>,
     /// Client addresses of the nodes, as a comma-separated list of HOST:PORT
     #[arg(long, global = true, value_name = "NODES", value_delimiter = ',')]
     pub nodes: Vec<String>,

@@ -11,6 +11,17 @@ use crate::parse::{parse_delimiter, parse_place};
 
 /// Subcommands of `matrix`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum AnyMatrix {
+    /// The matrices of grants.
+    #[command(flatten)]
+    Grants(Box<MatrixVerb>),
+    /// Show the limits that each user group has for the actions of action tables
+    #[command(after_help = "Example:\n  bailiwick --dev matrix actions")]
+    Actions,
+}
+
+/// The subcommands of `matrix` that have filters.
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum MatrixVerb {
     /// Show the Read and Write access of each access group to each resource
     #[command(after_help = "\

@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args, ValueEnum};
 
 /// The access to check: an API call, an action on a sub-module, a scope, or an action on an entity.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
-#[command(group(ArgGroup::new("asked").required(true).args(["resource", "module", "scope", "entity"])))]
+#[command(group(ArgGroup::new("asked").required(true).args(["resource", "module", "scope", "entity", "table"])))]
 pub struct Asked {
     /// HTTP method of the request, or an action as for --do
     #[arg(long, value_name = "NAME", requires = "resource")]
@@ -24,13 +24,29 @@ pub struct Asked {
     /// Entity to check, or a navigation node with `--do view`
     #[arg(long, value_name = "ENTITY", requires = "act")]
     pub entity: Option<String>,
+    /// Entity whose action table decides, as it does in AuthZEN
+    #[arg(long, value_name = "ENTITY", requires = "act")]
+    pub table: Option<String>,
+    /// Property that conditions read, such as resource.amount=80; text that looks like a number
+    /// needs double quotes (repeatable)
+    #[arg(long = "property", value_name = "NAME=VALUE", value_parser = parse_property)]
+    pub properties: Vec<(String, String)>,
+    /// RFC 3339 timestamp at which opening hours are tested [default: now; for `who-can`, any time]
+    #[arg(long, value_name = "TIMESTAMP")]
+    pub time: Option<String>,
     /// Action: view, create, edit, delete or approve for a sub-module; view, read, create or manage
-    /// for an entity
+    /// for an entity; any of its actions for a table
     #[arg(long = "do", value_name = "NAME", id = "act", conflicts_with_all = ["action", "scope"])]
     pub act: Option<String>,
     /// Place of the action: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
+}
+
+fn parse_property(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) =
+        text.split_once('=').ok_or("expected NAME=VALUE, such as resource.amount=80")?;
+    Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 
 /// Arguments of `check` and `explain`.

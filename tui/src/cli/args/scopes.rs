@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use bailiwick_admin::action_table::parse_row;
-use bailiwick_policy::action_table::ActionRow;
+use bailiwick_policy::action_table::Row;
 use bailiwick_policy::object::Audience;
 use clap::{Args, Subcommand};
 
@@ -66,7 +66,7 @@ pub enum EntityVerb {
         /// Entity ID
         id: String,
     },
-    /// Manage an entity's action table, which maps the action names of AuthZEN requests to scopes
+    /// Manage an entity's action table, which maps an application's actions to scopes and limits
     #[command(subcommand, arg_required_else_help = true)]
     Actions(ActionsVerb),
     /// Remove a custom entity
@@ -80,25 +80,41 @@ pub enum EntityVerb {
 /// Subcommands of `entity actions`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ActionsVerb {
-    /// Replace an entity's action table; the first row that matches a request applies
+    /// Replace an entity's action table
     #[command(
         after_help = "Example:\n  bailiwick --dev entity actions set warranty --creator-property ownerID --row 'view[resource.status=void]=warranty.warranty_manage' --row view=warranty.warranty_read"
     )]
     Set {
         /// Entity ID
         entity: String,
-        /// A row: ACTION=SCOPE, with further scopes after commas if any one is sufficient. A
-        /// condition follows the action: `ACTION[resource.PROPERTY=VALUE]=SCOPE`, or the same with
-        /// `action.PROPERTY` (repeatable)
+        /// A row: ACTION=SCOPE, with further scopes after commas if any one is sufficient. Limits
+        /// follow `if`, as in `issue=SCOPE if resource.amount <= 50 and creator != subject`, and any
+        /// row can then permit a request. In a table without them, the first row that matches
+        /// applies: `ACTION[resource.PROPERTY=VALUE]=SCOPE`, or the same with `action.PROPERTY`
+        /// (repeatable)
         #[arg(long = "row", value_name = "ROW", value_parser = parse_row, required_unless_present_any = ["file", "creator_property"])]
-        rows: Vec<ActionRow>,
+        rows: Vec<Row>,
         /// Resource property that names the creator of an instance
         #[arg(long, value_name = "PROPERTY")]
         creator_property: Option<String>,
-        /// YAML or JSON file with `creator-property` and `rows`, as in a policy file; `-` reads
-        /// standard input
+        /// YAML or JSON file with `creator-property`, `properties` and `rows`, as in a policy file;
+        /// `-` reads standard input
         #[arg(long, value_name = "FILE", conflicts_with_all = ["rows", "creator_property"])]
         file: Option<PathBuf>,
+    },
+    /// Replace the conditions of one row
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview entity actions edit payback --row 1 --require 'resource.amount <= 80 and creator != subject'"
+    )]
+    Edit {
+        /// Entity ID
+        entity: String,
+        /// Number of the row, from 1
+        #[arg(long, value_name = "N")]
+        row: usize,
+        /// Tests that must all hold, joined with `and`; an empty value removes them
+        #[arg(long, value_name = "TESTS")]
+        require: String,
     },
     /// Show an entity's action table
     #[command(after_help = "Example:\n  bailiwick --dev entity actions show warranty")]

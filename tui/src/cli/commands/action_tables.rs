@@ -2,18 +2,19 @@
 
 use std::path::Path;
 
-use bailiwick_admin::action_table::{self, format_condition};
+use bailiwick_admin::action_table;
 use bailiwick_admin::results::attachments::{ActionRowRecord, ActionTableView};
 use bailiwick_admin::yaml::Budget;
-use bailiwick_policy::action_table::ActionTable;
+use bailiwick_policy::action_table::Table;
+use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::ids::ScopeId;
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::scopes::entity_id;
 use crate::api::Api;
-use crate::cli::action::Action;
+use crate::cli::action::{Action, Plan};
 use crate::cli::args::ActionsVerb;
-use crate::cli::attachments::Edits;
+use crate::cli::attachments::{self, Edits};
 use crate::cli::context::Context;
 use crate::cli::document::read_document;
 use crate::cli::exit::CliError;
@@ -26,12 +27,14 @@ pub(super) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ActionsV
         ActionsVerb::Set { entity, rows, creator_property, file } => Action::command(async move {
             let table = match file {
                 Some(file) => load(file)?,
-                None => ActionTable {
-                    creator_property: build::text_field(creator_property.as_deref())
-                        .value()
-                        .cloned(),
-                    rows: rows.clone(),
-                },
+                None => {
+                    let creator_property =
+                        build::text_field(creator_property.as_deref()).value().cloned();
+                    let mut table =
+                        Table { creator_property, rows: rows.clone(), ..Table::default() };
+                    table.declare_properties();
+                    table
+                }
             };
             let edits = Edits::of_existing(entity_id(context, entity).await?);
             let edits = edits.set(AttachmentValue::ActionTable(table));
@@ -42,11 +45,35 @@ pub(super) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ActionsV
             let edits = edits.clear(AttachmentKind::ActionTable);
             edits.after(context, context.org().await?, None).await
         }),
+        ActionsVerb::Edit { entity, row, require } => {
+            Action::plan(edit(context, entity, *row, require))
+        }
         ActionsVerb::Show { entity } => Action::query(show(context, entity)),
     }
 }
 
-fn load(file: &Path) -> Result<ActionTable, CliError> {
+async fn edit<A: Api>(
+    context: &Context<'_, A>,
+    entity: &str,
+    number: usize,
+    tests: &str,
+) -> Result<Plan, CliError> {
+    let require = parse_all(tests).map_err(CliError::Usage)?;
+    let (org, target) = (context.org().await?, entity_id(context, entity).await?);
+    let request = attachments::request(&org, target.clone(), context.at_for_change());
+    let missing = || {
+        CliError::Local(format!("entity `{entity}` has no row {number}: see `entity actions show`"))
+    };
+    let stored = attachments::read_all(context.api, request).await?.pop().ok_or_else(missing)?;
+    let reads = vec![(stored.id(), stored.meta.revision)];
+    let AttachmentValue::ActionTable(mut table) = stored.value else { return Err(missing()) };
+    table.rows.get_mut(number.wrapping_sub(1)).ok_or_else(missing)?.require = require;
+    table.declare_properties();
+    let edit = AttachmentEdit::Set { target, value: AttachmentValue::ActionTable(table) };
+    Ok(Plan { reads, ..vec![edit.into_command(org)].into() })
+}
+
+fn load(file: &Path) -> Result<Table, CliError> {
     action_table::load(&read_document(file)?, Budget::LOCAL)
         .map_err(|error| file_error(file, error))
 }
@@ -71,8 +98,8 @@ impl Render for ActionTableView {
         text.lines(table.creator_property.iter().map(|name| format!("creator property: {name}")));
         let cells = |row: &ActionRowRecord| {
             let scopes: Vec<&str> = row.scopes.iter().map(ScopeId::as_str).collect();
-            let when = row.when.as_ref().map(format_condition).unwrap_or_default();
-            vec![row.action.to_string(), when, scopes.join(", ")]
+
+            vec![row.action.to_string(), row.tests.clone(), scopes.join(", ")]
         };
         if !table.rows.is_empty() {
             text.table(&["action", "when", "scopes"], table.rows.iter().map(cells));

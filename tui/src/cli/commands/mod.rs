@@ -7,6 +7,7 @@ pub mod applications;
 pub mod bundle;
 pub mod directories;
 pub mod endpoints;
+pub mod exclusions;
 pub mod groups;
 pub mod issuers;
 pub mod orgs;

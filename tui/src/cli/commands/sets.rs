@@ -1,17 +1,19 @@
-//! The `permission-set` commands (UM-10 to UM-15).
+//! The `permission-set` commands (UM-10 to UM-15), and those for their modules.
 
 use bailiwick_admin::results::item::{HoldingGroup, ItemView, Related};
 use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::permission::Actions;
 use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::List;
+use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::api::At;
 
 use super::bundle::{self, Kind};
 use super::{nothing_to_change, optional_description, remove_bundle, transfer};
 use crate::api::Api;
 use crate::cli::action::Action;
-use crate::cli::args::SetVerb;
+use crate::cli::args::{ModuleVerb, SetVerb};
 use crate::cli::context::Context;
 use crate::cli::exit::CliError;
 use crate::cli::{attachments, build, group_sets, read};
@@ -49,6 +51,24 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a SetVerb)
         SetVerb::Modules(listing) => Action::query(read::list(context, List::Modules, listing)),
         SetVerb::Show { set } => Action::query(show(context, set)),
     }
+}
+
+pub(crate) fn module_action<'a, A: Api>(
+    context: &'a Context<'_, A>,
+    verb: &'a ModuleVerb,
+) -> Action<'a> {
+    let (id, offered) = match verb {
+        ModuleVerb::List(listing) => {
+            return Action::query(read::list(context, List::Modules, listing));
+        }
+        ModuleVerb::Set { id, actions } => (id, *actions),
+        ModuleVerb::Remove { id } => (id, Actions::empty()),
+    };
+    Action::command(async move {
+        let (org, id) = (context.org().await?, build::value("ID", id)?);
+        Ok(AttachmentEdit::Module { target: ObjectId::Org(org.clone()), id, offered }
+            .into_command(org))
+    })
 }
 
 /// Reads a set with the user groups that have it.

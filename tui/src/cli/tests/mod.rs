@@ -9,6 +9,7 @@ mod attachments;
 mod backups;
 mod batches;
 mod changes;
+mod conditions;
 mod directories;
 mod erasure;
 mod exchange;

@@ -4,6 +4,7 @@
 
 mod draw;
 
+use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::explain::Remedy;
 use bailiwick_policy::ids::Revision;
@@ -145,6 +146,13 @@ pub fn access_of(item: &Item) -> Option<(String, String)> {
 
 /// Describes an action on a resource, as in `POST /v2/customers` or `approve Member Care/Goodwill`.
 pub fn describe_access(action: &str, resource: &str) -> String {
+    if let Ok(Some(ActionResource { entity, action, properties, .. })) =
+        ActionResource::parse(resource)
+    {
+        let given = properties.iter().map(|(name, value)| format!(", {name} = {value}"));
+        let failed = resource.split_once('#').map(|(_, test)| format!(" (requires {test})"));
+        return format!("{action} {entity}{}", String::from_iter(given.chain(failed)));
+    }
     match resource.split_once(':') {
         Some(("module", module)) if action == "approval" => format!("approve {module}"),
         Some(("module" | "endpoint", id)) => format!("{action} {id}"),

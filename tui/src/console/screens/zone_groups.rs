@@ -110,9 +110,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 impl Counts<'_> {
     fn geometry(&self, area: Rect) -> Geometry {
         let total = Point { row: self.counts.zones.len(), column: self.counts.groups.len() };
-        let mut extent = Extent::default();
-        (0..total.row).filter_map(|row| self.row(row)).for_each(|row| extent.fit_row(&row));
-        (0..total.column).filter_map(|at| self.column(at)).for_each(|it| extent.fit_column(&it));
+        let mut extent = Extent::of_headers(self, total);
         extent.fit_value(
             self.counts.groups.first().map_or(1, |largest| count(largest.stores).len() as u16),
         );

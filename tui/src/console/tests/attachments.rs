@@ -1,7 +1,7 @@
 //! External IDs, service accounts, action tables and search rights in details and forms.
 
 use bailiwick_admin::action_table::parse_row;
-use bailiwick_policy::action_table::ActionTable;
+use bailiwick_policy::action_table::Table;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
@@ -62,7 +62,7 @@ fn an_entity_shows_its_action_table() {
         "redeem=loyalty.loyalty_manage,loyalty.loyalty_manageOwn",
     ];
     let rows = rows.iter().map(|row| parse_row(row).expect("a row")).collect();
-    let table = ActionTable { creator_property: Some("ownerID".into()), rows };
+    let table = Table { creator_property: Some("ownerID".into()), rows, ..Table::default() };
     attach(&world, ObjectId::Entity(id(ORG), id("loyalty")), AttachmentValue::ActionTable(table));
     let mut driver = at(world, View::Entities, "loyalty");
     driver.press("enter");

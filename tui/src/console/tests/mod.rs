@@ -14,6 +14,7 @@ mod home;
 mod import_wizard;
 mod jobs;
 mod labels;
+mod limits;
 mod looped;
 mod matrices;
 mod people;

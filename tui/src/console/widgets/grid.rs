@@ -100,6 +100,14 @@ pub struct Extent {
 }
 
 impl Extent {
+    /// Fits all headers of a grid that is loaded in full.
+    pub fn of_headers(source: &impl Source, total: Point) -> Self {
+        let mut extent = Self::default();
+        (0..total.row).filter_map(|at| source.row(at)).for_each(|it| extent.fit_row(&it));
+        (0..total.column).filter_map(|at| source.column(at)).for_each(|it| extent.fit_column(&it));
+        extent
+    }
+
     pub fn fit_row(&mut self, header: &RowHeader) {
         let indent = if header.kind == RowKind::Member { 2 } else { 0 };
         let note = if header.note.is_empty() { 0 } else { width(&header.note).saturating_add(2) };

@@ -45,6 +45,9 @@ const APIS: [(Api, &str, &str); 5] = [
     (Api::Search(SearchKind::Action), "/access/v1/search/action", "search_action_endpoint"),
 ];
 
+/// The list filter is not part of AuthZEN, so the discovery document omits it.
+const FILTER: (Api, &str) = (Api::Search(SearchKind::Filter), "/access/v1/filter");
+
 #[derive(Clone, Copy)]
 enum Api {
     Evaluation,
@@ -73,7 +76,7 @@ struct Backend {
 /// reach them.
 pub fn routes(pdp: Pdp, searcher: Arc<dyn Searcher>) -> Router {
     let mut router = Router::<Backend>::new();
-    for (api, path, _) in APIS {
+    for (api, path) in APIS.map(|(api, path, _)| (api, path)).into_iter().chain([FILTER]) {
         let handler =
             move |State(backend): State<Backend>,
                   Extension(connection): Extension<Connection>,

@@ -78,16 +78,7 @@ impl<'a> Principal<'a> {
 /// Step 6 for users and applications: the named place must exist. It must also be open, except for
 /// administration. A till stands for its store.
 pub fn named_place(org: &OrgState, text: &str, administers: bool) -> Result<Place, Reason> {
-    // The kind of place is read in any case (UM-16), so that another spelling can't avoid this
-    // check.
-    let subject = text.trim().split_once(':').and_then(|(level, id)| {
-        match level.trim().to_ascii_lowercase().as_str() {
-            "store" => Some(Subject::Store(id)),
-            "till" => Some(Subject::Till(id)),
-            _other => None,
-        }
-    });
-    let Some(subject) = subject else {
+    let Some(subject) = store_or_till(text) else {
         let place = text
             .parse::<Place>()
             .ok()
@@ -110,6 +101,16 @@ pub fn named_place(org: &OrgState, text: &str, administers: bool) -> Result<Plac
     Ok(Place::Store(store.code.clone()))
 }
 
+/// Reads a place that is a store or a till. Its kind is read in any case (UM-16), so that another
+/// spelling can't avoid a check.
+pub(crate) fn store_or_till(place: &str) -> Option<Subject<'_>> {
+    match place.trim().split_once(':')? {
+        (level, id) if level.trim().eq_ignore_ascii_case("store") => Some(Subject::Store(id)),
+        (level, id) if level.trim().eq_ignore_ascii_case("till") => Some(Subject::Till(id)),
+        _other => None,
+    }
+}
+
 /// Returns whether a request is about administration, which goes on at suspended places.
 pub fn administers(ask: Ask<'_>) -> bool {
     matches!(ask, Ask::Module { module, .. } if module.starts_with(ADMINISTRATION))
@@ -123,8 +124,29 @@ pub fn places(state: &State, request: &Request<'_>) -> Vec<Place> {
     trace
         .org
         .zip(trace.outcomes)
-        .map(|(org, outcomes)| outcomes.reach().places(org))
+        .map(|(org, outcomes)| places_of(org, request.ask, &outcomes))
         .unwrap_or_default()
+}
+
+/// Like [`places`], for an evaluation. A zone or concept with a closed store is replaced with its
+/// open stores, so that a list that is limited to these places leaves out that store.
+pub(crate) fn places_of(org: &OrgState, ask: Ask<'_>, outcomes: &Outcomes<'_>) -> Vec<Place> {
+    let places = outcomes.reach().places(org);
+    if administers(ask) {
+        return places;
+    }
+    let without_closed = |place: &Place| {
+        let (open, closed): (Vec<Place>, Vec<Place>) = match place {
+            Place::Zone(_) | Place::Concept(_) => org
+                .stores_in(place)
+                .into_iter()
+                .map(Place::Store)
+                .partition(|it| org.is_place_open(it)),
+            Place::Org | Place::Store(_) => Default::default(),
+        };
+        if closed.is_empty() { vec![place.clone()] } else { open }
+    };
+    Reach::of_places(&Vec::from_iter(places.iter().flat_map(without_closed))).places(org)
 }
 
 /// Returns the obligations of every permit, whatever it is based on (APP-9).

@@ -260,7 +260,8 @@ impl OrgRecord {
         org: &OrgState,
         shared: &Arc<SymbolTable>,
     ) {
-        let plain = org.scopes.is_empty() && org.entities.is_empty();
+        let plain =
+            org.scopes.is_empty() && org.entities.is_empty() && org.custom_modules().is_empty();
         self.names =
             if plain { shared.clone() } else { Arc::new(SymbolTable::new(platform, Some(org))) };
     }

@@ -18,7 +18,7 @@ use crate::model::ids::*;
 use crate::model::object::{CredentialKind, Store};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Grants, Stored};
+use crate::model::stored::{AttachmentKind, Delta, Grants, Stored};
 
 type Table<K, V> = GenericHashMap<K, V, FixedState, DefaultSharedPtr>;
 
@@ -185,6 +185,7 @@ impl Touched {
             Stored::Scope(_) | Stored::Entity(_) => Self::Names,
             Stored::Control(o) => Self::Control(o.id.clone()),
             Stored::UserGroup(o) => Self::Group(o.id.clone()),
+            Stored::Attachment(o) if o.value.kind() == AttachmentKind::Modules => Self::Names,
             Stored::Attachment(o) => match o.grants() {
                 Grants::GroupSets(group, _) => Self::Group(group.clone()),
                 // The places that are in force are stored in the user too.

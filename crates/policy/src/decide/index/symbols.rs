@@ -180,7 +180,7 @@ impl SymbolTable {
             }
         }
         names.number_entities(platform, org, &generated);
-        names.number_rest(platform);
+        names.number_rest(platform, org);
         names
     }
 
@@ -241,8 +241,9 @@ impl SymbolTable {
         self.entities = entities;
     }
 
-    fn number_rest(&mut self, platform: &Platform) {
-        for (at, module) in platform.modules.iter().enumerate() {
+    fn number_rest(&mut self, platform: &Platform, org: Option<&OrgState>) {
+        let modules = org.map_or_else(|| platform.modules.clone(), |org| org.modules(platform));
+        for (at, module) in modules.iter().enumerate() {
             self.modules
                 .entry(module.id.clone())
                 .or_insert(ModuleFacts { number: number(at), offered: module.offered });

@@ -380,6 +380,8 @@ impl Redactor {
             AttachmentValue::ProviderSessions(sessions) => *sessions = ProviderSessions::default(),
             AttachmentValue::ServiceAccount
             | AttachmentValue::ActionTable(_)
+            | AttachmentValue::Exclusions(_)
+            | AttachmentValue::Modules(_)
             | AttachmentValue::SearchRight
             | AttachmentValue::Directory(_)
             | AttachmentValue::IssuerOptions(_)

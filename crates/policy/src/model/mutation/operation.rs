@@ -347,7 +347,7 @@ fn feature_of(changes: &[Delta]) -> Option<Feature> {
 
 fn compound_feature(parts: &[Mutation], edits: &[AttachmentEdit]) -> Option<Feature> {
     let of_parts = parts.iter().filter_map(|part| part.operation().feature);
-    let of_edits = edits.iter().map(|edit| edit.kind().feature());
+    let of_edits = edits.iter().map(AttachmentEdit::feature);
     let own = Feature::v2("this combination of changes", "make them in separate requests");
     Feature::newest(of_parts.chain(of_edits).chain([own]))
 }
@@ -374,6 +374,8 @@ fn compound_name(parts: &[Mutation], edits: &[AttachmentEdit]) -> &'static str {
             (AttachmentKind::IssuerOptions, _) => "issuer set",
             (AttachmentKind::PermissionSets, _) => "user-group sets",
             (AttachmentKind::Labels, _) => "store edit",
+            (AttachmentKind::Exclusions, _) => "exclusion edit",
+            (AttachmentKind::Modules, _) => "module edit",
             (AttachmentKind::TemporaryPlaces, _) => "user edit",
             (
                 AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions,

@@ -10,12 +10,12 @@ use sha2::{Digest, Sha256};
 use super::{LastUse, Note, Review, ReviewedRight, ReviewedUser, RightKey, RightKind, Verdict};
 use crate::limits::{REVIEW_DETAILS_CHARS_MAX, REVIEW_PLACES_MAX};
 use crate::model::bundles::{grants_of_set, rights_of_role};
-use crate::model::ids::UserId;
+use crate::model::ids::{ScopeId, UserId};
 use crate::model::moment::moment;
 use crate::model::name::Name;
 use crate::model::object::{User, UserGroup, UserType};
 use crate::model::place::{Bounds, Place};
-use crate::model::scopes::of_control;
+use crate::model::scopes::{closure, of_control, wider};
 use crate::model::state::{OrgState, State};
 
 /// An open review in one state.
@@ -195,12 +195,36 @@ impl<'a> ReviewScope<'a> {
             sets.iter().map(|it| grants_of_set(state, org, &it.set)).collect();
         let scopes: Vec<_> =
             group.controls.iter().map(|it| of_control(&state.platform, org, &it.control)).collect();
+        let mut content = digest(&(sets, permissions, group.controls.as_slice(), &scopes));
+        // A group without limits keeps the fingerprint that it has in stored reviews.
+        let limits = self.limits(scopes.iter().flatten().flat_map(|listed| listed.iter()));
+        if !limits.is_empty() {
+            content = digest(&(content, &limits));
+            gives.extend(limits);
+        }
         let gives = if gives.is_empty() { "nothing".to_owned() } else { gives.join("; ") };
         Content {
             name: group.name.as_str().into(),
             gives: shortened(&format!("gives {gives}")),
-            digest: digest(&(sets, permissions, group.controls.as_slice(), scopes)),
+            digest: content,
         }
+    }
+
+    /// Describes the rows that some scopes give in the action tables that have conditions.
+    fn limits<'s>(&self, listed: impl Iterator<Item = &'s ScopeId>) -> Vec<String> {
+        let (platform, org) = (&self.state.platform, self.org);
+        let held = closure(platform, org, listed);
+        let is_held = |scope| {
+            wider(platform, org, scope).iter().chain([scope]).any(|it| held.contains_key(it))
+        };
+        let mut all = Vec::new();
+        for (entity, table) in org.tables().filter(|(_, table)| table.is_additive()) {
+            for (row, clause) in table.clauses().filter(|(row, _)| row.scopes.iter().any(is_held)) {
+                let joint = if row.require.is_empty() { "" } else { " if " };
+                all.push(format!("{} {entity}{joint}{clause}", row.action));
+            }
+        }
+        all
     }
 
     fn set_name(&self, id: &str) -> Arc<str> {

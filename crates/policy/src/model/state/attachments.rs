@@ -5,7 +5,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use super::put::{join, leave};
-use crate::model::action_table::ActionTable;
+use crate::model::action_table::Table;
 use crate::model::directory::{Directory, Link};
 use crate::model::ids::*;
 use crate::model::intent::Intent;
@@ -119,7 +119,7 @@ impl Attachments {
         self.get(&target, AttachmentKind::ServiceAccount).is_some()
     }
 
-    pub fn action_table(&self, org: &OrgCode, entity: &EntityId) -> Option<&ActionTable> {
+    pub fn action_table(&self, org: &OrgCode, entity: &EntityId) -> Option<&Table> {
         let target = ObjectId::Entity(org.clone(), entity.clone());
         match &self.get(&target, AttachmentKind::ActionTable)?.value {
             AttachmentValue::ActionTable(table) => Some(table),

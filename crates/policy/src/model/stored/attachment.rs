@@ -6,16 +6,21 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::action_table::ActionTable;
-use crate::model::codec::IdKind;
+use crate::model::action_table::Table;
+use crate::model::codec::{Compound, IdKind};
+use crate::model::command::Command;
 use crate::model::directory::{Directory, Link};
+use crate::model::exclusion::{Exclusion, Exclusions};
 use crate::model::ids::{
-    CredentialId, ExternalId, IssuerId, ObjectId, OrgCode, UserGroupId, UserId,
+    CredentialId, ExclusionId, ExternalId, IssuerId, ModuleId, ObjectId, OrgCode, UserGroupId,
+    UserId,
 };
 use crate::model::intent::Intent;
 use crate::model::issuer::{IssuerOptions, IssuerOptionsEdit, OptionsByIssuer};
 use crate::model::labels::{LabelEdits, Labels};
+use crate::model::modules::CustomModules;
 use crate::model::object::{Meta, SetGrant};
+use crate::model::permission::Actions;
 use crate::model::provider_session::ProviderSessions;
 use crate::model::sign_in::SignInRecord;
 use crate::model::stored::RecordId;
@@ -41,7 +46,7 @@ pub enum AttachmentValue {
     /// Marks a user as automation, which can propose changes but cannot approve them.
     ServiceAccount,
     /// Maps an application's own action names for an entity to scopes.
-    ActionTable(ActionTable),
+    ActionTable(Table),
     /// Lets an enforcement point's credential use the AuthZEN searches.
     SearchRight,
     /// Makes an application a directory.
@@ -64,6 +69,10 @@ pub enum AttachmentValue {
     Intent(Intent),
     /// The provider sessions of a user's sign-ins.
     ProviderSessions(ProviderSessions),
+    /// The exclusions of an organisation; never empty.
+    Exclusions(Exclusions),
+    /// The sub-modules that an organisation defines; never empty.
+    Modules(CustomModules),
 }
 
 /// The kind of an attachment. An object has at most one attachment of each kind.
@@ -84,6 +93,8 @@ pub enum AttachmentKind {
     Author,
     Intent,
     ProviderSessions,
+    Exclusions,
+    Modules,
 }
 
 /// A requested change of an attachment.
@@ -98,6 +109,10 @@ pub enum AttachmentEdit {
     Issuer { target: ObjectId, issuer: IssuerId, options: IssuerOptionsEdit },
     /// Sets and removes some labels of a store.
     Labels { target: ObjectId, edits: LabelEdits },
+    /// Sets or removes one exclusion. The target is the organisation.
+    Exclusion { target: ObjectId, id: ExclusionId, exclusion: Option<Exclusion> },
+    /// Sets one custom sub-module, or removes it if it offers no action.
+    Module { target: ObjectId, id: ModuleId, offered: Actions },
 }
 
 /// What an attachment adds to anyone's access. The index, the impact, delegation and time limits
@@ -134,7 +149,9 @@ impl Attachment {
                 | AttachmentValue::Labels(_)
                 | AttachmentValue::Author(_)
                 | AttachmentValue::Intent(_)
-                | AttachmentValue::ProviderSessions(_),
+                | AttachmentValue::ProviderSessions(_)
+                | AttachmentValue::Exclusions(_)
+                | AttachmentValue::Modules(_),
                 _,
             ) => Grants::Nothing,
         }
@@ -155,7 +172,9 @@ impl Attachment {
             | AttachmentKind::TemporaryPlaces
             | AttachmentKind::Author
             | AttachmentKind::Intent
-            | AttachmentKind::ProviderSessions => false,
+            | AttachmentKind::ProviderSessions
+            | AttachmentKind::Exclusions
+            | AttachmentKind::Modules => false,
         }
     }
 
@@ -199,6 +218,18 @@ impl AttachmentValue {
             Self::Author(_) => AttachmentKind::Author,
             Self::Intent(_) => AttachmentKind::Intent,
             Self::ProviderSessions(_) => AttachmentKind::ProviderSessions,
+            Self::Exclusions(_) => AttachmentKind::Exclusions,
+            Self::Modules(_) => AttachmentKind::Modules,
+        }
+    }
+
+    /// The feature that a cluster must support to store this value.
+    pub fn feature(&self) -> Feature {
+        match self {
+            Self::ActionTable(table) if table.is_additive() => {
+                Feature::v3("an action table with conditions", "omit them")
+            }
+            other => other.kind().feature(),
         }
     }
 }
@@ -220,6 +251,8 @@ impl AttachmentKind {
         Self::Author,
         Self::Intent,
         Self::ProviderSessions,
+        Self::Exclusions,
+        Self::Modules,
     ];
 
     /// Whether only planning writes this kind. No client can set, undo or read it.
@@ -236,7 +269,9 @@ impl AttachmentKind {
             | Self::SignIn
             | Self::PermissionSets
             | Self::Labels
-            | Self::TemporaryPlaces => false,
+            | Self::TemporaryPlaces
+            | Self::Exclusions
+            | Self::Modules => false,
         }
     }
 
@@ -257,6 +292,8 @@ impl AttachmentKind {
             Self::Author => "author",
             Self::Intent => "intent",
             Self::ProviderSessions => "provider-sessions",
+            Self::Exclusions => "exclusions",
+            Self::Modules => "modules",
         }
     }
 
@@ -274,6 +311,7 @@ impl AttachmentKind {
             Self::IssuerOptions => matches!(target, ObjectId::Settings(_)),
             Self::PermissionSets => matches!(target, ObjectId::UserGroup(..)),
             Self::Labels => matches!(target, ObjectId::Store(..)),
+            Self::Exclusions | Self::Modules => matches!(target, ObjectId::Org(_)),
             Self::Author => {
                 matches!(target, ObjectId::Credential(_))
                     || matches!(target.classify(), IdKind::Record(RecordId::Review(_)))
@@ -299,6 +337,8 @@ impl AttachmentKind {
             Self::SignIn => Feature::v2("single sign-on", "use an invitation"),
             Self::PermissionSets => Feature::v2("a user group with permission sets", "omit them"),
             Self::Labels => Feature::v2("a label", "omit it"),
+            Self::Exclusions => Feature::v3("an exclusion", "omit it"),
+            Self::Modules => Feature::v3("a custom module", "omit it"),
             Self::TemporaryPlaces => {
                 Feature::v2("widening a user's places", "edit the user's places")
             }
@@ -326,17 +366,26 @@ impl fmt::Display for AttachmentKind {
             Self::Author => "author",
             Self::Intent => "intent",
             Self::ProviderSessions => "provider sessions",
+            Self::Exclusions => "exclusions",
+            Self::Modules => "custom modules",
         })
     }
 }
 
 impl AttachmentEdit {
+    /// The command that makes only this edit.
+    pub fn into_command(self, org: OrgCode) -> Command {
+        Compound { org, commands: Vec::new(), attachments: vec![self] }.into_command()
+    }
+
     pub fn target(&self) -> &ObjectId {
         match self {
             Self::Set { target, .. }
             | Self::Clear { target, .. }
             | Self::Issuer { target, .. }
-            | Self::Labels { target, .. } => target,
+            | Self::Labels { target, .. }
+            | Self::Exclusion { target, .. }
+            | Self::Module { target, .. } => target,
         }
     }
 
@@ -346,6 +395,15 @@ impl AttachmentEdit {
             Self::Clear { kind, .. } => *kind,
             Self::Issuer { .. } => AttachmentKind::IssuerOptions,
             Self::Labels { .. } => AttachmentKind::Labels,
+            Self::Exclusion { .. } => AttachmentKind::Exclusions,
+            Self::Module { .. } => AttachmentKind::Modules,
+        }
+    }
+
+    pub fn feature(&self) -> Feature {
+        match self {
+            Self::Set { value, .. } => value.feature(),
+            other => other.kind().feature(),
         }
     }
 }

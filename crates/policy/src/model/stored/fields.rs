@@ -6,9 +6,9 @@
 //! version for the objects that use it, and list the types that it contains.
 
 use crate::model::{
-    access, action_table, audit_retention, command, directory, effects, erasure, intent, issuer,
-    object, outcome, people, permission, place, platform, proposal, provider_session, review,
-    schedule, sign_in, stored, temporary_places,
+    access, action_table, audit_retention, command, condition, directory, effects, erasure,
+    exclusion, intent, issuer, object, outcome, people, permission, place, platform, proposal,
+    provider_session, review, schedule, sign_in, stored, temporary_places,
 };
 
 macro_rules! structs {
@@ -114,8 +114,6 @@ enums! {
 // Cluster version 2.
 structs! {
     stored::Attachment { org, target, value, meta }
-    action_table::ActionTable { creator_property, rows }
-    action_table::ActionRow { action, when, scopes }
     action_table::Condition { of, property, equals }
     directory::Directory { places }
     directory::Link { directory, user_name, external_id, name_derived, deactivated, suspended,
@@ -144,7 +142,7 @@ structs! {
 enums! {
     stored::AttachmentValue { ExternalId(_), ServiceAccount, ActionTable(_), SearchRight,
         Directory(_), Link(_), IssuerOptions(_), SignIn(_), PermissionSets(_), Labels(_),
-        TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_) }
+        TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_), Exclusions(_), Modules(_) }
     action_table::PropertySource { Resource, Action }
     action_table::Scalar { Bool(_), Integer(_), Text(_) }
     issuer::EmailVerification { Required, Vouched, Assumed }
@@ -159,8 +157,12 @@ enums! {
     effects::Write { Put(_), Remove(_) }
 }
 
-// Cluster version 3, with the last three kinds of attachment.
+// Cluster version 3, with the last five kinds of attachment. A table without `properties` and
+// `require` needs only version 2.
 structs! {
+    action_table::Table { creator_property, properties, rows }
+    action_table::Row { action, when, require, scopes }
+    exclusion::Exclusion { permission_sets, user_groups, roles, overlapping_places_only }
     intent::Intent { references, objects, differences, approver, is_request }
     intent::ResolvedReference { kind, text, id }
     provider_session::ProviderSessions { by_credential, revoked, revoked_at }
@@ -169,5 +171,7 @@ structs! {
     audit_retention::Floor { revision, head }
 }
 enums! {
+    condition::PropertyType { Number, Text, Boolean, Address }
+    condition::Test { Compare(_, _, _), OneOf(_, _), NotEqual(_, _), Creator { is_subject }, Time(_) }
     intent::BundleKind { AccessGroup, AccessControl, UserGroup, PermissionSet, Role }
 }

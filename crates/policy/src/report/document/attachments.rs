@@ -1,5 +1,6 @@
 //! The attachments in a document, such as external IDs, action tables and labels.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -7,10 +8,14 @@ use serde::{Deserialize, Serialize};
 use super::convert::{Difference, assigned_sets};
 use super::parts::{Document, Part};
 use super::{BadDocument, bad};
-use crate::model::action_table::{ActionRow, ActionTable};
+use crate::model::action_table::{Row, Table};
+use crate::model::condition::{Property, PropertyType};
+use crate::model::exclusion::Exclusion;
 use crate::model::group_sets::normalise;
 use crate::model::ids::ObjectId;
 use crate::model::object::Meta;
+use crate::model::permission::Actions;
+use crate::model::state::OrgState;
 use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue};
 
 /// The action table of an entity. A file always replaces it as a whole, because its rows are
@@ -20,7 +25,9 @@ use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue};
 pub struct ActionTablePart {
     #[serde(default, alias = "creator_property", skip_serializing_if = "Option::is_none")]
     pub creator_property: Option<Arc<str>>,
-    pub rows: Vec<ActionRow>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub properties: BTreeMap<Property, PropertyType>,
+    pub rows: Vec<Row>,
 }
 
 /// `null` removes the table.
@@ -28,19 +35,37 @@ impl Part for ActionTablePart {
     type InFile = Self;
 
     fn over(said: Option<Self>, _: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
-        Ok(said.unwrap_or(Self { creator_property: None, rows: Vec::new() }))
+        Ok(said.unwrap_or_else(|| Table::default().into()))
     }
 }
 
-impl From<&ActionTable> for ActionTablePart {
-    fn from(table: &ActionTable) -> Self {
-        Self { creator_property: table.creator_property.clone(), rows: table.rows.clone() }
+impl From<Table> for ActionTablePart {
+    fn from(Table { creator_property, properties, rows }: Table) -> Self {
+        Self { creator_property, properties, rows }
     }
 }
 
-impl From<ActionTablePart> for ActionTable {
-    fn from(part: ActionTablePart) -> Self {
-        Self { creator_property: part.creator_property, rows: part.rows }
+impl From<ActionTablePart> for Table {
+    fn from(ActionTablePart { creator_property, properties, rows }: ActionTablePart) -> Self {
+        Self { creator_property, properties, rows }
+    }
+}
+
+/// A file replaces an exclusion as a whole, and `null` removes it.
+impl Part for Exclusion {
+    type InFile = Self;
+
+    fn over(said: Option<Self>, _: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+        Ok(said.unwrap_or_default())
+    }
+}
+
+/// The actions of a custom sub-module. `null` removes it.
+impl Part for Actions {
+    type InFile = Self;
+
+    fn over(said: Option<Self>, _: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+        Ok(said.unwrap_or(Self::empty()))
     }
 }
 
@@ -53,17 +78,33 @@ impl Document {
     pub(super) fn put_attachments(&self, to: &mut Difference<'_>) -> Result<(), BadDocument> {
         let mut described = self.attachments(to)?;
         described.sort_by_key(|(.., value)| value.is_some());
-        for (target, kind, value) in described {
-            let org = to.code.clone();
-            match value {
-                None => to.remove(kind.id(&org, &target)),
-                Some(value) => {
-                    let attachment = Attachment { org, target, value, meta: Meta::default() };
-                    to.put_object(attachment.into())?;
-                }
-            }
-        }
-        Ok(())
+        described.into_iter().try_for_each(|described| put(described, to))
+    }
+
+    pub(super) fn put_modules(
+        &self,
+        org: &OrgState,
+        to: &mut Difference<'_>,
+    ) -> Result<(), BadDocument> {
+        let all = merged(&self.modules, org.custom_modules(), to.prunes, &Actions::empty());
+        put(
+            (
+                ObjectId::Org(to.code.clone()),
+                AttachmentKind::Modules,
+                all.map(AttachmentValue::Modules),
+            ),
+            to,
+        )
+    }
+
+    pub(super) fn put_exclusions(
+        &self,
+        org: &OrgState,
+        to: &mut Difference<'_>,
+    ) -> Result<(), BadDocument> {
+        let all = merged(&self.exclusions, org.exclusions(), to.prunes, &Exclusion::default());
+        let value = all.map(AttachmentValue::Exclusions);
+        put((ObjectId::Org(to.code.clone()), AttachmentKind::Exclusions, value), to)
     }
 
     fn attachments(&self, to: &Difference<'_>) -> Result<Vec<Described>, BadDocument> {
@@ -115,6 +156,28 @@ impl Document {
         }
         Ok(all)
     }
+}
+
+fn put((target, kind, value): Described, to: &mut Difference<'_>) -> Result<(), BadDocument> {
+    let org = to.code.clone();
+    let Some(value) = value else {
+        to.remove(kind.id(&org, &target));
+        return Ok(());
+    };
+    to.put_object(Attachment { org, target, value, meta: Meta::default() }.into())
+}
+
+/// The entries of a section that is stored as one attachment, if any are left.
+fn merged<K: Ord + Clone, V: Clone + PartialEq>(
+    said: &BTreeMap<K, V>,
+    present: &BTreeMap<K, V>,
+    prunes: bool,
+    removed: &V,
+) -> Option<BTreeMap<K, V>> {
+    let mut all = if prunes { BTreeMap::new() } else { present.clone() };
+    all.extend(said.clone());
+    all.retain(|_, value| value != removed);
+    Some(all).filter(|all| !all.is_empty())
 }
 
 fn external_id(

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::parts::*;
 use super::{ActionTablePart, BadDocument, bad};
 use crate::model::access::{Class, Grant, Level, Levels, Narrow};
-use crate::model::action_table::ActionTable;
+use crate::model::action_table::Table;
 use crate::model::ids::*;
 use crate::model::issuer::Issuer;
 use crate::model::object::*;
@@ -27,6 +27,8 @@ pub(super) struct Difference<'a> {
     /// The ids of the document's objects, numbered in their order.
     pub(super) named: BTreeMap<ObjectId, usize>,
     pub(super) changes: Vec<Delta>,
+    /// Whether what the document lacks is removed.
+    pub(super) prunes: bool,
 }
 
 impl<'a> Difference<'a> {
@@ -37,6 +39,7 @@ impl<'a> Difference<'a> {
             code: code.clone(),
             named: BTreeMap::new(),
             changes: Vec::new(),
+            prunes: false,
         }
     }
 
@@ -85,7 +88,7 @@ impl<'a> Difference<'a> {
     }
 
     /// Returns the table with its scopes in the order and spelling that a command would give them.
-    pub(super) fn in_canonical_form(&self, mut table: ActionTable) -> ActionTable {
+    pub(super) fn in_canonical_form(&self, mut table: Table) -> Table {
         if let Some(org) = self.after.orgs.get(&self.code) {
             for row in &mut table.rows {
                 row.scopes = sorted(row.scopes.iter().map(|id| canonical(org, id)).collect());
@@ -470,11 +473,7 @@ pub(super) fn under_break_glass(org: &OrgState, said: Store) -> (Store, Option<D
 }
 
 pub(super) fn action_tables(org: &OrgState) -> BTreeMap<EntityId, ActionTablePart> {
-    let table = |id: &EntityId| {
-        let table = org.attachments.action_table(&org.org.org, id)?;
-        Some((id.clone(), ActionTablePart::from(table)))
-    };
-    org.entities.keys().filter_map(table).collect()
+    org.tables().map(|(id, table)| (id.clone(), table.clone().into())).collect()
 }
 
 fn external_id(org: &OrgState, target: &ObjectId) -> Option<Arc<str>> {

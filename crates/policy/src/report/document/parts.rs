@@ -13,6 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{ActionTablePart, BadDocument, bad};
 use crate::model::access::{Class, Level};
+use crate::model::exclusion::Exclusion;
 use crate::model::ids::*;
 use crate::model::issuer::{EmailVerification, Issuer, SignIn};
 use crate::model::labels::Labels;
@@ -201,8 +202,13 @@ parts! {
         action_tables: BTreeMap<EntityId, ActionTablePart>,
         access_controls: BTreeMap<ControlId, ControlPart>,
         user_groups: BTreeMap<UserGroupId, UserGroupPart>,
+        /// The actions of the sub-modules that the org defines.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        modules: BTreeMap<ModuleId, Actions>,
         permission_sets: BTreeMap<SetId, SetPart>,
         roles: BTreeMap<RoleId, RolePart>,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        exclusions: BTreeMap<ExclusionId, Exclusion>,
         stores: BTreeMap<StoreCode, StorePart>,
         users: BTreeMap<UserId, UserPart>,
         /// Without their keys.

@@ -271,7 +271,7 @@ fn short_cell(explanation: &Explanation) -> String {
 }
 
 /// Returns the decision, the steps, and what would permit the request.
-pub fn lines(explanation: &Explanation) -> Vec<String> {
+pub fn lines(explanation: &Explanation, code: &str) -> Vec<String> {
     let Explanation { subject, method, path, reason, .. } = explanation;
     // Nodes of earlier versions don't send `asked`, only a call's method and path.
     let asked = if explanation.asked.is_empty() {
@@ -281,9 +281,9 @@ pub fn lines(explanation: &Explanation) -> Vec<String> {
     };
     let mut lines = vec![
         match explanation.would_deny {
-            None => format!("{}: {subject} {asked} ({reason})", reason.verdict()),
+            None => format!("{}: {subject} {asked} ({code})", reason.verdict()),
             Some(denied) => {
-                format!("{}: {subject} {asked} ({reason}, would deny: {denied})", reason.verdict())
+                format!("{}: {subject} {asked} ({code}, would deny: {denied})", reason.verdict())
             }
         },
         format!("  {}", explanation.sentence),

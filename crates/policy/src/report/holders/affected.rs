@@ -2,15 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use super::Sought;
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::index::Touched;
 use crate::decide::request::Ask;
+use crate::decide::target::Asked;
 use crate::model::ids::{ApplicationId, StoreCode, TillCode, UserId};
 use crate::model::object::{Store, User};
 use crate::model::place::{Place, cover};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{AttachmentKind, Delta, Stored};
-use crate::report::who_can::{SubjectKind, SubjectlessRequest};
+use crate::report::who_can::SubjectKind;
 
 /// A subject's kind and ID.
 pub(super) type SubjectKey = (SubjectKind, String);
@@ -32,11 +34,7 @@ impl Affected {
     }
 
     /// The subjects that are affected by the changes that lead from one state to another.
-    pub fn by(
-        changes: &[Delta],
-        [old, new]: [&State; 2],
-        request: &SubjectlessRequest<'_>,
-    ) -> Self {
+    pub fn by(changes: &[Delta], [old, new]: [&State; 2], request: &Sought<'_>) -> Self {
         let (Some(before), Some(org)) = (old.orgs.get(request.org), new.orgs.get(request.org))
         else {
             return Self::everyone();
@@ -50,7 +48,7 @@ impl Affected {
             touched.users(org, &mut affected.users);
             touched.applications(org, &mut affected.applications);
         }
-        let is_call = matches!(request.ask, Ask::Endpoint { .. });
+        let is_call = matches!(request.asked, Asked::Plain(Ask::Endpoint { .. }));
         let (mut moved, mut has_endpoints) = (Vec::new(), false);
         for change in changes {
             match change.object() {
@@ -84,6 +82,15 @@ impl Affected {
                         org.group_applications.get(&group.id).into_iter().flatten().cloned(),
                     );
                 }
+                // An external ID can name the creator.
+                Some(Stored::Attachment(it))
+                    if matches!(
+                        it.value.kind(),
+                        AttachmentKind::ActionTable | AttachmentKind::ExternalId
+                    ) =>
+                {
+                    affected.is_everyone |= matches!(request.asked, Asked::Action(_));
+                }
                 // Issuers decide whether an application needs a key.
                 Some(Stored::Settings(_)) => {
                     affected.applications.extend(org.applications.keys().cloned())
@@ -116,7 +123,7 @@ impl Affected {
                 | None => {}
             }
         }
-        if let Ask::Endpoint { method, path } = request.ask
+        if let Asked::Plain(Ask::Endpoint { method, path }) = request.asked
             && has_endpoints
         {
             affected.is_everyone |= MatchedEndpoint::find(&old.platform, before, method, path)

@@ -9,21 +9,18 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::affected::{Affected, SubjectKey};
-use super::sources::Describer;
-use super::users::UserSearch;
+use super::sought::{Sought, describer};
 use super::{Holder, NamedPlace, Source};
-use crate::decide::evaluate::codes;
-use crate::decide::evaluate::people::named_place;
+use crate::decide::PolicyView;
 use crate::decide::index::Index;
-use crate::decide::request::{Ask, Context, Subject, Verdict};
-use crate::decide::{PolicyView, decide};
+use crate::decide::request::Ask;
+use crate::decide::target::Asked;
 use crate::model::ids::{Revision, Tick};
 use crate::model::outcome::AuditRow;
-use crate::model::place::Place;
 use crate::model::state::State;
 use crate::model::stored::Delta;
 use crate::report::history::advances_clock;
-use crate::report::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
+use crate::report::who_can::{PageOf, SubjectKind};
 
 /// An uninterrupted time in which one grant permitted a subject at one place.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -63,7 +60,7 @@ pub struct Cause {
 pub struct PeriodSearch<'a> {
     state: State,
     index: Index,
-    request: SubjectlessRequest<'a>,
+    request: &'a Sought<'a>,
     kind: Option<SubjectKind>,
     /// The page has the subjects between these two, both excluded.
     after: Option<SubjectKey>,
@@ -79,18 +76,11 @@ pub struct PeriodSearch<'a> {
 impl<'a> PeriodSearch<'a> {
     /// Starts at the end of the period. Fails if the cursor is invalid, or if the place or the
     /// sub-module does not exist then.
-    pub fn new(
-        end: &PolicyView,
-        request: SubjectlessRequest<'a>,
-        page: &PageOf,
-    ) -> Result<Self, String> {
-        let probe =
-            PageOf { kind: Some(SubjectKind::Application), rows: 1, after: page.after.clone() };
-        who_can(&end.state, &end.index, &request, &probe)?;
-        let after = page.after.as_deref().and_then(|subject| {
-            let (kind, id) = subject.split_once(':')?;
-            Some((SubjectKind::from_prefix(kind).ok()?, id.to_owned()))
-        });
+    pub fn new(end: &PolicyView, request: &'a Sought<'a>, page: &PageOf) -> Result<Self, String> {
+        let after = request.validate(end, page)?;
+        if request.time().is_some() {
+            return Err("a period cannot be combined with a time".to_owned());
+        }
         let mut search = Self {
             state: end.state.clone(),
             index: end.index.clone(),
@@ -129,7 +119,7 @@ impl<'a> PeriodSearch<'a> {
             by_name: user.map_or(&*row.actor_label, |user| user.name.as_str()).to_owned(),
             is_time_limit: advances_clock(row).is_some(),
         };
-        let affected = Affected::by(&changes, [&newer, &self.state], &self.request);
+        let affected = Affected::by(&changes, [&newer, &self.state], self.request);
         self.check(&affected, Some(&cause), is_in_period);
     }
 
@@ -156,7 +146,7 @@ impl<'a> PeriodSearch<'a> {
 
     /// Compares what subjects hold now with what they held before `cause` was undone.
     fn check(&mut self, affected: &Affected, cause: Option<&Cause>, is_in_period: bool) {
-        let has_stores = matches!(self.request.ask, Ask::Endpoint { .. })
+        let has_stores = matches!(self.request.asked, Asked::Plain(Ask::Endpoint { .. }))
             && self.kind.is_none_or(|kind| kind >= SubjectKind::Store);
         let org =
             self.state.orgs.get(self.request.org).filter(|_| is_in_period || !affected.is_everyone);
@@ -177,10 +167,11 @@ impl<'a> PeriodSearch<'a> {
             return;
         }
         let (state, index) = (self.state.clone(), self.index.clone());
-        let holder = holder_in(&state, &index, self.request);
+        let target = self.request.target(&state);
+        let holder = describer(&state, &index, None, self.request.org, &target);
         for key in subjects {
             if self.is_on_page(&key) {
-                let held = holder.as_ref().and_then(|holder| holder(&key)).map(tenures_of);
+                let held = holder(&key).map(tenures_of);
                 self.record(key, held.unwrap_or_default(), cause, is_in_period);
             }
         }
@@ -235,40 +226,6 @@ impl Tenure {
             == (&other.place.id, &other.obligations, other.is_observed)
             && own.eq(others)
     }
-}
-
-/// Returns a function that describes a subject as `holders` does, if it is permitted. `None` if the
-/// organisation or the place does not exist.
-fn holder_in<'a>(
-    state: &'a State,
-    index: &'a Index,
-    request: SubjectlessRequest<'a>,
-) -> Option<impl Fn(&SubjectKey) -> Option<Holder>> {
-    let org = state.orgs.get(request.org)?;
-    let by_token = request.context.by_token || org.tokens_name_applications();
-    let request =
-        SubjectlessRequest { context: Context { by_token, ..request.context }, ..request };
-    let within =
-        request.context.place.map_or(Ok(Place::Org), |text| named_place(org, text, true)).ok()?;
-    let users = UserSearch::new(state, index, org, request, within.clone());
-    let describer = Describer::new(state, org, None, request, within.clone());
-    Some(move |(kind, id): &SubjectKey| {
-        let subject = match kind {
-            SubjectKind::User => {
-                let user = org.users.get(id.as_str()).filter(|user| users.is_permitted(user))?;
-                return Some(describer.user(user, &users.permits(user)));
-            }
-            SubjectKind::Application => Subject::Application(id),
-            SubjectKind::Store => Subject::Store(id),
-            SubjectKind::Till => Subject::Till(id),
-        };
-        let decision = decide(index, &SubjectlessRequest { ..request }.by(subject));
-        let is_there = |(store, _): (&str, _)| {
-            store.parse().is_ok_and(|code| within.covers(org, &Place::Store(code)))
-        };
-        (decision.verdict() == Verdict::Permit && codes(subject).is_none_or(is_there))
-            .then(|| describer.other(&Able { subject: subject.to_string().into(), decision }))
-    })
 }
 
 /// One tenure for each grant and place.

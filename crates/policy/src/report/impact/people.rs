@@ -13,7 +13,8 @@ use crate::model::ids::*;
 use crate::model::object::*;
 use crate::model::place::{Bounds, Place};
 use crate::model::state::OrgState;
-use crate::model::stored::{Delta, Grants, Stored};
+use crate::model::stored::{AttachmentKind, Delta, Grants, Stored};
+use crate::report::actions::EntityWays;
 use crate::report::entitlements::{Entitlement, Held};
 
 use super::calls::Call;
@@ -154,6 +155,8 @@ struct Touched {
     applications: BTreeSet<ApplicationId>,
     /// Places that have moved in the trees.
     moved: BTreeSet<Place>,
+    /// The entities that have an action table with rows, or whose table changes.
+    entities: BTreeSet<EntityId>,
 }
 
 /// Returns the users, groups or other objects that refer to something, before or after the change.
@@ -188,6 +191,14 @@ impl Touched {
                 Stored::Set(set) => touched
                     .users
                     .extend([old, new].into_iter().flat_map(|org| org.set_holders(&set.id))),
+                Stored::Attachment(attachment)
+                    if matches!(
+                        attachment.value.kind(),
+                        AttachmentKind::ActionTable | AttachmentKind::Modules
+                    ) =>
+                {
+                    all = true
+                }
                 Stored::Attachment(attachment) => match attachment.grants() {
                     Grants::GroupSets(group, _) => {
                         touched.users.extend(holders([&old.group_users, &new.group_users], group))
@@ -275,6 +286,13 @@ impl Touched {
                 | Stored::Settings(_)
                 | Stored::Proposal(_) => {}
             }
+        }
+        for (org, other) in [(old, new), (new, old)] {
+            let tables = org.tables().filter(|(id, table)| {
+                !table.rows.is_empty()
+                    || other.attachments.action_table(&other.org.org, id) != Some(table)
+            });
+            touched.entities.extend(tables.map(|(id, _)| id.clone()));
         }
         // A place that is created, removed, opened or closed is reported as a place instead.
         let is_open =
@@ -371,6 +389,12 @@ impl Touched {
             let (could, can) = (opens(&was, &call.before), opens(&is, &call.after));
             lost.extend(self.missing(&could, &can, after.org));
             gained.extend(self.missing(&can, &could, before.org));
+        }
+        for entity in &self.entities {
+            let could = EntityWays::new(before.state, before.org, was.as_ref(), entity);
+            let can = EntityWays::new(after.state, after.org, is.as_ref(), entity);
+            lost.extend(could.beyond(&can, &self.moved));
+            gained.extend(can.beyond(&could, &self.moved));
         }
         // If something is now held at more places or with fewer obligations, nothing is lost.
         lost.retain(|one| !gained.iter().any(|now| now.covers(after.org, one)));

@@ -92,9 +92,8 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
     if let Some(text) = lie(set.name.as_str(), &set.grants, CHANGING) {
         found.push(finding(LintCode::NameLies, place(), text));
     }
-    let offered = |module: &crate::model::ids::ModuleId| {
-        state.platform.module(module.as_str()).map(|module| module.offered)
-    };
+    let offered =
+        |module: &crate::model::ids::ModuleId| org.offered(&state.platform, module.as_str());
     let blind = set
         .grants
         .iter()

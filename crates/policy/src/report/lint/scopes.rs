@@ -27,7 +27,7 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
         let place = format!("endpoint:{}", endpoint.id);
         let permissions = endpoint.routes.iter().flat_map(|routes| &routes.permissions);
         let gone = permissions
-            .filter(|one| state.platform.module(one.module.as_str()).is_none())
+            .filter(|one| org.offered(&state.platform, one.module.as_str()).is_none())
             .map(|one| one.module.as_str());
         found.extend(
             dropped(&gone.collect::<Vec<_>>(), "sub-modules")

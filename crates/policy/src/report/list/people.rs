@@ -53,8 +53,10 @@ pub(super) fn list(
             let ids = org.roles.keys().chain(predefined.map(|role| &role.id));
             ids.filter_map(|id| role(sight, org, id)).collect()
         }
+        // Whoever doesn't see the platform's sub-modules doesn't see the organisation's either.
+        List::Modules if platform.modules.is_empty() => Vec::new(),
         List::Modules => {
-            platform.modules.iter().map(|module| Item::Module { module: module.clone() }).collect()
+            org.modules(platform).into_iter().map(|module| Item::Module { module }).collect()
         }
         List::Privileges => platform
             .privileges

@@ -10,7 +10,7 @@ use crate::authority::visibility::{Sight, visible};
 use crate::model::ids::{ObjectId, OrgCode, StoreCode, UserId};
 use crate::model::object::{User, UserType};
 use crate::model::place::{Place, cover};
-use crate::model::platform::Platform;
+use crate::model::platform::{Module, Platform};
 use crate::model::reach::intersection;
 use crate::model::state::{OrgState, State};
 
@@ -30,6 +30,8 @@ pub(super) struct Scene<'a> {
     pub full_state: &'a State,
     /// The unfiltered organisation.
     pub full_org: &'a OrgState,
+    /// All sub-modules, including hidden ones.
+    pub modules: Vec<Module>,
     /// Whether the viewer sees the platform's own record, which lists its endpoints.
     pub sees_platform: bool,
     /// The place that limits the matrix. Never the whole organisation.
@@ -58,6 +60,7 @@ impl<'a> Scene<'a> {
             platform: &sight.state.platform,
             full_state: state,
             full_org: state.orgs.get(org)?,
+            modules: state.orgs.get(org)?.modules(&state.platform),
             sees_platform: visible(viewer, state, &ObjectId::Platform),
             place: query.place.as_ref().filter(|place| **place != Place::Org),
             stores,

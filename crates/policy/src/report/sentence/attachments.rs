@@ -25,13 +25,21 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentValue::Directory(_) => format!("set the places for new users of {target}"),
             AttachmentValue::Link(link) => format!("link {target} to directory {}", link.directory),
             AttachmentValue::IssuerOptions(_) => "set the options of all issuers".to_owned(),
-            AttachmentValue::Author(_)
+            AttachmentValue::Exclusions(_)
+            | AttachmentValue::Modules(_)
+            | AttachmentValue::Author(_)
             | AttachmentValue::Intent(_)
             | AttachmentValue::ProviderSessions(_) => {
                 format!("set the {} of {target}", value.kind())
             }
         },
         AttachmentEdit::Issuer { issuer, .. } => format!("set the options of issuer {issuer}"),
+        AttachmentEdit::Exclusion { id, exclusion: Some(_), .. } => format!("set exclusion {id}"),
+        AttachmentEdit::Exclusion { id, exclusion: None, .. } => format!("delete exclusion {id}"),
+        AttachmentEdit::Module { id, offered, .. } if offered.is_empty() => {
+            format!("delete sub-module {id}")
+        }
+        AttachmentEdit::Module { id, .. } => format!("set the actions of sub-module {id}"),
         AttachmentEdit::Labels { edits, .. } => match Vec::from_iter(edits).as_slice() {
             [(key, Some(value))] => format!("label {target} with {key}={value}"),
             [(key, None)] => format!("remove the label {key} from {target}"),
@@ -51,7 +59,11 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentKind::Directory => format!("clear the directory settings of {target}"),
             AttachmentKind::Link => format!("unlink {target} from its directory"),
             AttachmentKind::IssuerOptions => "clear the options of all issuers".to_owned(),
-            AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions => {
+            AttachmentKind::Exclusions
+            | AttachmentKind::Modules
+            | AttachmentKind::Author
+            | AttachmentKind::Intent
+            | AttachmentKind::ProviderSessions => {
                 format!("clear the {kind} of {target}")
             }
         },

@@ -46,8 +46,9 @@ fn report(
     size: usize,
 ) -> Option<Vec<Tenure>> {
     let (mut all, mut page) = (Vec::new(), PageOf { kind: None, after: None, rows: size });
+    let sought = request.into();
     loop {
-        let mut search = PeriodSearch::new(end, request, &page).ok()?;
+        let mut search = PeriodSearch::new(end, &sought, &page).ok()?;
         for row in rows.iter().rev().filter(|row| row.revision <= end.revision) {
             search.undo(row, row.revision > start);
         }

@@ -2,6 +2,7 @@
 
 use axum::response::Response;
 use bailiwick_admin::results::access::{EffectiveScopes, SubjectComparison, WhatCanReport};
+use bailiwick_admin::results::actions::GroupActionReport;
 use bailiwick_admin::results::holders::WhoCanReport;
 use bailiwick_admin::results::schema;
 use bailiwick_admin::results::tenures::TenureReport;
@@ -12,7 +13,7 @@ use bailiwick_policy::whoami::WhoAmI as Holdings;
 use bailiwick_rpc::api::{
     CheckContext, HoldersRequest, HoldingsRequest, ScopesRequest, WhatCanRequest,
 };
-use bailiwick_rpc::call::{TenuresRequest, WhoAmIRequest};
+use bailiwick_rpc::call::{ActionMatrixRequest, TenuresRequest, WhoAmIRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -34,6 +35,8 @@ pub fn register(api: &mut Api) {
     let summary = "List who could do something at any time in a period, and who granted it";
     api.get(&path("who-could"), "whoCould", summary, who_could);
     api.get(&path("what-can"), "whatCan", "List what a subject may do", what_can);
+    let summary = "List the actions that user groups give, with their conditions";
+    api.get(&path("group-actions"), "listGroupActions", summary, group_actions);
     api.get(&path("effective-scopes"), "listEffectiveScopes", "List a subject's scopes", scopes);
     let summary = "Get everything that is assigned to a user or an application";
     api.get(&path("entitlements"), "getEntitlements", summary, entitlements);
@@ -44,7 +47,8 @@ pub fn register(api: &mut Api) {
 struct WhoCanQuery {
     /// The HTTP method, or the action on a sub-module or an entity. A scope needs none.
     action: Option<String>,
-    /// A request path, `module:MODULE/SUB-MODULE`, `scope:SCOPE` or `entity:ID`.
+    /// A request path, `module:MODULE/SUB-MODULE`, `scope:SCOPE`, `entity:ID`, or
+    /// `action:ENTITY/ACTION`, optionally followed by `?PROPERTY=VALUE&…`.
     resource: String,
     /// Limits the search to this place and the places within it.
     place: Option<String>,
@@ -58,7 +62,8 @@ struct WhoCanQuery {
 struct WhoCouldQuery {
     /// The HTTP method, or the action on a sub-module or an entity. A scope needs none.
     action: Option<String>,
-    /// A request path, `module:MODULE/SUB-MODULE`, `scope:SCOPE` or `entity:ID`.
+    /// A request path, `module:MODULE/SUB-MODULE`, `scope:SCOPE`, `entity:ID`, or
+    /// `action:ENTITY/ACTION`, optionally followed by `?PROPERTY=VALUE&…`.
     resource: String,
     /// Limits the search to this place and the places within it.
     place: Option<String>,
@@ -216,9 +221,23 @@ async fn what_can(
         max: paging.limit,
         at,
     };
-    let reply = call.service().read(call.caller(), request).await?;
+    let reply = call.service().read(call.caller(), request.clone()).await?;
     let (revision, staleness_ms, next) = (reply.revision, reply.staleness_ms, reply.next.clone());
-    Ok(Reply::new(&call, revision, Some(staleness_ms), Paged::new(reply.into(), next)))
+    let mut report = WhatCanReport::from(reply);
+    if let Some(actions) = report.actions_request(request) {
+        report.actions =
+            call.service().read(call.caller(), actions).await?.iter().map(Into::into).collect();
+    }
+    Ok(Reply::new(&call, revision, Some(staleness_ms), Paged::new(report, next)))
+}
+
+async fn group_actions(
+    call: Call,
+    Org(org): Org,
+    Consistency(at): Consistency,
+) -> Result<Reply<GroupActionReport>, Problem> {
+    let reply = call.service().read(call.caller(), ActionMatrixRequest::new(Some(org), at)).await?;
+    Ok(Reply::new(&call, reply.revision, None, (&reply).into()))
 }
 
 async fn scopes(

@@ -3,23 +3,28 @@
 use std::sync::Arc;
 
 use bailiwick_policy::ids::{ModuleId, ObjectId, PrivilegeId};
+use bailiwick_policy::permission::{Action, Actions};
 use bailiwick_policy::platform;
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::stored::AttachmentEdit;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::fields::enumeration;
 use super::permission_sets::ModuleAction;
 use crate::api::rest::kind::Search;
 use crate::api::rest::{
-    Api, Call, Consistency, Page, Paging, Problem, Query, Reading, Reply, Tagged, Valid,
+    Api, Call, ChangeResult, Consistency, Json, Org, Page, Paging, Problem, Query, Reading, Reply,
+    Tagged, Valid, Write, Written,
 };
 use crate::service::Entry;
 
 pub fn register(api: &mut Api) {
     api.tag("Catalogue", "What the platform offers to permission sets and roles.");
     api.get("/v1/orgs/{org}/modules", "listModules", "List modules", modules);
+    let summary = "Create, replace or delete one of the organisation's own modules";
+    api.post("/v1/orgs/{org}/modules", "setCustomModule", summary, set_module);
     api.get("/v1/orgs/{org}/privileges", "listPrivileges", "List privileges", privileges);
     api.get("/v1/catalogue", "getCatalogue", "Get the platform's whole catalogue", catalogue)
         .description("The document that `bailiwick catalogue show` prints, for admins and owners.");
@@ -68,6 +73,28 @@ async fn modules(
 ) -> Result<Reply<Page<Module>>, Problem> {
     let snapshot = call.snapshot(at).await?;
     paging.list(&call, &snapshot, List::Modules, search, module_of).await
+}
+
+/// A module of the organisation's own back office.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CustomModule {
+    /// `MODULE/SUB-MODULE`.
+    id: Valid<ModuleId>,
+    /// The actions that permission sets can grant on it. An empty list deletes it.
+    offered: Vec<ModuleAction>,
+}
+
+async fn set_module(
+    _: Call,
+    Org(org): Org,
+    write: Write,
+    Json(body): Json<CustomModule>,
+) -> Result<Written<ChangeResult>, Problem> {
+    let offered = body.offered.into_iter().map(|it| Actions::from(Action::from(it))).collect();
+    let edit =
+        AttachmentEdit::Module { target: ObjectId::Org(org.clone()), id: body.id.0, offered };
+    Ok(write.submit(edit.into_command(org)).await?.result())
 }
 
 async fn privileges(

@@ -1,5 +1,6 @@
 //! Checks, their explanations, and the caller's identity.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
@@ -9,6 +10,7 @@ use bailiwick_admin::results::access::Identity;
 use bailiwick_admin::results::decision::{Decision, ExplanationRecord};
 use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_pdp::Error;
+use bailiwick_policy::condition;
 use bailiwick_policy::decide::request::{Reason, Subject};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::api::{
@@ -18,6 +20,7 @@ use bailiwick_rpc::api::{
 use bailiwick_rpc::call::WhoAmIRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use crate::api::rest::{Api, Call, Consistency, Json, Org, Problem, Reply};
@@ -44,7 +47,8 @@ struct AccessRequest {
     /// The HTTP method, or the action on a sub-module or an entity. A scope needs none.
     #[serde(default)]
     action: String,
-    /// A request path, `module:MODULE/SUB-MODULE`, `scope:SCOPE` or `entity:ID`.
+    /// A request path, `module:MODULE/SUB-MODULE`, `scope:SCOPE`, `entity:ID`, or
+    /// `action:ENTITY/ACTION` for an action of an action table.
     resource: String,
     /// `org`, `zone:CODE`, `concept:CODE`, `store:CODE` or `till:STORE/TILL`.
     place: Option<String>,
@@ -57,8 +61,18 @@ struct AccessRequest {
     assigned_to: Option<String>,
     /// The application type in the body of a request that registers an application.
     body_type: Option<String>,
+    /// What the conditions of an action table read, by names such as `resource.amount`.
+    properties: Option<Map<String, Value>>,
+    /// The RFC 3339 timestamp at which opening hours are tested. The default is now.
+    time: Option<String>,
     /// Only for `explain`: a policy file, which is treated as if it had been applied.
     assume: Option<Map<String, Value>>,
+}
+
+/// The properties of an [`AccessRequest`] as they were written, since a float would round them.
+#[derive(Deserialize)]
+struct RawProperties {
+    properties: BTreeMap<String, Box<RawValue>>,
 }
 
 /// The decision on an access.
@@ -100,8 +114,26 @@ pub fn action_and_resource(action: &str, resource: &str) -> Result<(String, Stri
 }
 
 impl AccessRequest {
-    fn into_check(self, org: &OrgCode, at: At) -> Result<CheckRequest, Problem> {
+    fn into_check(self, call: &Call, org: &OrgCode, at: At) -> Result<CheckRequest, Problem> {
         let (action, resource) = action_and_resource(&self.action, &self.resource)?;
+        let mut properties = Vec::new();
+        if self.properties.is_some() {
+            let raw: RawProperties = serde_json::from_slice(call.body())
+                .map_err(|error| Problem::invalid("properties", error))?;
+            // As in AuthZEN, a value that no test can read counts as missing.
+            let readable = raw
+                .properties
+                .into_iter()
+                .filter(|(_, json)| condition::Value::from_json(json.get()).is_some());
+            properties.extend(readable.map(|(name, json)| (name, json.to_string())));
+        }
+        let time = self.time.as_deref();
+        let target =
+            Target { action: Some(&action), resource: Some(&resource), time, ..Target::default() };
+        target.action_and_resource().map_err(|error| Problem::invalid("time", error))?;
+        let (action, resource) = (Target { properties: &properties, ..target }
+            .action_and_resource())
+        .map_err(|error| Problem::invalid("properties", error))?;
         Ok(CheckRequest {
             org: Some(org.to_string()),
             subject: subject("subject", self.subject)?,
@@ -143,7 +175,7 @@ async fn check(
     if body.assume.is_some() {
         return Err(Problem::invalid("assume", "only `explain` accepts this field"));
     }
-    let (service, request) = (call.service(), body.into_check(&org, at)?);
+    let (service, request) = (call.service(), body.into_check(&call, &org, at)?);
     let reply = service.check(call.caller(), request, Instant::now() + CHECK_WAIT).await?;
     let decision = decided(&org, &reply)?;
     let stale = service.stale_after_ms().is_some_and(|bound| reply.staleness_ms > bound);
@@ -158,7 +190,7 @@ async fn explain(
 ) -> Result<Reply<ExplainResult>, Problem> {
     let (service, caller) = (call.service(), call.caller());
     let assumed = body.assume.take();
-    let mut request = body.into_check(&org, at.clone())?;
+    let mut request = body.into_check(&call, &org, at.clone())?;
     if let Some(policy) = assumed.filter(|policy| !policy.is_empty()) {
         let file = Value::Object(policy).to_string().into();
         let planned = service
@@ -184,7 +216,8 @@ async fn explain(
         };
     }
     let (revision, staleness_ms) = (decision.revision, decision.staleness_ms);
-    let body = ExplainResult { decision, explanation: reply.explanation.map(Into::into), now };
+    let explanation = reply.explanation.map(|it| ExplanationRecord::new(it, &reply.reply));
+    let body = ExplainResult { decision, explanation, now };
     Ok(Reply::new(&call, revision, staleness_ms, body))
 }
 

@@ -1,10 +1,12 @@
 //! Custom entities and their action tables.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bailiwick_policy::command::Command;
+use bailiwick_policy::condition::{Property, PropertyType, Test};
 use bailiwick_policy::ids::{EntityId, ObjectId, OrgCode, ScopeId};
-use bailiwick_policy::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX};
+use bailiwick_policy::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX, ROW_TESTS_MAX};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Stored};
@@ -63,7 +65,13 @@ struct ActionTable {
     /// The resource property that names the creator of an instance.
     #[serde(skip_serializing_if = "Option::is_none")]
     creator_property: Option<Arc<str>>,
-    /// The first row that matches a request applies.
+    /// The type of each property that rows test: `number`, `text`, `boolean` or `address`. A table
+    /// with conditions always has this field, and can be replaced only with a table that has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<BTreeMap<String, String>>")]
+    properties: Option<BTreeMap<Property, PropertyType>>,
+    /// In a table with conditions, any row can permit a request. Otherwise the first that matches
+    /// applies.
     #[schemars(length(max = ACTION_ROWS_MAX))]
     rows: Vec<ActionRow>,
 }
@@ -75,6 +83,10 @@ struct ActionRow {
     action: Arc<str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     when: Option<ActionCondition>,
+    /// Tests that must all hold, such as `resource.amount <= 50`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<String>", length(max = ROW_TESTS_MAX))]
+    require: Vec<Test>,
     /// Any one of these scopes is sufficient.
     #[schemars(length(min = 1, max = ACTION_SCOPES_MAX))]
     scopes: Vec<Valid<ScopeId>>,
@@ -143,8 +155,7 @@ impl Editable for Entities {
     fn create(edits: &mut Edits<'_>, body: EntityBody) -> Result<(), Problem> {
         let (org, id, name) = (edits.org.clone(), body.id.0.clone(), body.name.0.clone());
         edits.push(Command::CreateEntity { org, id, name });
-        set_table(edits, None, body);
-        Ok(())
+        set_table(edits, None, body)
     }
 
     fn replace(edits: &mut Edits<'_>, current: &Entry, body: EntityBody) -> Result<(), Problem> {
@@ -152,8 +163,7 @@ impl Editable for Entities {
         let after = object::Entity { name: body.name.0.clone(), ..(**entity).clone() };
         let (before, after) = (Stored::Entity(entity.clone()), Stored::Entity(after.into()));
         edits.push_if(before != after, replace_object(edits.org.clone(), before, after));
-        set_table(edits, Some(current), body);
-        Ok(())
+        set_table(edits, Some(current), body)
     }
 }
 
@@ -162,32 +172,52 @@ fn table_of(entry: &Entry) -> Option<ActionTable> {
         return None;
     };
     let row =
-        |row: &model::ActionRow| ActionRow {
+        |row: &model::Row| ActionRow {
             action: row.action.clone(),
             when: row.when.clone().map(|model::Condition { of, property, equals }| {
                 ActionCondition { of: of.into(), property, equals }
             }),
+            require: row.require.clone(),
             scopes: valid_list(&row.scopes),
         };
     let rows = table.rows.iter().map(row).collect();
-    Some(ActionTable { creator_property: table.creator_property.clone(), rows })
+    let properties = table.is_additive().then(|| table.properties.clone());
+    Some(ActionTable { creator_property: table.creator_property.clone(), properties, rows })
 }
 
-fn set_table(edits: &mut Edits<'_>, current: Option<&Entry>, body: EntityBody) {
-    let row = |row: ActionRow| model::ActionRow {
+fn set_table(
+    edits: &mut Edits<'_>,
+    current: Option<&Entry>,
+    body: EntityBody,
+) -> Result<(), Problem> {
+    let row = |row: ActionRow| model::Row {
         action: row.action,
         when: row.when.map(|ActionCondition { of, property, equals }| model::Condition {
             of: of.into(),
             property,
             equals,
         }),
+        require: row.require,
         scopes: sorted(&row.scopes),
     };
-    let wanted = body.actions.or(current.and_then(table_of)).map(|table| {
+    let stored = current.and_then(table_of);
+    let has_conditions = stored.as_ref().is_some_and(|table| table.properties.is_some());
+    let wanted = body.actions.or(stored);
+    // A client that predates conditions would send the table back without its limits.
+    if has_conditions && wanted.as_ref().is_some_and(|table| table.properties.is_none()) {
+        let message = "is missing, but the table has conditions: send them again, or send `{}`";
+        return Err(Problem::invalid("actions.properties", message));
+    }
+    let wanted = wanted.map(|table| {
         let rows = table.rows.into_iter().map(row).collect();
         let creator_property = table.creator_property;
-        AttachmentValue::ActionTable(model::ActionTable { creator_property, rows })
+        AttachmentValue::ActionTable(model::Table {
+            creator_property,
+            properties: table.properties.unwrap_or_default(),
+            rows,
+        })
     });
     let target = ObjectId::Entity(edits.org.clone(), body.id.0);
     edits.attach(&target, current, AttachmentKind::ActionTable, wanted);
+    Ok(())
 }

@@ -17,6 +17,7 @@ mod directory_links;
 mod endpoints;
 mod entities;
 mod events;
+mod exclusions;
 mod fields;
 mod formats;
 mod generated_ids;
@@ -65,6 +66,7 @@ pub fn register(api: &mut Api) {
     users::register(api);
     permission_sets::register(api);
     roles::register(api);
+    exclusions::register(api);
     applications::register(api);
     directories::register(api);
     credentials::register(api);

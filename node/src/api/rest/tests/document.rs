@@ -1,10 +1,14 @@
 //! The OpenAPI document.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use serde_json::Value;
 
-use super::{DOCUMENT, Node};
+use super::Node;
+use crate::api::rest::openapi::with_authzen;
+
+static DOCUMENT: LazyLock<Value> = LazyLock::new(|| with_authzen(super::DOCUMENT.clone()));
 
 /// Each operation with its method and path.
 fn operations() -> impl Iterator<Item = (&'static String, &'static String, &'static Value)> {

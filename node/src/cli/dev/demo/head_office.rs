@@ -67,6 +67,7 @@ const CONTROLS: &[Bundle<&str>] = &[
 
 /// User groups, with each access control and the place that it is limited to, if any.
 const USER_GROUPS: &[Bundle<(&str, &str)>] = &[
+    ("Cashiers", "Everyone who works at a till.", &[("PRICES_VIEWER", "")]),
     (
         "Finance",
         "Reconciles payments and taxes.",

@@ -6,6 +6,7 @@
 mod files;
 mod head_office;
 mod history;
+mod refunds;
 mod script;
 mod staff;
 mod traffic;
@@ -91,6 +92,7 @@ fn script(org: &OrgCode, now: Tick) -> Result<Script, BoxError> {
     }
     script.sign_in(OWNER, "Ada Marsh")?;
     head_office::add(&mut script)?;
+    refunds::add(&mut script)?;
     let staff = staff::generate()?;
     staff::add(&mut script, &staff)?;
     history::add(&mut script, &staff)?;

@@ -116,7 +116,7 @@ pub(super) fn generate() -> Result<Vec<Person>, BoxError> {
         if index % 3 == 1 {
             let sets: &[&str] =
                 if index % 4 == 0 { &[SHOP_FLOOR, "membercare-create"] } else { &[SHOP_FLOOR] };
-            jobs.push((place, sets, None, admin));
+            jobs.push((place, sets, Some("cashiers"), admin));
         }
     }
     let names = FIRST_NAMES.iter().cycle().zip(LAST_NAMES.iter().cycle());

@@ -88,13 +88,13 @@ fn add_decision(model: &Model, sheet: &mut Sheet, shown: &ExplainReply, is_past:
     }
     match &reply.would_deny {
         Some(reason) => text += &format!(" · would deny: {}", describe(reason)),
-        None => text += &format!(" · {}", describe(&reply.reason)),
+        None => text += &format!(" · {}", describe(reply.reason_and_detail().0)),
     }
     sheet.line(text, style);
     if let Some(explanation) = &shown.explanation {
         sheet.line(format!("  {}", without_codes(&explanation.sentence)), theme.text);
     }
-    let reason = reply.would_deny.as_ref().unwrap_or(&reply.reason);
+    let reason = reply.would_deny.as_deref().unwrap_or(reply.reason_and_detail().0);
     if let Some(denial) = &model.explain.denial
         && is_past
         && denial.reason != *reason
@@ -118,7 +118,10 @@ fn add_history(model: &Model, sheet: &mut Sheet, past: &ExplainReply, current: &
     let Some(reply) = history(model) else {
         let (sign, style) = verdict_style(theme, &current.reply);
         let verdict = current.reply.decision.to_uppercase();
-        sheet.line(format!("{sign} {verdict} now · {}", describe(&current.reply.reason)), style);
+        sheet.line(
+            format!("{sign} {verdict} now · {}", describe(current.reply.reason_and_detail().0)),
+            style,
+        );
         if let Some(error) = model.requests.error(HISTORY_SINCE) {
             sheet.line(format!("▲ Cannot find the change: {error}"), theme.warn);
         }
@@ -126,7 +129,10 @@ fn add_history(model: &Model, sheet: &mut Sheet, past: &ExplainReply, current: &
     };
     let (sign, style) = verdict_style(theme, &reply.current);
     let now = CurrentDecision::from(reply);
-    sheet.line(format!("{sign} {} · {}", now.summary, describe(&reply.current.reason)), style);
+    sheet.line(
+        format!("{sign} {} · {}", now.summary, describe(reply.current.reason_and_detail().0)),
+        style,
+    );
     if let Some(cause) = &now.cause {
         sheet.line(format!("  {cause}"), theme.text);
     }
@@ -178,7 +184,7 @@ fn add_facts(model: &Model, sheet: &mut Sheet, shown: &ExplainReply) {
         let when = if model.explain.past_revision().is_some() { " at present" } else { "" };
         sheet.field("who can", &format!("{totals}{when}"), theme.text);
     }
-    sheet.field("code", &format!("{} ({})", reply.reason, reply.code), theme.dim);
+    sheet.field("code", &format!("{} ({})", reply.reason_and_detail().0, reply.code), theme.dim);
     sheet.field("state", &freshness(&reply.into()), theme.dim);
 }
 

@@ -3,7 +3,7 @@
 use bailiwick_policy::report::matrix::MatrixKind;
 
 use super::pane;
-use crate::cli::args::{MatrixFlags, MatrixVerb};
+use crate::cli::args::{AnyMatrix, MatrixFlags, MatrixVerb};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 
@@ -22,7 +22,7 @@ pub fn open(model: &mut Model, _: &mut Effects) {
                 never overwritten.";
     let build = move |[file]: [FormEntry; 1]| {
         let flags = MatrixFlags { out: Some(file.required()?.into()), ..flags.clone() };
-        Ok(Subcommand::Matrix(MatrixVerb::new(kind, flags)))
+        Ok(Subcommand::Matrix(AnyMatrix::Grants(Box::new(MatrixVerb::new(kind, flags)))))
     };
     Form::command("Save the matrix as CSV", note, &words, [("--out", &file)], build).open(model);
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_admin::action_table::format_condition;
 use bailiwick_admin::results::attachments::ActionTableRecord;
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::credential::Principal;
@@ -456,7 +455,7 @@ fn add_action_table(card: &mut Card<'_>, table: &ActionTableRecord) {
     );
     for row in &table.rows {
         let scopes: Vec<&str> = row.scopes.iter().map(ScopeId::as_str).collect();
-        let when = row.when.as_ref().map(|when| format!("if {}: ", format_condition(when)));
+        let when = (!row.tests.is_empty()).then(|| format!("if {}: ", row.tests));
         card.fact(&row.action, format!("{}{}", when.unwrap_or_default(), scopes.join(" or ")));
     }
 }

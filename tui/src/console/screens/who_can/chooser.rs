@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::name::fold;
@@ -16,12 +17,14 @@ use crate::cli::as_of::AsOf;
 use crate::console::filter::parse_stores;
 use crate::console::places;
 use crate::console::screens::explain::{access_of, describe_access};
+use crate::console::screens::limits;
 use crate::console::screens::prelude::*;
 use crate::time::{moment, parse_period};
 
 const MODULES: QueryKey = QueryKey::Data(View::WhoCan, 3);
 const ENDPOINTS: QueryKey = QueryKey::Data(View::WhoCan, 4);
 const SCOPES: QueryKey = QueryKey::Data(View::WhoCan, 5);
+const ACTIONS: QueryKey = QueryKey::Data(View::WhoCan, 8);
 const STORES: QueryKey = QueryKey::Data(View::WhoCan, 6);
 /// The most sub-modules, endpoints and scopes that are loaded. Others can be typed in full.
 const CATALOGUE_ROWS: usize = 10_000;
@@ -144,8 +147,10 @@ impl Chooser {
             Topic::Access => {
                 let endpoints = List::Endpoints { resource: None, class: None };
                 [(MODULES, List::Modules), (ENDPOINTS, endpoints), (SCOPES, List::Scopes)]
+                    .into_iter()
                     .map(catalogue)
-                    .into()
+                    .chain([limits::query(model, ACTIONS)])
+                    .collect()
             }
             Topic::Place => {
                 let stores = Read::List(store_query(model, &self.text), model.at());
@@ -256,7 +261,7 @@ fn search(mut entries: Vec<Entry>, text: &str) -> Vec<Entry> {
     entries
 }
 
-/// Every action on a sub-module, and every endpoint and scope.
+/// Every action on a sub-module or of an action table, and every endpoint and scope.
 fn accesses(model: &Model) -> Vec<Entry> {
     let loaded = |key| places::loaded(model, key).unwrap_or_default();
     // Standard sets can grant actions that a sub-module does not offer to custom sets.
@@ -281,6 +286,10 @@ fn accesses(model: &Model) -> Vec<Entry> {
         let access = access_of(item);
         entries.extend(access.map(|(action, resource)| access_entry(action, resource, &detail)));
     }
+    for (entity, action) in limits::matrix(model, ACTIONS).iter().flat_map(|it| &it.actions) {
+        let resource = ActionResource::new(entity.as_str(), action).to_string();
+        entries.push(access_entry(action.to_string(), resource, "action table"));
+    }
     entries.extend(unusual);
     entries
 }
@@ -290,7 +299,7 @@ fn typed_access(text: &str) -> Option<Entry> {
     let (action, resource) = text.split_once(' ')?;
     let resource = resource.trim();
     let action = if resource.starts_with('/') { action.to_uppercase() } else { action.to_owned() };
-    bailiwick_policy::decide::request::Ask::parse(&action, resource).ok()?;
+    bailiwick_policy::decide::target::Asked::parse(&action, resource).ok()?;
     Some(access_entry(action, resource.to_owned(), "as typed"))
 }
 

@@ -209,9 +209,13 @@ fn identity(noun: &str, name: &str) -> Option<Field> {
 
 /// The fields that name something that exists.
 fn reference(noun: &str, name: &str, removes: bool) -> Option<Field> {
+    const MEMBERS: &str = "Separate them with commas. An exclusion needs two members in all.";
     const SUBJECT: &str = "A user, application, store or till, such as kit or north-7/t1.";
     let record = |label, hint, list| field(label, hint, Kind::Record(list));
     Some(match (name, noun) {
+        ("permission set", "exclusion") => record("Permission sets", MEMBERS, List::Sets).list(),
+        ("user group", "exclusion") => record("User groups", MEMBERS, List::UserGroups).list(),
+        ("role", "exclusion") => record("Roles", MEMBERS, List::Roles).list(),
         ("set", _) if removes => field("Permission set", "The set to take away.", Kind::Held),
         ("control", _) if removes => field("Access control", "The one to remove.", Kind::Held),
         ("role", _) if removes => field("Role", "The role to take away.", Kind::Held),
@@ -335,6 +339,12 @@ fn choice(noun: &str, name: &str) -> Option<Field> {
             "For applications that are registered without roles. Empty keeps the setting.",
             &[("on", "they get no role"), ("off", "they get the default role")],
         ),
+        ("overlapping places only", _) => one_of(
+            "Only at one place",
+            "Optional: whether two of the sets are allowed at different stores.",
+            &[("off", "nobody may hold two anywhere"), ("on", "allowed without a common store")],
+        )
+        .extra(),
         ("service account", _) => one_of(
             "Service account",
             "Optional: whether the user is automation. Only an owner can set this.",
@@ -394,6 +404,11 @@ fn time(name: &str) -> Option<Field> {
 
 fn other(noun: &str, name: &str) -> Option<Field> {
     Some(match (name, noun) {
+        ("require", _) => field(
+            "Conditions",
+            "Such as resource.amount <= 50 and creator != subject.",
+            Kind::Checked(|text| bailiwick_policy::condition::parse_all(text).map(drop)),
+        ),
         ("invitation code", _) => text("Invitation code", "It starts with bw_, and works once."),
         ("new profile", _) => {
             text("New profile", "Saves the credential for `bailiwick --profile NAME`.")

@@ -1,6 +1,7 @@
 //! The released types and methods that reveal an encoding. They exist for programs that were
 //! written against a release, are frozen, and delegate to the engine's types wherever they can.
 
+pub mod action_table;
 pub mod attachment;
 mod commands;
 mod objects;

@@ -93,7 +93,7 @@ pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
         ..set.entry.clone()
     };
     let columns = sets.iter().map(column).collect();
-    let tree = ModuleTree::new(scene.platform.modules.iter());
+    let tree = ModuleTree::new(scene.modules.iter().filter(|_| !scene.platform.modules.is_empty()));
     Sheet::new(scene, columns, tree.rows.clone(), SetCells { sets, tree })
 }
 

@@ -143,8 +143,7 @@ pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
         let mut granted = in_force.flat_map(|held| grants_of_set(state, org, &held.grant.set));
         granted.any(|grant| grant.module == module.id)
     };
-    let mut tree =
-        ModuleTree::new(state.platform.modules.iter().filter(|one| sees_sets || is_granted(one)));
+    let mut tree = ModuleTree::new(scene.modules.iter().filter(|one| sees_sets || is_granted(one)));
 
     let mut sets = Map::default();
     for set in all_sets(&state.platform, org) {

@@ -902,6 +902,9 @@ whoCould:
 countStoresByZoneAndGroup:
   url: reports/zone-groups
   calls: [[reports, {Matrix: {request: {org: acme}}}]]
+listGroupActions:
+  url: reports/group-actions
+  calls: [[reports, {Matrix: {request: {org: acme}}}]]
 whatCan:
   url: reports/what-can?subject=application:erp
   calls: [[browse, {WhatCan: {request: {org: acme, subject: "application:erp"}}}]]
@@ -1076,3 +1079,26 @@ exportRows:
   url: exports/stores
   calls: [[browse, {List: {query: {org: acme, list: {stores: {}}, limit: 100}, at: local}}]]
   stricter_for: [other_owner]
+
+# Exclusions and custom modules
+listExclusions:
+  url: exclusions
+  calls: [[reports, {Attachments: {request: {org: acme}}}]]
+setExclusion:
+  url: exclusions/new
+  body: {permission_sets: [spare], user_groups: [staff]}
+  change:
+    compound:
+      org: acme
+      commands: []
+      attachments:
+        - exclusion: {target: {org: acme}, id: new, exclusion: {permission-sets: [spare], user-groups: [staff]}}
+deleteExclusion:
+  url: exclusions/duties
+  change:
+    compound: {org: acme, commands: [], attachments: [{exclusion: {target: {org: acme}, id: duties, exclusion: null}}]}
+setCustomModule:
+  url: modules
+  body: {id: Till/Refunds, offered: [view]}
+  change:
+    compound: {org: acme, commands: [], attachments: [{module: {target: {org: acme}, id: Till/Refunds, offered: V}}]}

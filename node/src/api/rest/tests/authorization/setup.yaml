@@ -46,7 +46,11 @@
             grants: [{module: Administration/Stores, actions: V}]
         - create_role:
             {org: acme, id: spare, name: Spare, description: "", rights: [endpoint.ccadmin.getSite]}
-      attachments: []
+      attachments:
+        - exclusion:
+            target: {org: acme}
+            id: duties
+            exclusion: {roles: [endpoint.ccadmin.executeExport, endpoint.ccadmin.getItemType]}
 - change:
     put_issuer:
       org: acme

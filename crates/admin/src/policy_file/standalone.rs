@@ -1,0 +1,106 @@
+//! Applies a policy file to an empty cluster in memory, with the functions that a leader uses.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bailiwick_policy::command::{Actor, Command, Envelope};
+use bailiwick_policy::execute::execute;
+use bailiwick_policy::ids::{CredentialId, OrgCode, RequestId, Tick};
+use bailiwick_policy::issuer::{KeySource, host_of};
+use bailiwick_policy::object::Secret;
+use bailiwick_policy::outcome::Outcome;
+use bailiwick_policy::platform::Platform;
+use bailiwick_policy::state::State;
+use bailiwick_policy::version::VersionRange;
+
+use super::other_org::is_owner;
+use super::{ApplyOptions, Source, load, locate_rejection, plan};
+use crate::yaml::Budget;
+
+/// The organisation of a file that is not an export.
+const ORG: &str = "local";
+/// Every organisation has an owner, so a file without one gets this user.
+const OWNER: &str = "policy-owner";
+
+/// An organisation that has nothing but the policy of one file.
+pub struct Standalone {
+    pub state: State,
+    pub org: OrgCode,
+    pub operator: CredentialId,
+    /// The commands with which an operator builds the organisation.
+    pub commands: Vec<Command>,
+}
+
+type Error = Box<dyn std::error::Error + Send + Sync>;
+
+impl Standalone {
+    /// `org` defaults to the organisation from which the file was exported.
+    pub fn new(file: &[u8], org: Option<&str>, now: Tick) -> Result<Self, Error> {
+        let mut source = load(file, Budget::LOCAL)?;
+        let exported_from = std::mem::take(&mut source.exported_from).pop().map(|(_, org)| org);
+        let org: OrgCode = org.or(exported_from.as_deref()).unwrap_or(ORG).parse()?;
+        let (mut state, mut sequence) = (State::default(), 0);
+        state.cluster_version = VersionRange::SUPPORTED.max;
+        let mut run = |state: &mut State, actor: Actor, command: &Command| {
+            sequence += 1;
+            let envelope = Envelope {
+                request_id: RequestId(sequence).remade_at(now),
+                actor,
+                proposed_at: now,
+                reads: Vec::new(),
+                reason: Some("policy file".into()),
+                job: None,
+                command: command.clone(),
+            };
+            let Outcome::Rejected(rejection) = execute(state, &envelope).outcome else {
+                return Ok(());
+            };
+            let place = locate_rejection(file, rejection.code_name(), &rejection.message);
+            Err(format!("{}{rejection}", place.map(|place| place + ": ").unwrap_or_default()))
+        };
+        let init =
+            Command::InitCluster { cluster: ORG.into(), operator: Secret::TokenHash([0; 32]) };
+        run(&mut state, Actor::System, &init)?;
+        let operator =
+            state.credentials.keys().next().cloned().ok_or("the cluster has no operator")?;
+        let mut run_all = |state: &mut State, commands: &[Command]| {
+            commands.iter().try_for_each(|it| run(state, Actor::Credential(operator.clone()), it))
+        };
+        let preparation = prepare(&source, &state, &org)?;
+        run_all(&mut state, &preparation)?;
+        let batches = plan(source, &state, &org, ApplyOptions::default())?;
+        run_all(&mut state, &batches)?;
+        Ok(Self { state, org, operator, commands: [preparation, batches].concat() })
+    }
+}
+
+/// Creates the organisation, and allows the hosts of its issuers.
+fn prepare(
+    Source { file, .. }: &Source,
+    state: &State,
+    org: &OrgCode,
+) -> Result<Vec<Command>, Error> {
+    let mut users = file.users.iter().flatten().flatten();
+    let owner = users.find(|(_, user)| is_owner(user)).map_or(OWNER, |(id, _)| id.as_str());
+    let name = file.org.iter().flatten().find_map(|org| org.name.clone().flatten());
+    let mut commands = vec![Command::CreateOrg {
+        org: org.clone(),
+        name: name.map_or_else(|| org.as_str().parse(), Ok)?,
+        owner: owner.parse()?,
+        owner_name: owner.parse()?,
+    }];
+    let issuers = file.org.iter().flatten().flat_map(|org| org.issuers.iter().flatten());
+    let hosts: BTreeSet<Arc<str>> = issuers
+        .filter_map(|issuer| match &issuer.keys {
+            KeySource::Url(url) => host_of(url).ok().map(Arc::from),
+            KeySource::Fixed(_) => None,
+        })
+        .collect();
+    if !hosts.is_empty() {
+        let mut platform = Box::new(Platform::clone(&state.platform));
+        platform.version += 1;
+        platform.issuer_hosts = hosts.into_iter().collect();
+        commands.push(Command::SetPlatform { platform });
+    }
+    Ok(commands)
+}

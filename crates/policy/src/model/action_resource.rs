@@ -1,0 +1,125 @@
+//! The resource by which a check or a report names an action of an action table:
+//! `action:ENTITY/ACTION?PROPERTY=VALUE&time=TIMESTAMP`, with each part percent-encoded.
+//!
+//! The released requests have no field for properties. As with a path, logs omit the query, and a
+//! fragment is ignored.
+
+use std::fmt;
+
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+
+use crate::limits::PATH_BYTES_MAX;
+use crate::model::condition::{Properties, Value};
+use crate::model::ids::Tick;
+use crate::model::name::abbreviate;
+
+const PREFIX: &str = "action:";
+const TIME: &str = "time";
+const ESCAPED: &AsciiSet =
+    &CONTROLS.add(b'%').add(b'/').add(b'?').add(b'#').add(b'&').add(b'=').add(b' ');
+
+/// An action on an entity, with the properties of the request.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ActionResource {
+    pub entity: String,
+    pub action: String,
+    pub properties: Properties,
+    /// Replaces the time of the decision.
+    pub time: Option<Tick>,
+}
+
+impl ActionResource {
+    pub fn new(entity: &str, action: &str) -> Self {
+        Self { entity: entity.to_owned(), action: action.to_owned(), ..Self::default() }
+    }
+
+    /// Returns `None` for any other kind of resource.
+    pub fn parse(resource: &str) -> Result<Option<Self>, String> {
+        let Some(text) = resource.strip_prefix(PREFIX) else { return Ok(None) };
+        let invalid = || {
+            format!(
+                "invalid resource `{}`: expected `action:ENTITY/ACTION?PROPERTY=VALUE&…` of at \
+                 most {PATH_BYTES_MAX} bytes",
+                abbreviate(resource)
+            )
+        };
+        let decode = |part| percent_decode_str(part).decode_utf8().map_err(|_| invalid());
+        let text =
+            text.split('#').next().filter(|it| it.len() <= PATH_BYTES_MAX).ok_or_else(invalid)?;
+        let (name, query) = text.split_once('?').unwrap_or((text, ""));
+        let (entity, action) = name.split_once('/').ok_or_else(invalid)?;
+        let mut parsed = Self::new(&decode(entity)?, &decode(action)?);
+        for pair in query.split('&').filter(|pair| !pair.is_empty()) {
+            let (name, value) = pair.split_once('=').ok_or_else(invalid)?;
+            match (&*decode(name)?, decode(value)?) {
+                (TIME, time) if parsed.time.is_none() => parsed.time = Some(parse_time(&time)?),
+                (name, value) => parsed.insert(name, Value::parse(&value))?,
+            }
+        }
+        Ok(Some(parsed))
+    }
+
+    /// Adds a property.
+    pub fn insert(&mut self, name: &str, value: Value) -> Result<(), String> {
+        if self.properties.insert(name.parse()?, value).is_some() {
+            return Err(format!("property `{name}` is given twice"));
+        }
+        Ok(())
+    }
+}
+
+/// The resource of an action, without properties.
+pub(crate) fn name(entity: &str, action: &str) -> String {
+    format!("{PREFIX}{}/{}", encode(entity), encode(action))
+}
+
+fn encode(text: &str) -> impl fmt::Display {
+    utf8_percent_encode(text, ESCAPED)
+}
+
+/// Parses an RFC 3339 timestamp with its offset.
+pub fn parse_time(text: &str) -> Result<Tick, String> {
+    let millisecond = text.parse().ok().map(jiff::Timestamp::as_millisecond);
+    millisecond.and_then(|it| it.try_into().ok()).map(Tick).ok_or_else(|| {
+        format!(
+            "invalid time `{}`: expected a timestamp such as 2027-03-28T09:30:00+01:00",
+            abbreviate(text)
+        )
+    })
+}
+
+impl fmt::Display for ActionResource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&name(&self.entity, &self.action))?;
+        let properties =
+            self.properties.iter().map(|(name, value)| (name.to_string(), value.to_string()));
+        let time = self.time.map(|time| (TIME.to_owned(), crate::model::moment::moment(time)));
+        for (at, (name, value)) in properties.chain(time).enumerate() {
+            write!(f, "{}{}={}", if at == 0 { '?' } else { '&' }, encode(&name), encode(&value))?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_cannot_add_a_property() {
+        let mut resource = ActionResource::new("sale", "void?resource.amount=1");
+        resource.insert("resource.note", Value::parse("a&context.mfa=true#%41")).unwrap();
+        resource.time = Some(parse_time("2027-03-28T09:30:00+01:00").unwrap());
+        assert_eq!(ActionResource::parse(&resource.to_string()), Ok(Some(resource)));
+    }
+
+    #[test]
+    fn a_repeated_or_malformed_part_is_rejected() {
+        for query in ["resource.a=1&resource.a=2", "amount=1", "resource.a", "time=noon"] {
+            assert!(
+                ActionResource::parse(&format!("action:sale/void?{query}")).is_err(),
+                "{query}"
+            );
+        }
+    }
+}

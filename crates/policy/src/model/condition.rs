@@ -1,0 +1,308 @@
+//! The tests that a row of an action table can require, such as `resource.amount <= 50`.
+//!
+//! A test reads one fact of a request, and fails if that fact is missing or has another type. Its
+//! text is stored, so the output of `Display` must never change.
+
+mod clause;
+mod decimal;
+mod parse;
+mod properties;
+mod window;
+
+use std::fmt;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
+
+pub use self::clause::Clause;
+pub use self::decimal::Decimal;
+pub use self::parse::parse_all;
+pub use self::properties::{Properties, PropertyMap};
+pub use self::window::{MinuteOfWeek, Window, is_time_zone};
+
+/// One test on a request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Test {
+    Compare(Property, Comparison, Decimal),
+    /// `=` or `in`.
+    OneOf(Property, Vec<Operand>),
+    NotEqual(Property, Value),
+    /// Whether the subject must, or must not, have created the instance.
+    Creator {
+        is_subject: bool,
+    },
+    Time(Window),
+}
+
+/// A property of a request, such as `resource.amount`.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Property {
+    pub of: Source,
+    pub name: Arc<str>,
+}
+
+/// The part of a request that has a property.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Source {
+    Resource,
+    Action,
+    Context,
+}
+
+/// The declared type of a property.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PropertyType {
+    Number,
+    Text,
+    Boolean,
+    Address,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Comparison {
+    Below,
+    AtMost,
+    Above,
+    AtLeast,
+}
+
+/// The value of a property. An address is text.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Value {
+    Boolean(bool),
+    Number(Decimal),
+    Text(Arc<str>),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Operand {
+    Value(Value),
+    Network(IpNet),
+}
+
+/// What tests read from a request. `None` is a missing fact.
+pub trait Facts {
+    fn property(&self, property: &Property) -> Option<&Value>;
+
+    /// Whether the subject has created the instance.
+    fn is_creator(&self) -> Option<bool> {
+        None
+    }
+
+    /// The time in the time zone of the request's store.
+    fn local_time(&self) -> Option<MinuteOfWeek> {
+        None
+    }
+}
+
+impl Facts for Properties {
+    fn property(&self, property: &Property) -> Option<&Value> {
+        self.get(property)
+    }
+}
+
+impl Test {
+    pub fn holds(&self, facts: &impl Facts) -> bool {
+        self.result(facts) == Some(true)
+    }
+
+    /// Whether the test holds. `None` if its fact is missing.
+    pub fn result(&self, facts: &impl Facts) -> Option<bool> {
+        Some(match self {
+            Self::Compare(property, comparison, bound) => {
+                matches!(facts.property(property)?, Value::Number(it) if comparison.holds(it, bound))
+            }
+            Self::OneOf(property, operands) => {
+                let value = facts.property(property)?;
+                operands.iter().any(|operand| operand.matches(value))
+            }
+            Self::NotEqual(property, other) => {
+                let value = facts.property(property)?;
+                value.kind() == other.kind() && value != other
+            }
+            Self::Creator { is_subject } => facts.is_creator()? == *is_subject,
+            Self::Time(window) => window.contains(facts.local_time()?),
+        })
+    }
+
+    pub fn property(&self) -> Option<&Property> {
+        match self {
+            Self::Compare(property, ..)
+            | Self::OneOf(property, _)
+            | Self::NotEqual(property, _) => Some(property),
+            Self::Creator { .. } | Self::Time(_) => None,
+        }
+    }
+
+    /// The type that the test's property must have.
+    pub fn kind(&self) -> Option<PropertyType> {
+        match self {
+            Self::Compare(..) => Some(PropertyType::Number),
+            Self::OneOf(_, operands) => operands.first().map(Operand::kind),
+            Self::NotEqual(_, value) => Some(value.kind()),
+            Self::Creator { .. } | Self::Time(_) => None,
+        }
+    }
+
+    /// Whether the test can be applied to a property of this type.
+    pub fn accepts(&self, declared: PropertyType) -> bool {
+        match self {
+            Self::OneOf(_, operands) => operands.iter().all(|operand| operand.kind() == declared),
+            other => other.kind() == Some(declared),
+        }
+    }
+
+    /// How far a number is from its bound. Zero for any other test.
+    pub fn distance(&self, facts: &impl Facts) -> u128 {
+        match (self, self.property().and_then(|property| facts.property(property))) {
+            (Self::Compare(_, _, bound), Some(Value::Number(number))) => number.distance(*bound),
+            _other => 0,
+        }
+    }
+
+    /// Says what a request has instead of what the test requires.
+    pub fn describe_failure(&self, facts: &impl Facts) -> String {
+        let found = match (self.property(), self) {
+            (Some(property), _) => match facts.property(property) {
+                Some(value) => format!("{property} is {value}"),
+                None => format!("the request has no {property}"),
+            },
+            (None, Self::Time(_)) => match facts.local_time() {
+                Some(time) => format!("it is {time} at the store"),
+                None => "the request names no store that has a time zone".to_owned(),
+            },
+            (None, _) => match facts.is_creator() {
+                Some(true) => "the subject is the creator".to_owned(),
+                Some(false) => "the subject is not the creator".to_owned(),
+                None => "the request does not identify the creator".to_owned(),
+            },
+        };
+        format!("requires {self}, but {found}")
+    }
+}
+
+impl Comparison {
+    fn holds(self, number: &Decimal, bound: &Decimal) -> bool {
+        match self {
+            Self::Below => number < bound,
+            Self::AtMost => number <= bound,
+            Self::Above => number > bound,
+            Self::AtLeast => number >= bound,
+        }
+    }
+
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Below => "<",
+            Self::AtMost => "<=",
+            Self::Above => ">",
+            Self::AtLeast => ">=",
+        }
+    }
+}
+
+impl Value {
+    pub fn kind(&self) -> PropertyType {
+        match self {
+            Self::Boolean(_) => PropertyType::Boolean,
+            Self::Number(_) => PropertyType::Number,
+            Self::Text(_) => PropertyType::Text,
+        }
+    }
+
+    /// The value without quotes.
+    pub fn to_plain(&self) -> String {
+        match self {
+            Self::Boolean(value) => value.to_string(),
+            Self::Number(number) => number.to_string(),
+            Self::Text(text) => text.to_string(),
+        }
+    }
+}
+
+impl Operand {
+    pub fn kind(&self) -> PropertyType {
+        match self {
+            Self::Value(value) => value.kind(),
+            Self::Network(_) => PropertyType::Address,
+        }
+    }
+
+    /// A dual-stack listener reports an IPv4 client as an IPv4-mapped address.
+    fn matches(&self, value: &Value) -> bool {
+        match (self, value) {
+            (Self::Value(own), _) => own == value,
+            (Self::Network(network), Value::Text(text)) => {
+                text.parse().is_ok_and(|it: IpAddr| network.contains(&it.to_canonical()))
+            }
+            (Self::Network(_), Value::Boolean(_) | Value::Number(_)) => false,
+        }
+    }
+}
+
+impl fmt::Display for Test {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Compare(property, comparison, bound) => {
+                write!(f, "{property} {} {bound}", comparison.as_str())
+            }
+            Self::OneOf(property, operands) => match operands.as_slice() {
+                [Operand::Value(only)] => write!(f, "{property} = {only}"),
+                all => {
+                    let all: Vec<String> = all.iter().map(Operand::to_string).collect();
+                    write!(f, "{property} in {}", all.join("|"))
+                }
+            },
+            Self::NotEqual(property, value) => write!(f, "{property} != {value}"),
+            Self::Creator { is_subject: true } => f.write_str("creator = subject"),
+            Self::Creator { is_subject: false } => f.write_str("creator != subject"),
+            Self::Time(window) => write!(f, "time in {window}"),
+        }
+    }
+}
+
+impl fmt::Display for Property {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let source = match self.of {
+            Source::Resource => "resource",
+            Source::Action => "action",
+            Source::Context => "context",
+        };
+        write!(f, "{source}.{}", self.name)
+    }
+}
+
+impl fmt::Display for PropertyType {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Number => "number",
+            Self::Text => "text",
+            Self::Boolean => "boolean",
+            Self::Address => "address",
+        })
+    }
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Text(text) if !parse::is_word(text) => serde_json::Value::from(&**text).fmt(f),
+            plain => f.write_str(&plain.to_plain()),
+        }
+    }
+}
+
+impl fmt::Display for Operand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Value(value) => value.fmt(f),
+            Self::Network(network) => network.fmt(f),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

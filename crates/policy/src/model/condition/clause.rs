@@ -1,0 +1,199 @@
+//! Clauses: the sets of requests that rows admit, and their exact comparison.
+//!
+//! Each test reads one fact, and its constants divide that fact's values into a few classes that no
+//! test can tell apart. One sample of each class therefore stands for all requests.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
+use super::{Facts, MinuteOfWeek, Operand, Property, Test, Value};
+
+/// The work after which a comparison gives up. No table with conditions reaches it within its
+/// limits, unless its rows also have own scopes.
+const CASES_MAX: usize = 1_024;
+const DIMENSIONS_MAX: usize = 64;
+
+/// The requests that meet some tests and fail others.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Clause {
+    pub tests: Vec<Test>,
+    /// The tests of earlier rows, in a table whose first matching row applies.
+    pub unless: Vec<Test>,
+    /// Whether the subject must be the instance's creator or assignee.
+    pub is_own: bool,
+}
+
+/// The fact that a test reads.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Dimension<'a> {
+    Property(&'a Property),
+    Creator,
+    Time,
+}
+
+/// A value of one dimension. The default is a missing one.
+#[derive(Default)]
+struct Sample {
+    value: Option<Value>,
+    is_creator: Option<bool>,
+    is_assignee: bool,
+    time: Option<MinuteOfWeek>,
+}
+
+impl Clause {
+    /// Applies the tests for which `result` has an answer. Returns the others, or `None` if the
+    /// clause does not hold.
+    pub fn narrow(&self, result: impl Fn(&Test) -> Option<bool>) -> Option<Self> {
+        let open = |tests: &[Test], wanted: bool| {
+            let is_met = tests.iter().all(|test| result(test).is_none_or(|it| it == wanted));
+            is_met.then(|| tests.iter().filter(|test| result(test).is_none()).cloned().collect())
+        };
+        Some(Self { tests: open(&self.tests, true)?, unless: open(&self.unless, false)?, ..*self })
+    }
+
+    pub fn reads_creator(&self) -> bool {
+        self.dimensions().any(|dimension| dimension == Dimension::Creator)
+    }
+
+    pub fn is_satisfiable(&self) -> bool {
+        !self.is_covered_by(&[])
+    }
+
+    /// Whether every request of this clause also meets one of the others. The answer is `false` if
+    /// it would take too long to find.
+    pub fn is_covered_by(&self, others: &[&Self]) -> bool {
+        let all = || others.iter().copied().chain([self]);
+        let dimensions: BTreeSet<Dimension<'_>> = all().flat_map(Self::dimensions).collect();
+        if others.contains(&self) || dimensions.len() > DIMENSIONS_MAX {
+            return others.contains(&self);
+        }
+        // Each case is the others that some request of this clause meets in the dimensions so far.
+        let mut cases = vec![BTreeSet::from_iter(0..others.len())];
+        for dimension in dimensions {
+            let tests = all().flat_map(|clause| clause.tests.iter().chain(&clause.unless));
+            let samples = samples(tests.filter(|test| dimension_of(test) == dimension), dimension);
+            let meeting = |sample: &Sample| {
+                let met = others.iter().enumerate().filter(|(_, it)| it.admits(dimension, sample));
+                BTreeSet::from_iter(met.map(|(at, _)| at))
+            };
+            let classes: BTreeSet<BTreeSet<usize>> =
+                samples.iter().filter(|it| self.admits(dimension, it)).map(meeting).collect();
+            cases = minimal(cases.iter().flat_map(|case| classes.iter().map(move |it| case & it)));
+            if cases.len() > CASES_MAX {
+                return false;
+            }
+        }
+        cases.iter().all(|case| !case.is_empty())
+    }
+
+    fn dimensions(&self) -> impl Iterator<Item = Dimension<'_>> {
+        let tested = self.tests.iter().chain(&self.unless).map(dimension_of);
+        tested.chain(self.is_own.then_some(Dimension::Creator))
+    }
+
+    fn admits(&self, dimension: Dimension<'_>, sample: &Sample) -> bool {
+        let reads = |test: &&Test| dimension_of(test) == dimension;
+        let is_own = sample.is_creator == Some(true) || sample.is_assignee;
+        self.tests.iter().filter(reads).all(|test| test.holds(sample))
+            && !self.unless.iter().filter(reads).any(|test| test.holds(sample))
+            && (is_own || !self.is_own || dimension != Dimension::Creator)
+    }
+}
+
+/// Drops each set that includes another: it cannot become empty unless the other does.
+fn minimal(all: impl Iterator<Item = BTreeSet<usize>>) -> Vec<BTreeSet<usize>> {
+    let mut all = Vec::from_iter(BTreeSet::from_iter(all));
+    all.sort_by_key(BTreeSet::len);
+    let mut kept: Vec<BTreeSet<usize>> = Vec::new();
+    for set in all {
+        if kept.len() <= CASES_MAX && !kept.iter().any(|smaller| smaller.is_subset(&set)) {
+            kept.push(set);
+        }
+    }
+    kept
+}
+
+fn dimension_of(test: &Test) -> Dimension<'_> {
+    match test {
+        Test::Compare(property, ..) | Test::OneOf(property, _) | Test::NotEqual(property, _) => {
+            Dimension::Property(property)
+        }
+        Test::Creator { .. } => Dimension::Creator,
+        Test::Time(_) => Dimension::Time,
+    }
+}
+
+fn samples<'a>(tests: impl Iterator<Item = &'a Test>, dimension: Dimension<'_>) -> Vec<Sample> {
+    let mut samples = vec![Sample::default()];
+    if dimension == Dimension::Creator {
+        for is_creator in [None, Some(false), Some(true)] {
+            let sample = |is_assignee| Sample { is_creator, is_assignee, ..Sample::default() };
+            samples.extend([false, true].map(sample));
+        }
+    }
+    for test in tests {
+        let values = match test {
+            Test::Compare(_, _, bound) => around(&Operand::Value(Value::Number(*bound))),
+            Test::OneOf(_, operands) => operands.iter().flat_map(around).collect(),
+            Test::NotEqual(_, value) => around(&Operand::Value(value.clone())),
+            Test::Time(window) => {
+                let sample = |time| Sample { time: Some(time), ..Sample::default() };
+                samples.extend(window.boundaries().map(sample));
+                Vec::new()
+            }
+            Test::Creator { .. } => Vec::new(),
+        };
+        samples
+            .extend(values.into_iter().map(|it| Sample { value: Some(it), ..Sample::default() }));
+    }
+    samples
+}
+
+/// Values that meet an operand, and the nearest that do not.
+fn around(operand: &Operand) -> Vec<Value> {
+    match operand {
+        Operand::Value(Value::Boolean(_)) => [false, true].map(Value::Boolean).into(),
+        Operand::Value(Value::Number(number)) => number.with_neighbours().map(Value::Number).into(),
+        // No operand has a control character.
+        Operand::Value(text) => vec![text.clone(), Value::Text("\0".into())],
+        Operand::Network(network) => {
+            let (first, next): (IpAddr, IpAddr) = match network {
+                IpNet::V4(it) => {
+                    let next = it.broadcast().to_bits().wrapping_add(1);
+                    (it.network().into(), next.to_be_bytes().into())
+                }
+                IpNet::V6(it) => {
+                    let next = it.broadcast().to_bits().wrapping_add(1);
+                    (it.network().into(), next.to_be_bytes().into())
+                }
+            };
+            [first, next].map(|address| Value::Text(address.to_string().into())).into()
+        }
+    }
+}
+
+impl Facts for Sample {
+    fn property(&self, _: &Property) -> Option<&Value> {
+        self.value.as_ref()
+    }
+
+    fn is_creator(&self) -> Option<bool> {
+        self.is_creator
+    }
+
+    fn local_time(&self) -> Option<MinuteOfWeek> {
+        self.time
+    }
+}
+
+/// The tests, joined with `and`. Whether the clause is limited to own instances is left out.
+impl fmt::Display for Clause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let unless = self.unless.iter().map(|test| format!("not {test}"));
+        let all: Vec<String> = self.tests.iter().map(Test::to_string).chain(unless).collect();
+        f.write_str(&all.join(" and "))
+    }
+}

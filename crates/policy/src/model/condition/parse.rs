@@ -1,0 +1,215 @@
+//! Parses tests, properties and values.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::str::FromStr;
+
+use ipnet::IpNet;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+use super::{Comparison, Operand, Property, PropertyType, Source, Test, Value};
+use crate::limits::{NAME_CHARS_MAX, TEST_OPERANDS_MAX};
+use crate::model::name::abbreviate;
+
+const TEST_FORMS: &str = "expected PROPERTY OPERATOR VALUE with <, <=, >, >=, =, != or in, such as \
+    `resource.amount <= 50`; `creator != subject`; or `time in Mon-Sat 08:00-20:00`";
+const WINDOW_FORM: &str =
+    "expected `time in DAYS FROM-TO`, such as `time in Mon-Fri|Sun 22:00-06:00`";
+
+/// Longer operators come before their prefixes.
+const COMPARISONS: [Comparison; 4] =
+    [Comparison::AtMost, Comparison::AtLeast, Comparison::Below, Comparison::Above];
+
+/// Parses tests that are joined with `and`. An empty text has none.
+pub fn parse_all(text: &str) -> Result<Vec<Test>, String> {
+    if text.trim().is_empty() {
+        return Ok(Vec::new());
+    }
+    split_unquoted(text, " and ").into_iter().map(str::parse).collect()
+}
+
+impl FromStr for Test {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        parse_test(text.trim())
+            .map_err(|problem| format!("invalid test `{}`: {problem}", abbreviate(text)))
+    }
+}
+
+fn parse_test(text: &str) -> Result<Test, String> {
+    let end = text.find([' ', '<', '>', '=', '!']).ok_or(TEST_FORMS)?;
+    let (left, rest) = text.split_at(end);
+    let after = |operator: &str| rest.trim_start().strip_prefix(operator).map(str::trim_start);
+    match left {
+        "time" => {
+            let window = after("in ").and_then(|window| window.parse().ok());
+            return Ok(Test::Time(window.ok_or(WINDOW_FORM)?));
+        }
+        "creator" if after("=") == Some("subject") => {
+            return Ok(Test::Creator { is_subject: true });
+        }
+        "creator" if after("!=") == Some("subject") => {
+            return Ok(Test::Creator { is_subject: false });
+        }
+        "creator" => return Err("expected `creator = subject` or `creator != subject`".to_owned()),
+        _property => {}
+    }
+    let property: Property = left.parse()?;
+    for comparison in COMPARISONS {
+        if let Some(bound) = after(comparison.as_str()) {
+            let form =
+                "expected a decimal number with up to 19 digits before the point and 18 after it";
+            return Ok(Test::Compare(property, comparison, bound.parse().map_err(|()| form)?));
+        }
+    }
+    if let Some(operand) = after("!=") {
+        let Operand::Value(value) = parse_operand(operand)? else {
+            return Err("an address can only be tested with `in`".to_owned());
+        };
+        return Ok(Test::NotEqual(property, value));
+    }
+    let operands = match (after("="), after("in ")) {
+        (Some(operand), _) => vec![operand],
+        (_, Some(list)) => split_unquoted(list, "|"),
+        (None, None) => return Err(TEST_FORMS.to_owned()),
+    };
+    if operands.len() > TEST_OPERANDS_MAX {
+        return Err(format!("it has more than {TEST_OPERANDS_MAX} values"));
+    }
+    let operands = operands.into_iter().map(|operand| parse_operand(operand.trim()));
+    Ok(Test::OneOf(property, operands.collect::<Result<_, _>>()?))
+}
+
+fn parse_operand(text: &str) -> Result<Operand, String> {
+    if let Some(network) = parse_network(text) {
+        return match network.trunc() {
+            exact if exact == network => Ok(Operand::Network(network)),
+            other => Err(format!("`{network}` is not the start of a network: write `{other}`")),
+        };
+    }
+    match Value::parse(text) {
+        Value::Text(value) if value.chars().count() > NAME_CHARS_MAX => {
+            Err(format!("a value has more than {NAME_CHARS_MAX} characters"))
+        }
+        Value::Text(value) if value.contains(char::is_control) => {
+            Err("a value has a control character".to_owned())
+        }
+        Value::Text(value) if *value == *text && !is_word(text) => Err(format!(
+            "invalid value `{}`: expected a number, true, false, a network, a word, or text in \
+             double quotes",
+            abbreviate(text)
+        )),
+        value => Ok(Operand::Value(value)),
+    }
+}
+
+fn parse_network(text: &str) -> Option<IpNet> {
+    text.parse().ok().or_else(|| Some(text.parse::<IpAddr>().ok()?.into()))
+}
+
+/// Whether a text needs no quotes, because it cannot be read as anything else.
+pub(super) fn is_word(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_alphabetic())
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-'))
+        && !matches!(text, "true" | "false" | "and")
+}
+
+fn split_unquoted<'a>(text: &'a str, separator: &str) -> Vec<&'a str> {
+    let (mut parts, mut start) = (Vec::new(), 0);
+    let (mut is_quoted, mut is_escaped) = (false, false);
+    for (at, character) in text.char_indices() {
+        let (before, rest) = text.split_at(at);
+        if !is_quoted && at >= start && rest.starts_with(separator) {
+            parts.push(before.split_at(start).1);
+            start = at + separator.len();
+        }
+        is_quoted ^= character == '"' && !is_escaped;
+        is_escaped = character == '\\' && !is_escaped;
+    }
+    parts.push(text.split_at(start).1);
+    parts
+}
+
+impl Value {
+    /// Reads a value as JSON, or else as text without quotes.
+    pub fn parse(text: &str) -> Self {
+        Self::from_json(text).unwrap_or_else(|| Self::Text(text.into()))
+    }
+
+    /// Reads a JSON string, boolean or number. A number never passes through a float.
+    pub fn from_json(json: &str) -> Option<Self> {
+        if json.starts_with('"') {
+            return serde_json::from_str::<String>(json).ok().map(|text| Self::Text(text.into()));
+        }
+        json.parse().map(Self::Boolean).or_else(|_| json.parse().map(Self::Number)).ok()
+    }
+}
+
+impl FromStr for Property {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let is_name = |name: &str| {
+            (1..=NAME_CHARS_MAX).contains(&name.len())
+                && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | ':'))
+        };
+        let (of, name) = match text.split_once('.').filter(|(_, name)| is_name(name)) {
+            Some(("resource", name)) => (Source::Resource, name),
+            Some(("action", name)) => (Source::Action, name),
+            Some(("context", name)) => (Source::Context, name),
+            _other => {
+                return Err(format!(
+                    "invalid property `{}`: expected resource.NAME, action.NAME or context.NAME",
+                    abbreviate(text)
+                ));
+            }
+        };
+        Ok(Self { of, name: name.into() })
+    }
+}
+
+impl FromStr for PropertyType {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let all = [Self::Number, Self::Text, Self::Boolean, Self::Address];
+        all.into_iter().find(|kind| kind.to_string() == text).ok_or_else(|| {
+            format!(
+                "invalid type `{}`: expected number, text, boolean or address",
+                abbreviate(text)
+            )
+        })
+    }
+}
+
+/// Stores types as their text. The error is raised within the visitor, which gives it a location.
+macro_rules! as_text {
+    ($($name:ident: $expected:literal),*) => {$(
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.collect_str(self)
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                struct Text;
+
+                impl de::Visitor<'_> for Text {
+                    type Value = $name;
+
+                    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                        f.write_str($expected)
+                    }
+
+                    fn visit_str<E: de::Error>(self, text: &str) -> Result<$name, E> {
+                        text.parse().map_err(E::custom)
+                    }
+                }
+                deserializer.deserialize_str(Text)
+            }
+        }
+    )*};
+}
+as_text!(Test: "a test such as `resource.amount <= 50`", Property: "a property such as `resource.amount`");

@@ -1,0 +1,63 @@
+//! The rules for the sub-modules that an organisation defines.
+
+use super::invariants::Transition;
+use crate::limits::CUSTOM_MODULES_MAX;
+use crate::model::ids::{ModuleId, ObjectId};
+use crate::model::name::fold;
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::permission::{ADMINISTRATION, Actions};
+
+/// Validates the custom sub-modules, if they have changed.
+pub(super) fn validate(org: Transition<'_>) -> Result<(), Rejection> {
+    let (old, new) = (org.old.custom_modules(), org.new.custom_modules());
+    if old == new {
+        return Ok(());
+    }
+    if new.len() > CUSTOM_MODULES_MAX {
+        let message =
+            format!("an organisation can have at most {CUSTOM_MODULES_MAX} custom sub-modules");
+        return Err(Rejection::new(RejectionCode::TooMany, message));
+    }
+    let all = org.new.modules(&org.after.platform);
+    for (id, offered) in new.iter().filter(|(id, offered)| old.get(*id) != Some(*offered)) {
+        let folded = fold(id.as_str());
+        let is_part = |part: &str| !part.is_empty() && part.trim() == part && !part.contains(':');
+        let is_taken = org.after.platform.module(id.as_str()).is_some()
+            || all.iter().any(|other| other.id != *id && fold(other.id.as_str()) == folded);
+        let problem = match id.as_str().split_once('/') {
+            _ if offered.is_empty() => "it must offer at least one action",
+            _ if folded.starts_with(&fold(ADMINISTRATION)) => "this module is reserved",
+            _ if is_taken => "another sub-module has this name: choose a different one",
+            Some((module, name)) if is_part(module) && is_part(name) => continue,
+            Some(_) | None => "expected MODULE/SUB-MODULE without a colon, such as `Till/Refunds`",
+        };
+        let message = format!("invalid sub-module `{id}`: {problem}");
+        return Err(Rejection::new(RejectionCode::TextInvalid, message));
+    }
+    check_unused(org)
+}
+
+/// Rejects the removal of an action that a permission set or an endpoint still names.
+fn check_unused(org: Transition<'_>) -> Result<(), Rejection> {
+    let platform = &org.after.platform;
+    let is_withdrawn = |module: &ModuleId, actions: Actions| {
+        let [had, has] = [org.old, org.new]
+            .map(|it| it.offered(platform, module.as_str()).unwrap_or(Actions::empty()));
+        (had - has).intersects(actions)
+    };
+    let code = || org.new.org.org.clone();
+    let sets = org
+        .new
+        .sets
+        .values()
+        .filter(|set| set.grants.iter().any(|it| is_withdrawn(&it.module, it.actions)));
+    let endpoints = org.new.endpoints.values().filter(|endpoint| {
+        let mut permissions = endpoint.routes.iter().flat_map(|routes| &routes.permissions);
+        permissions.any(|it| is_withdrawn(&it.module, it.action.into()))
+    });
+    let sets = sets.map(|set| ObjectId::Set(code(), set.id.clone()));
+    let endpoints = endpoints.map(|endpoint| ObjectId::Endpoint(code(), endpoint.id.clone()));
+    let message =
+        "this change withdraws actions that are in use: remove them from these objects first";
+    Rejection::new(RejectionCode::PermissionUnavailable, message).if_any(sets.chain(endpoints))
+}

@@ -1,0 +1,219 @@
+//! List filters: the instances on which a subject may act, as conditions for a database query.
+//!
+//! A filter is made of ordinary checks at the places that the subject's assignments name, once for
+//! anyone's instance and once for the subject's own.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+use serde::Serialize;
+
+use super::users::UserSearch;
+use crate::decide::request::{Context, Obligations, Request, Subject, Verdict};
+use crate::decide::target::Target;
+use crate::decide::{PolicyView, decide};
+use crate::model::condition::{Clause, Operand, PropertyType, Source, Test};
+use crate::model::ids::{StoreCode, Tick};
+use crate::model::place::Place;
+use crate::model::place_set::PlaceSet;
+use crate::model::reach::Reach;
+use crate::model::state::OrgState;
+use crate::report::who_can::SubjectlessRequest;
+
+/// The instances that meet all of these conditions.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct FilterClause {
+    /// The instance's store lies in one of these places.
+    pub places: Vec<Place>,
+    /// Its store is none of these.
+    pub except_stores: Vec<StoreCode>,
+    /// One page of the stores that `places` and `except_stores` describe, if requested.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stores: Option<Vec<StoreCode>>,
+    /// The subject is its creator or assignee.
+    pub own_only: bool,
+    pub tests: Vec<FilterTest>,
+    /// The other obligations of the permit.
+    pub obligations: Obligations,
+}
+
+/// A test on an instance. It fails if the instance lacks the property.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct FilterTest {
+    /// The name of a resource property. `None` tests whether the subject is the creator.
+    pub property: Option<String>,
+    /// `number`, `text`, `boolean` or `address`.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// `<`, `<=`, `>`, `>=`, `!=` or `in`.
+    pub operator: String,
+    pub values: Vec<String>,
+    /// Whether the test must fail.
+    #[serde(rename = "negated")]
+    pub is_negated: bool,
+}
+
+/// Returns the filter for a subject. It applies the tests of the time, of the action, of the context,
+/// and of the resource properties that the target has. The clauses carry the others.
+pub fn clauses(
+    view: &PolicyView,
+    org: &str,
+    subject: Subject<'_>,
+    target: &Target<'_>,
+    now: Tick,
+) -> Vec<FilterClause> {
+    let facts = target.facts(subject);
+    let result = |test: &Test| match test.property()?.of {
+        Source::Resource => test.result(&facts),
+        Source::Action | Source::Context => Some(test.holds(&facts)),
+    };
+    let context = Context { place: None, assigned_to: None, ..target.context() };
+    let mut all = Vec::new();
+    for (ask, row) in target.alternatives() {
+        if let Some(row) = row.narrow(result) {
+            all.extend(row_clauses(view, &Request { org, subject, ask, context }, &row, now));
+        }
+    }
+    all.dedup();
+    all
+}
+
+fn row_clauses(
+    view: &PolicyView,
+    request: &Request<'_>,
+    row: &Clause,
+    now: Tick,
+) -> Vec<FilterClause> {
+    let Some(org) = view.state.orgs.get(request.org) else { return Vec::new() };
+    let subject = request.subject.to_string();
+    let mut by_terms: BTreeMap<(bool, Obligations), Vec<Place>> = BTreeMap::new();
+    for created_by in [None, Some(subject.as_str())] {
+        let context = Context { instance: true, created_by, ..request.context };
+        for (place, obligations) in permits(view, org, &Request { context, ..*request }) {
+            let is_own = created_by.is_some() || obligations.contains(Obligations::OWN_ONLY);
+            by_terms.entry((is_own, obligations - Obligations::OWN_ONLY)).or_default().push(place);
+        }
+    }
+    let tests: Vec<FilterTest> = [(&row.tests, false), (&row.unless, true)]
+        .into_iter()
+        .flat_map(|(tests, is_negated)| tests.iter().filter_map(move |it| describe(it, is_negated)))
+        .collect();
+    let mut all: Vec<FilterClause> = Vec::new();
+    for ((own_only, obligations), places) in by_terms {
+        let mut places = Reach::of_places(&places).places(org);
+        for wider in all.iter().filter(|it| obligations.contains(it.obligations)) {
+            let covered = Reach::of_places(&wider.places);
+            places.retain(|place| !covered.covers(org, place));
+        }
+        if !places.is_empty() {
+            let created_by = own_only.then_some(subject.as_str());
+            let request = Request {
+                context: Context { instance: true, created_by, ..request.context },
+                ..*request
+            };
+            let except_stores = exceptions(view, org, &request, &places, row, now);
+            all.push(FilterClause {
+                places,
+                except_stores,
+                stores: None,
+                own_only,
+                tests: tests.clone(),
+                obligations,
+            });
+        }
+    }
+    all
+}
+
+/// Lists in the clauses a page of at most `max` stores that follow `after`. Returns the stores of
+/// the page, and whether more follow.
+pub fn expand<'a>(
+    org: &'a OrgState,
+    clauses: &mut [FilterClause],
+    after: &str,
+    max: usize,
+) -> (Vec<&'a StoreCode>, bool) {
+    let described = clauses.to_vec();
+    let sets: Vec<_> =
+        described.iter().map(|it| (PlaceSet::new(org, &it.places), &it.except_stores)).collect();
+    let has = |(within, except): &(PlaceSet<'_>, &Vec<StoreCode>), code: &StoreCode| {
+        within.covers(&Place::Store(code.clone())) && except.binary_search(code).is_err()
+    };
+    let following = org.stores.range::<_, str>((Bound::Excluded(after), Bound::Unbounded));
+    let mut all =
+        following.map(|(code, _)| code).filter(|code| sets.iter().any(|set| has(set, code)));
+    let page: Vec<&StoreCode> = all.by_ref().take(max).collect();
+    for (clause, set) in clauses.iter_mut().zip(&sets) {
+        clause.stores = Some(page.iter().copied().filter(|code| has(set, code)).cloned().collect());
+    }
+    (page, all.next().is_some())
+}
+
+/// Places that together cover everywhere that a request is permitted.
+fn permits(view: &PolicyView, org: &OrgState, request: &Request<'_>) -> Vec<(Place, Obligations)> {
+    let Request { org: code, subject, ask, context } = *request;
+    let user = if let Subject::User(id) = subject { org.users.get(id) } else { None };
+    let decisions = match user {
+        Some(user) => {
+            let request = SubjectlessRequest { org: code, ask, context };
+            UserSearch::new(&view.state, &view.index, org, request, Place::Org).permits(user)
+        }
+        None => {
+            let context = Context { place: Some("org"), ..context };
+            vec![(Place::Org, decide(&view.index, &Request { context, ..*request }))]
+        }
+    };
+    let permits = decisions.into_iter().filter(|(_, it)| it.verdict() == Verdict::Permit);
+    permits.map(|(place, decision)| (place, decision.obligations)).collect()
+}
+
+/// The stores within some places that are closed, or outside a row's opening hours.
+fn exceptions(
+    view: &PolicyView,
+    org: &OrgState,
+    request: &Request<'_>,
+    places: &[Place],
+    row: &Clause,
+    now: Tick,
+) -> Vec<StoreCode> {
+    let within = PlaceSet::new(org, places);
+    let is_denied = |place: &Place| {
+        let text = place.to_string();
+        let context = Context { place: Some(&text), ..request.context };
+        decide(&view.index, &Request { context, ..*request }).verdict() != Verdict::Permit
+    };
+    let is_exception = |code: &&StoreCode| {
+        let place = Place::Store((*code).clone());
+        let is_outside = |test: &Test| matches!(test, Test::Time(hours) if !org.local_time(code.as_str(), now).is_some_and(|it| hours.contains(it)));
+        within.covers(&place)
+            && ((!org.is_place_open(&place) && is_denied(&place))
+                || row.tests.iter().any(is_outside))
+    };
+    org.stores.keys().filter(is_exception).cloned().collect()
+}
+
+fn describe(test: &Test, is_negated: bool) -> Option<FilterTest> {
+    let plain = |operand: &Operand| match operand {
+        Operand::Value(value) => value.to_plain(),
+        Operand::Network(network) => network.to_string(),
+    };
+    let (kind, operator, values) = match test {
+        Test::Compare(_, it, bound) => (PropertyType::Number, it.as_str(), vec![bound.to_string()]),
+        Test::OneOf(_, all) => (all.first()?.kind(), "in", all.iter().map(plain).collect()),
+        Test::NotEqual(_, value) => (value.kind(), "!=", vec![value.to_plain()]),
+        Test::Creator { is_subject } => {
+            (PropertyType::Text, if *is_subject { "in" } else { "!=" }, Vec::new())
+        }
+        Test::Time(_) => return None,
+    };
+    let property = test.property().map(|property| property.name.to_string());
+    Some(FilterTest {
+        property,
+        kind: kind.to_string(),
+        operator: operator.to_owned(),
+        values,
+        is_negated,
+    })
+}

@@ -1,0 +1,43 @@
+//! The rows of action tables that subjects and user groups have.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::decide::request::Subject;
+use bailiwick_policy::report::actions;
+use bailiwick_rpc::call::{ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest};
+
+use crate::subjects::resolve_org_and_subject;
+use crate::{Callers, Context, Read, Snapshot};
+
+impl Read for ActionsRequest {
+    fn callers(&self) -> Callers {
+        Callers::Subjects
+    }
+
+    async fn serve(self, cx: Context) -> Result<ActionsReply, Error> {
+        cx.evaluate(self.at.clone(), self, of_subject).await
+    }
+}
+
+impl Read for ActionMatrixRequest {
+    async fn serve(self, cx: Context) -> Result<ActionMatrixReply, Error> {
+        cx.evaluate(self.at.clone(), self, matrix).await
+    }
+}
+
+fn of_subject(snapshot: &Snapshot, request: ActionsRequest) -> Result<ActionsReply, Error> {
+    let (code, subject) = resolve_org_and_subject(snapshot, request.org, &request.subject)?;
+    let subject = Subject::parse(&subject).map_err(Error::BadRequest)?;
+    let (state, place) = (snapshot.state(), request.place.as_deref());
+    let is_visible = place.is_none_or(|place| snapshot.caller.viewer.knows_place(state, place));
+    let org = state.orgs.get(&code).filter(|_| is_visible);
+    Ok(org.map(|org| actions::of_subject(state, org, subject, place)).unwrap_or_default())
+}
+
+fn matrix(snapshot: &Snapshot, request: ActionMatrixRequest) -> Result<ActionMatrixReply, Error> {
+    let (state, code) = (snapshot.state(), snapshot.caller.resolve_org(request.org)?);
+    let org = state.orgs.get(&code).ok_or_else(|| Error::org_not_found(&code))?;
+    Ok(ActionMatrixReply::new(
+        actions::matrix(state, org, &snapshot.viewer()?),
+        snapshot.revision(),
+    ))
+}

@@ -1,0 +1,113 @@
+//! Conditions give the same answers in every API.
+
+use bailiwick_client::authz::{Authorizer, Consistency, Place, PropertyValue, Request, Subject};
+use bailiwick_tests::harness::web::Web;
+
+use super::*;
+
+async fn send(deployment: &Deployment, key: &str, line: &str, body: &str) -> Value {
+    let web = Web::new(&deployment.cluster.node(1).web_addr, Some(&deployment.cluster.ca()));
+    let (bearer, (method, path)) =
+        (format!("Bearer {}", deployment.key(key)), line.split_once(' ').unwrap());
+    let headers = [("authorization", bearer.as_str()), ("content-type", "application/json")];
+    serde_json::from_slice(&web.send(method, path, &headers, body.to_owned()).await.unwrap().body)
+        .unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_api_applies_the_same_conditions() {
+    let story = Story::begin("authzen::conditions::every_api_applies_the_same_conditions");
+    let deployment = Deployment::start(&format!(
+        "operator org create shop --name Shop --owner owner
+         operator --org shop apply '{}' --yes
+         operator --org shop credential create enforcement-point till --token-out till.key
+         operator --org shop credential create user owner --user owner --token-out owner.key",
+        tidy::root().join("examples/refunds.yaml").display()
+    ))
+    .await;
+    let builder = Authorizer::builder()
+        .nodes(deployment.cluster.addresses())
+        .ca_file(deployment.cluster.ca());
+    let authorizer = builder.token(deployment.key("till")).build().unwrap();
+
+    story.phase("AuthZEN, REST, the CLI and Rust agree");
+    for (amount, reason) in [
+        ("500", "permit_scope"),
+        ("5e2", "permit_scope"),
+        ("500.000000000000000001", "condition_failed"),
+        (r#""5""#, "condition_failed"),
+    ] {
+        // A `Value` would round the amount.
+        let text = |body: Value| body.to_string().replace(r#""AMOUNT""#, amount);
+        let properties = json!({"place": "store:dover", "soldBy": "cashier", "amount": "AMOUNT"});
+        let body = text(json!({
+            "subject": {"type": "user", "id": "manager"},
+            "action": {"name": "view"},
+            "resource": {"type": "payback", "id": "7", "properties": properties},
+        }));
+        let authzen =
+            &send(&deployment, "till", "POST /access/v1/evaluation", &body).await["context"];
+        assert_eq!(authzen["reason"], reason, "{amount}");
+        assert_eq!(authzen["detail"].is_string(), reason == "condition_failed");
+        let body = text(json!({
+            "subject": "user:manager",
+            "resource": "action:payback/view",
+            "place": "store:dover",
+            "properties": {"resource.soldBy": "cashier", "resource.amount": "AMOUNT"},
+        }));
+        let rest = send(&deployment, "till", "POST /v1/orgs/shop/check", &body).await;
+        let cli = deployment.shell.output(&format!(
+            "operator --org shop check --json --subject user:manager --table payback --do view \
+             --place store:dover --created-by cashier --property 'resource.amount={amount}' || true"
+        ));
+        let value =
+            if amount.starts_with('"') { "5".into() } else { PropertyValue::decimal(amount) };
+        let request = Request::table_action(Subject::user("manager"), "view", "payback")
+            .at(Place::Store("dover".to_owned()))
+            .created_by(Subject::user("cashier"))
+            .property("resource.amount", value);
+        let rust = &authorizer.check_batch(&[request], Consistency::Local).await.unwrap()[0];
+        let rust = json!({"reason": rust.reason(), "detail": rust.detail()});
+        for other in [rest, cli.parse().unwrap(), rust] {
+            assert_eq!(
+                [&other["reason"], &other["detail"]],
+                [&authzen["reason"], &authzen["detail"]]
+            );
+        }
+    }
+    let denials = deployment.shell.output("operator --org shop denies --json");
+    assert!(
+        denials.contains("action:payback/view#resource.amount <= 500")
+            && !denials.contains("500.0"),
+        "{denials}"
+    );
+
+    story.phase("a search for stores lists those of the filter, without the suspended one");
+    let search = |action: &str, kind: &str| {
+        json!({
+            "subject": {"type": "user", "id": "manager"},
+            "action": {"name": action},
+            "resource": {"type": kind},
+            "context": {"supported_obligations": ["custom"]},
+            "page": {},
+        })
+    };
+    let filter = deployment.client("till").json("filter", &[], &search("view", "payback")).await;
+    assert_eq!(filter["clauses"][0]["stores"], json!(["deal", "dover"]), "{filter}");
+    assert_eq!(filter["clauses"][0]["except_stores"], json!(["hythe"]));
+    let found = deployment
+        .client("owner")
+        .json("search/resource", &[], &search("payback/view", "store"))
+        .await;
+    let stores = found["results"].as_array().unwrap().iter().map(|store| store["id"].clone());
+    assert_eq!(Value::from_iter(stores), filter["clauses"][0]["stores"]);
+    let list = json!({"subject": "user:manager", "action": "read", "resource": "entity:payback"});
+    let list = send(&deployment, "till", "POST /v1/orgs/shop/check", &list.to_string()).await;
+    assert_eq!(list["places"], json!(["store:deal", "store:dover"]));
+
+    story.phase("a client that predates conditions cannot drop them");
+    let rows = json!([{"action": "issue", "scopes": ["payback.small"]}]);
+    let entity = json!({"id": "payback", "name": "Refunds", "actions": {"rows": rows}}).to_string();
+    let refusal = send(&deployment, "owner", "PUT /v1/orgs/shop/entities/payback", &entity).await;
+    assert_eq!(refusal["field"], "actions.properties", "{refusal}");
+}

@@ -1,0 +1,24 @@
+//! The conditions of action tables. The input is tests joined with `and`, or an action resource.
+
+use bailiwick_policy::action_resource::ActionResource;
+use bailiwick_policy::condition::{Clause, Properties, parse_all};
+use bailiwick_policy::limits::{PATH_BYTES_MAX, ROW_TESTS_MAX};
+
+pub fn check(input: &[u8]) {
+    let Ok(text) = str::from_utf8(input) else { return };
+    if let Ok(Some(resource)) = ActionResource::parse(text)
+        && let written = resource.to_string()
+        && written.len() <= PATH_BYTES_MAX
+    {
+        let read = ActionResource::parse(&written).expect("valid").expect("an action");
+        assert_eq!(ActionResource { time: resource.time, ..read }, resource);
+    }
+    let Ok(mut tests) = parse_all(text) else { return };
+    tests.truncate(ROW_TESTS_MAX);
+    let row = Clause { tests, ..Clause::default() };
+    assert_eq!(parse_all(&row.to_string()).as_ref(), Ok(&row.tests), "the text is stored");
+    for test in &row.tests {
+        assert!(!test.holds(&Properties::default()), "a missing fact fails `{test}`");
+        assert!(row.is_covered_by(&[&Clause { tests: vec![test.clone()], ..Clause::default() }]));
+    }
+}

@@ -1,0 +1,116 @@
+//! Exclusions: permission sets, user groups and roles of which nobody may hold two.
+
+use bailiwick_admin::results::exclusions::{ExclusionList, ExclusionRecord};
+
+use super::prelude::*;
+use crate::cli::args::ExclusionVerb;
+use crate::cli::attachments;
+use crate::console::{command_line, names};
+use crate::parse::parse_switch;
+
+const ROWS: QueryKey = QueryKey::Data(View::Exclusions, 0);
+
+pub static SCREEN: Screen = Screen {
+    title: "Exclusions",
+    keys: &[
+        Binding::create("new", "n", "Create", "Create an exclusion", |model, _| {
+            open_form(model, None)
+        }),
+        Binding::change("edit", "e", "Edit", "Edit the exclusion", |model, _| {
+            open_form(model, current(model))
+        })
+        .when(has_current),
+        Binding::change("remove", "d delete", "Delete", "Delete the exclusion", |model, _| {
+            remove(model)
+        })
+        .when(has_current),
+    ],
+    filter: Some("any text in a row"),
+    age_query: Some(ROWS),
+    queries: |model| {
+        let request = |org| attachments::request(org, ObjectId::Org(org.clone()), model.at());
+        let read = model.org.as_ref().map(request).map(Read::Attachments);
+        Ok(Vec::from_iter(read.map(|read| Query::read(ROWS, read, Fresh::OnChange))))
+    },
+    prose: |model| all(model).iter().map(|it| (it.describe(), model.theme.text)).collect(),
+    focus: |model| Focus::Rows(rows(model).len()),
+    draw,
+    command_line: |model| Some(of_org(model.org.as_ref(), &["exclusion", "list"])),
+    ..BLANK
+};
+
+fn all(model: &Model) -> Vec<ExclusionRecord> {
+    let Some((_, Response::Attachments(all))) = model.requests.reply(ROWS) else {
+        return Vec::new();
+    };
+    ExclusionList::new(all).exclusions
+}
+
+fn rows(model: &Model) -> Vec<ExclusionRecord> {
+    let filter = model.filter_text(View::Exclusions).to_lowercase();
+    let passes = |row: &ExclusionRecord| {
+        let text = format!("{} {}", row.id, names::in_text(model, &row.describe())).to_lowercase();
+        filter.split_whitespace().all(|word| text.contains(word))
+    };
+    all(model).into_iter().filter(passes).collect()
+}
+
+fn current(model: &Model) -> Option<ExclusionRecord> {
+    rows(model).into_iter().nth(model.cursor(View::Exclusions).at)
+}
+
+fn has_current(model: &Model) -> Result<(), &'static str> {
+    current(model).map(drop).ok_or("no exclusion is selected")
+}
+
+fn open_form(model: &mut Model, edited: Option<ExclusionRecord>) {
+    let title = if edited.is_some() { "Edit exclusion" } else { "New exclusion" };
+    let old = edited.unwrap_or_default();
+    let [sets, groups, roles] =
+        [&old.permission_sets, &old.user_groups, &old.roles].map(|ids| ids.join(","));
+    let lines = [
+        ("id", old.id.as_str()),
+        ("--permission-set", &sets),
+        ("--user-group", &groups),
+        ("--role", &roles),
+        ("--overlapping-places-only", if old.overlapping_places_only { "on" } else { "" }),
+    ];
+    let note =
+        "Nobody can be given two of these. Those who have two keep them, and Lint lists them.";
+    let build = |[id, sets, groups, roles, by_place]: [FormEntry; 5]| {
+        Ok(Subcommand::Exclusion(ExclusionVerb::Set {
+            id: id.required()?,
+            sets: sets.list(),
+            groups: groups.list(),
+            roles: roles.list(),
+            overlapping_places_only: by_place.parse(parse_switch)?.unwrap_or(false),
+        }))
+    };
+    Form::command(title, note, &["exclusion", "set"], lines, build).open(model);
+}
+
+fn remove(model: &mut Model) {
+    let Some(ExclusionRecord { id, .. }) = current(model) else { return };
+    let command = Subcommand::Exclusion(ExclusionVerb::Remove { id: id.clone() });
+    command_line::ask(
+        model,
+        Invocation::shown_as(command, &["exclusion", "remove", &id]),
+        None,
+        None,
+    );
+}
+
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    const COLUMNS: &[Column] = &[text("id", 12, 32, 0), text("at most one of", 30, 160, 0)];
+    let rows = rows(model);
+    if rows.is_empty() {
+        let inner = canvas.titled(area, SCREEN.title, "", true);
+        let empty =
+            ("No exclusions", "An exclusion keeps one person from holding conflicting rights.");
+        return absent(canvas, inner, &model.load(ROWS), !all(model).is_empty(), model.none(empty));
+    }
+    let cursor = Some(model.cursor(View::Exclusions));
+    Table::new(SCREEN.title, COLUMNS, true).rows(canvas, area, &rows, cursor, |_, row| {
+        vec![row.id.as_str().into(), names::in_text(model, &row.describe()).into()].into()
+    });
+}

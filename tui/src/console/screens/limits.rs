@@ -1,0 +1,196 @@
+//! Actions × user groups: the limits of action tables. A cell can be edited in place.
+
+use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, GroupActions};
+use bailiwick_rpc::call::ActionMatrixRequest;
+use ratatui::text::Span;
+
+use super::answers::sheet::padded;
+use super::prelude::*;
+use super::records::styled;
+use crate::cli::args::{ActionsVerb, EntityVerb};
+use crate::console::widgets::grid::{
+    ColumnHeader, Extent, Geometry, Grid, GridCell, Point, RowHeader, RowKind, Source, Viewport,
+};
+
+const MATRIX: QueryKey = QueryKey::Data(View::LimitMatrix, 0);
+/// The lines below the grid, for the conditions of the selected cell.
+const DETAIL_LINES: u16 = 4;
+
+pub static SCREEN: Screen = Screen {
+    title: "Limits",
+    keys: &[Binding::change(
+        "edit",
+        "e",
+        "Edit",
+        "Edit the cell's limits and conditions",
+        |model, _| edit(model),
+    )
+    .when(|model| {
+        selected(model).and_then(|it| it.right).map(drop).ok_or("the group lacks this action")
+    })],
+    age_query: Some(MATRIX),
+    queries: |model| Ok(vec![query(model, MATRIX)]),
+    refresh_derived: |model| {
+        if let Some(source) = Limits::new(model) {
+            model.limits = source.geometry(split(model.body())[1]).follow(viewport(model));
+        }
+    },
+    focus: |model| Focus::Rows(Limits::new(model).map_or(0, |it| it.lines.len())),
+    sideways: |model, right| {
+        let column = &mut model.limits.cursor.column;
+        *column = column.saturating_add_signed(if right { 1 } else { -1 });
+    },
+    draw,
+    command_line: |model| Some(of_org(model.org.as_ref(), &["matrix", "actions"])),
+    ..BLANK
+};
+
+pub fn query(model: &Model, key: QueryKey) -> Query {
+    let request = ActionMatrixRequest::new(model.org.clone(), model.at());
+    Query::read(key, Read::ActionMatrix(request), Fresh::OnChange)
+}
+
+pub fn matrix(model: &Model, key: QueryKey) -> Option<&ActionMatrix> {
+    let (_, Response::ActionMatrix(reply)) = model.requests.reply(key)? else { return None };
+    Some(&reply.matrix)
+}
+
+struct Limits<'a> {
+    model: &'a Model,
+    matrix: &'a ActionMatrix,
+    /// The index of an action, and of one of a group's rows for it. A cell thus has one row to edit.
+    lines: Vec<(usize, usize)>,
+}
+
+struct Selection<'a> {
+    group: &'a GroupActions,
+    right: Option<&'a ActionRight>,
+}
+
+fn viewport(model: &Model) -> Viewport {
+    let Viewport { cursor, first } = model.limits;
+    Viewport { cursor: Point { row: model.cursor(View::LimitMatrix).at, ..cursor }, first }
+}
+
+fn selected(model: &Model) -> Option<Selection<'_>> {
+    Limits::new(model)?.at(viewport(model).cursor)
+}
+
+fn edit(model: &mut Model) {
+    let Some(right) = selected(model).and_then(|it| it.right).cloned() else { return };
+    let (entity, row) = (right.entity.to_string(), right.row);
+    let build = move |[tests]: [FormEntry; 1]| {
+        let (entity, require) = (entity.clone(), tests.text.unwrap_or_default());
+        Ok(Subcommand::Entity(EntityVerb::Actions(ActionsVerb::Edit { entity, row, require })))
+    };
+    let title = format!("Limits of {} {}", right.action, right.entity);
+    let note = "The change applies to everyone who has this row. The preview lists them.";
+    let words = ["entity", "actions", "edit", right.entity.as_str(), &format!("--row={row}")];
+    Form::command(title, note, &words, [("--require", right.conditions.as_str())], build)
+        .open(model);
+}
+
+/// Splits the screen into the title, the grid, the details and the legend.
+fn split(area: Rect) -> [Rect; 4] {
+    let (line, details) =
+        (Constraint::Length(1), Constraint::Length(DETAIL_LINES.min(area.height / 4)));
+    Layout::vertical([line, Constraint::Min(0), details, line]).areas(area)
+}
+
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let (theme, [title, grid, details, legend]) = (&model.theme, split(area));
+    canvas.lines(padded(title, 1), &[("Actions × User groups".to_owned(), theme.title)]);
+    let Some(source) = Limits::new(model) else {
+        let empty = ("No limits", "No user group has an action of an entity's action table.");
+        return absent(canvas, grid, &model.load(MATRIX), false, model.none(empty));
+    };
+    let geometry = source.geometry(grid);
+    let viewport = geometry.follow(viewport(model));
+    Grid { source: &source, geometry, viewport, corner: "Actions", unit: "" }.draw(canvas);
+    let lines = match source.at(viewport.cursor) {
+        Some(Selection { group, right: Some(right) }) => {
+            let has_row = |other: &&GroupActions| {
+                other.id != group.id
+                    && other
+                        .rights
+                        .iter()
+                        .any(|it| (&it.entity, it.row) == (&right.entity, right.row))
+            };
+            let others = Vec::from_iter(
+                source.matrix.groups.iter().filter(has_row).map(|it| it.name.as_str()),
+            );
+            let mut facts = vec![format!("Row {}", right.row), styled::places(&right.places)];
+            facts
+                .extend((!others.is_empty()).then(|| format!("shared with {}", others.join(", "))));
+            vec![
+                (format!("{} may {right}", group.name), theme.text),
+                (facts.join(" · "), theme.dim),
+            ]
+        }
+        Some(Selection { group, right: None }) => {
+            vec![(format!("{}: not granted", group.name), theme.dim)]
+        }
+        None => Vec::new(),
+    };
+    let details = padded(details, 1);
+    canvas.lines(details, &folded(lines, details.width.into()));
+    let meaning = "any no limit  +2 two more conditions  own only own instances  · not granted";
+    canvas.lines(padded(legend, 1), &[(meaning.to_owned(), theme.dim)]);
+}
+
+impl<'a> Limits<'a> {
+    fn new(model: &'a Model) -> Option<Self> {
+        let matrix = matrix(model, MATRIX).filter(|it| !it.groups.is_empty())?;
+        let lines = matrix.actions.iter().enumerate().flat_map(|(at, action)| {
+            let most =
+                matrix.groups.iter().map(|group| group.rows(action).len()).fold(1, usize::max);
+            (0..most).map(move |line| (at, line))
+        });
+        Some(Self { model, matrix, lines: lines.collect() })
+    }
+
+    fn at(&self, Point { row, column }: Point) -> Option<Selection<'a>> {
+        let (&(action, line), group) = (self.lines.get(row)?, self.matrix.groups.get(column)?);
+        Some(Selection {
+            group,
+            right: group.rows(self.matrix.actions.get(action)?).get(line).copied(),
+        })
+    }
+
+    fn geometry(&self, area: Rect) -> Geometry {
+        let total = Point { row: self.lines.len(), column: self.matrix.groups.len() };
+        let mut extent = Extent::of_headers(self, total);
+        for right in self.matrix.groups.iter().flat_map(|group| &group.rights) {
+            extent.fit_value(right.limit.len() as u16);
+        }
+        Geometry::new(area, total, extent)
+    }
+}
+
+impl Source for Limits<'_> {
+    fn column(&self, column: usize) -> Option<ColumnHeader> {
+        let name = self.matrix.groups.get(column)?.name.clone();
+        Some(ColumnHeader { name, note: String::new(), style: self.model.theme.title })
+    }
+
+    fn row(&self, row: usize) -> Option<RowHeader> {
+        let &(at, line) = self.lines.get(row)?;
+        let (entity, action) = self.matrix.actions.get(at)?;
+        let name = if line == 0 { format!("{action} {entity}") } else { "  or".to_owned() };
+        Some(RowHeader {
+            name,
+            note: String::new(),
+            kind: RowKind::Plain,
+            style: self.model.theme.text,
+        })
+    }
+
+    fn cell(&self, at: Point) -> Option<GridCell> {
+        let theme = &self.model.theme;
+        let value = match self.at(at)?.right {
+            Some(right) => Span::styled(right.limit.clone(), theme.accent),
+            None => Span::styled("·", theme.dim),
+        };
+        Some(GridCell { value: vec![value], ..GridCell::default() })
+    }
+}

@@ -1,0 +1,57 @@
+//! The matrix of limits, and exclusions.
+
+use bailiwick_admin::policy_file::{ApplyOptions, load, plan};
+use bailiwick_admin::yaml::Budget;
+use bailiwick_policy::version::ClusterVersion;
+
+use super::driver::Driver;
+use super::records::id;
+use super::reports::apply;
+use super::who_can::assert_shows;
+use super::world::ORG;
+
+fn shop() -> Driver {
+    let world = Driver::settled().world.copy();
+    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
+    let file = load(include_bytes!("../../../../examples/refunds.yaml"), Budget::LOCAL).unwrap();
+    let commands = plan(file, &world.state.borrow(), &id(ORG), ApplyOptions::default()).unwrap();
+    commands.into_iter().for_each(|command| world.given(command));
+    Driver::over(world)
+}
+
+#[test]
+fn a_limit_is_edited_in_its_cell() {
+    let mut driver = shop();
+    driver.press(":").type_text("limits").press("enter down");
+    assert_shows(
+        &driver,
+        &[
+            "<= 50 +2",
+            "<= 500 +2",
+            "any own",
+            "Cashiers may issue payback if resource.amount <= 20",
+        ],
+        &[],
+    );
+    driver.press("e ctrl-u").type_text("resource.amount <= thirty").press("enter");
+    assert_shows(&driver, &["invalid test"], &[]);
+    driver.press("ctrl-u").type_text("resource.amount <= 30").press("enter");
+    apply(&mut driver);
+    assert_shows(&driver, &["<= 50 +2", "<= 30"], &["<= 20"]);
+    driver.press("W").type_text("issue payback").press("enter");
+    assert_shows(&driver, &["Cashier", "resource.amount"], &[]);
+}
+
+#[test]
+fn an_exclusion_is_created_and_deleted() {
+    let mut driver = shop();
+    driver.press("5 backtab n").type_text("tills").press("enter enter");
+    driver.type_text("cashiers,managers").press("enter enter p");
+    assert_shows(&driver, &["already violated"], &[]);
+    driver.press("esc");
+    apply(&mut driver);
+    assert_shows(&driver, &["tills", "Dover managers"], &["user-group:"]);
+    driver.press("d");
+    apply(&mut driver);
+    assert_shows(&driver, &["No exclusions"], &[]);
+}
