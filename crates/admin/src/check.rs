@@ -4,6 +4,7 @@
 use bailiwick_policy::action_resource::{ActionResource, parse_time};
 use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::request::Ask;
+use serde::de::IgnoredAny;
 
 use crate::parse::ParseError;
 
@@ -71,7 +72,21 @@ impl Target<'_> {
                 "properties and a time apply only to the actions of an action table".to_owned()
             );
         };
-        for (name, value) in self.properties {
+        // The deny feed shows the action as `use`.
+        let agrees = |given: &str| {
+            ["", "use", &resource.action].iter().any(|it| it.eq_ignore_ascii_case(given))
+        };
+        if let Some(action) = self.verb.or(self.action).filter(|given| !agrees(given)) {
+            return Err(format!(
+                "the action is `{action}`, but the resource names `{}`",
+                resource.action
+            ));
+        }
+        // As in AuthZEN, JSON that no test can read, such as `null`, counts as missing.
+        let is_readable = |text: &str| {
+            Value::from_json(text).is_some() || serde_json::from_str::<IgnoredAny>(text).is_err()
+        };
+        for (name, value) in self.properties.iter().filter(|(_, value)| is_readable(value)) {
             resource.insert(name, Value::parse(value))?;
         }
         resource.time = self.time.map(parse_time).transpose()?.or(resource.time);

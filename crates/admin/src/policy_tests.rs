@@ -6,6 +6,7 @@ mod file;
 #[cfg(test)]
 mod tests;
 
+use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::api::{
@@ -221,9 +222,10 @@ async fn run_now(
     let reply = checker.check(request.clone()).await?;
     ensure_decided(&reply)?;
     let resource = &request.resource;
-    let is_resource_unknown = (resource.starts_with("scope:") || resource.starts_with("entity:"))
-        && reply.reason == "scope_missing"
-        && !scope_exists(checker, org, request).await?;
+    let is_resource_unknown =
+        ["scope:", "entity:", "action:"].iter().any(|it| resource.starts_with(it))
+            && reply.reason == "scope_missing"
+            && !scope_exists(checker, org, request).await?;
     Ok(test.case.failure(org, request, &reply, is_resource_unknown))
 }
 
@@ -249,7 +251,10 @@ async fn scope_exists(
     let request = WhoCanRequest {
         org: org.cloned(),
         action: check.action.clone(),
-        resource: check.resource.clone(),
+        resource: match ActionResource::parse(&check.resource) {
+            Ok(Some(it)) => ActionResource::new(&it.entity, &it.action).to_string(),
+            _other => check.resource.clone(),
+        },
         kind: Some("user".to_owned()),
         max: 1,
         at: check.at.clone(),

@@ -281,6 +281,7 @@ Columns (* = required):
   zones      code* name* parent
   concepts   code* name* parent
   stores     code* name* external_ids zone concept latitude longitude time_zone language currency
+             access_group and tills are read only if you name their columns with --map.
   tills      store* code* name
   allocations  store* access_group* via
              If access_group is blank or via is `default`, the store inherits the default group.

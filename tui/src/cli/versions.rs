@@ -28,7 +28,7 @@ pub fn cluster_version(report: Result<&VersionReport, &CallError>) -> Option<Clu
 pub(super) async fn has_version_2<A: Api>(context: &Context<'_, A>) -> Result<bool, CliError> {
     match context.api.call(VersionsRequest::new()).await {
         Ok(report) => Ok(report.cluster_version() >= Some(ClusterVersion::V2)),
-        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(false),
+        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(context.common.policy.is_some()),
         // The change itself will be rejected, with the usual exit code.
         Err(error) if error.code() == ApiError::FORBIDDEN => Ok(true),
         Err(error) => Err(error.into()),

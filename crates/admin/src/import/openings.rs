@@ -81,10 +81,20 @@ pub(super) fn read(table: &Table, file: &mut ParsedFile) {
 fn parse_tills(text: &str) -> Result<Vec<TillCode>, String> {
     let expected =
         format!("expected a number of tills up to {COUNT_MAX}, or their codes separated by `;`");
-    let is_number = text.parse::<f64>().is_ok();
+    let is_count = |text: &str| text.trim().parse::<usize>().is_ok();
+    let text = match text.split_once(['.', ',']) {
+        Some((whole, "0" | "00")) if is_count(whole) => whole,
+        _other => text,
+    };
+    // These would be valid codes, but are unlikely to be meant as such.
+    let is_ambiguous = text.parse::<f64>().is_ok()
+        || text.split_once('-').is_some_and(|(first, last)| is_count(first) && is_count(last))
+        || ["none", "no", "yes", "tbc", "tbd"].iter().any(|word| text.eq_ignore_ascii_case(word));
     let mut codes = match text.parse::<usize>() {
         Ok(count @ ..=COUNT_MAX) => (1..=count).map(|number| format!("t{number}")).collect(),
-        _ if is_number => return Err(format!("invalid value `{}`: {expected}", abbreviate(text))),
+        _ if is_ambiguous => {
+            return Err(format!("invalid value `{}`: {expected}", abbreviate(text)));
+        }
         _ => cell::split(text, &[';', ',']),
     };
     codes.sort();
@@ -157,6 +167,12 @@ pub(super) fn till_commands(openings: &[Opening], org: &OrgCode) -> Vec<Command>
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_range_or_a_remark_is_not_the_code_of_a_till() {
+        assert_eq!(parse_tills("2,0"), parse_tills("t1;t2"));
+        assert!(["1-4", "none", "2.5"].into_iter().all(|text| parse_tills(text).is_err()));
+    }
 
     #[test]
     fn tills_are_a_number_or_a_list() {

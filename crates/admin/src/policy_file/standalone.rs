@@ -37,6 +37,8 @@ impl Standalone {
     /// `org` defaults to the organisation from which the file was exported.
     pub fn new(file: &[u8], org: Option<&str>, now: Tick) -> Result<Self, Error> {
         let mut source = load(file, Budget::LOCAL)?;
+        // Nobody has a credential with which to approve, and no decision depends on it.
+        source.file.org.iter_mut().flatten().for_each(|org| org.approval_required = None);
         let exported_from = std::mem::take(&mut source.exported_from).pop().map(|(_, org)| org);
         let org: OrgCode = org.or(exported_from.as_deref()).unwrap_or(ORG).parse()?;
         let (mut state, mut sequence) = (State::default(), 0);
@@ -70,6 +72,7 @@ impl Standalone {
         run_all(&mut state, &preparation)?;
         let batches = plan(source, &state, &org, ApplyOptions::default())?;
         run_all(&mut state, &batches)?;
+        run(&mut state, Actor::System, &Command::Tick { to: now })?;
         Ok(Self { state, org, operator, commands: [preparation, batches].concat() })
     }
 }
@@ -103,4 +106,23 @@ fn prepare(
         commands.push(Command::SetPlatform { platform });
     }
     Ok(commands)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_limits_apply_and_approval_is_not_needed() {
+        let file = "
+org: {approval-required: true}
+user-groups: {staff: {name: Staff}}
+users:
+  kit: {name: Kit, type: standard, places: [org], groups: [{id: staff, until: '2020-01-01T00:00:00Z'}]}
+";
+        let Standalone { state, .. } =
+            Standalone::new(file.as_bytes(), None, Tick(1_750_000_000_000)).unwrap();
+        let groups = &state.orgs[ORG].users["kit"].more().groups;
+        assert!(groups.iter().all(|membership| !membership.bounds.hold(state.clock)));
+    }
 }

@@ -104,9 +104,17 @@ pub(crate) fn warn_of_lost_places(
         let kept = PlaceSet::new(org, &new.more().places);
         let lost: Vec<&Place> = old.more().places.iter().filter(|it| !kept.covers(it)).collect();
         let lost_set = PlaceSet::new(org, lost.iter().copied());
+        // A right that applies at the place to which the user moves is not lost.
+        let destinations = new
+            .more()
+            .places
+            .iter()
+            .filter(|it| !old.more().places.contains(it) && !lost_set.may_meet(it));
+        let destinations: Vec<&Place> = destinations.collect();
         let stops = |places: &[Place], bounds: Bounds| {
             bounds.not_after.is_none_or(|end| state.clock < end)
                 && places.iter().any(|place| lost_set.may_meet(place) && !kept.covers(place))
+                && !destinations.iter().any(|to| places.iter().any(|at| at.covers(org, to)))
         };
         let sets = org.sets_of(new).filter(|set| stops(&set.grant.places, set.bounds));
         let groups = new.more().groups.iter().filter_map(|it| org.user_groups.get(&it.group));

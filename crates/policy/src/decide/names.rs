@@ -33,6 +33,18 @@ pub(super) fn owners<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
     users(org, name).into_iter().chain(typed).flatten().collect()
 }
 
+/// The subjects that an unknown name would mean without its padding, its case or its type.
+pub(super) fn resembling<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
+    let bare = name.split_once(':').map_or(name, |(_, bare)| bare).trim();
+    let spellings = [name.trim(), bare, &bare.to_lowercase(), &bare.to_uppercase()];
+    spellings
+        .iter()
+        .flat_map(|it| [users(org, it), applications(org, it)])
+        .flatten()
+        .flatten()
+        .collect()
+}
+
 /// Planning keeps names apart, but an external ID can still equal another user's address in a
 /// different case. Preferring either subject would give its access to the other.
 pub fn unique<'a>(mut subjects: impl Iterator<Item = Subject<'a>>) -> Option<Subject<'a>> {

@@ -74,7 +74,7 @@ struct Rows<'a> {
 struct Owner<'a> {
     /// The name in a [`Context`]. It is empty unless exactly one subject is meant.
     name: Cow<'a, str>,
-    /// `None` if the caller's name is blank.
+    /// Those whom the caller may mean. `None` if the name is blank.
     subjects: Option<Vec<Subject<'a>>>,
 }
 
@@ -316,14 +316,18 @@ impl<'a> Selected<'a> {
 }
 
 impl<'a> Owner<'a> {
-    fn new(org: Option<&'a OrgState>, name: &str) -> Self {
-        let subjects = org.filter(|_| !name.trim().is_empty()).map(|org| names::owners(org, name));
-        let name = match names::unique(subjects.iter().flatten().copied()) {
+    fn new(org: Option<&'a OrgState>, given: &str) -> Self {
+        let Some(org) = org.filter(|_| !given.trim().is_empty()) else {
+            return Self { name: "".into(), subjects: None };
+        };
+        let exact = names::owners(org, given);
+        let name = match names::unique(exact.iter().copied()) {
             Some(Subject::User(id)) if !id.contains(':') => id.into(),
             Some(subject) => subject.to_string().into(),
             None => "".into(),
         };
-        Self { name, subjects }
+        let subjects = if exact.is_empty() { names::resembling(org, given) } else { exact };
+        Self { name, subjects: Some(subjects) }
     }
 }
 
@@ -334,7 +338,7 @@ impl Facts for SubjectFacts<'_> {
     }
 
     /// A name that nobody has, such as a leaver's, is not the subject's. One that the subject shares
-    /// with someone else fails both tests.
+    /// with someone else, or that only resembles the subject's, fails both tests.
     fn is_creator(&self) -> Option<bool> {
         let Owner { name, subjects } = self.0.creator.as_ref()?;
         let is_meant = subjects.as_ref()?.contains(&self.1);

@@ -168,7 +168,7 @@ impl Test {
         let found = match (self.property(), self) {
             (Some(property), _) => match facts.property(property) {
                 Some(value) => format!("{property} is {value}"),
-                None => format!("the request has no {property}"),
+                None => format!("{property} is missing or unreadable"),
             },
             (None, Self::Time(_)) => match facts.local_time() {
                 Some(time) => format!("it is {time} at the store"),

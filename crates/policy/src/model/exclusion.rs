@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::ids::{ExclusionId, ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId};
 use crate::model::object::{RoleGrant, User};
-use crate::model::place::{Bounds, Place};
+use crate::model::place::{Bounds, Place, cover};
 use crate::model::reach::Reach;
 use crate::model::scopes::tighter;
 use crate::model::state::OrgState;
@@ -35,6 +35,9 @@ pub struct Exclusion {
 pub struct Conflict {
     pub exclusion: ExclusionId,
     pub members: [ObjectId; 2],
+    /// Where each member is held, and from when until when both are.
+    places: [Vec<Place>; 2],
+    period: (Tick, Tick),
 }
 
 /// An assignment of a member. Without places, it holds wherever its holder may act.
@@ -88,17 +91,35 @@ impl Exclusion {
         all
     }
 
-    fn is_conflict(
+    /// The period from `now` on in which two assignments conflict, if they do.
+    fn overlap(
         &self,
         org: &OrgState,
         now: Tick,
         one: &Holding<'_>,
         other: &Holding<'_>,
-    ) -> bool {
+    ) -> Option<(Tick, Tick)> {
         let Bounds { not_before, not_after } = tighter(one.2, other.2);
+        let (start, end) =
+            (now.max(not_before.unwrap_or(now)), not_after.unwrap_or(Tick(u64::MAX)));
         let meet = || Reach::of_grant(one.1).may_meet(org, &Reach::of_grant(other.1));
-        not_after.is_none_or(|end| end > now.max(not_before.unwrap_or(now)))
-            && (!self.overlapping_places_only || meet())
+        (start < end && (!self.overlapping_places_only || meet())).then_some((start, end))
+    }
+}
+
+impl Conflict {
+    pub(crate) fn is_between_same(&self, other: &Self) -> bool {
+        (&self.exclusion, &self.members) == (&other.exclusion, &other.members)
+    }
+
+    /// Whether this is no more than an earlier conflict, in time or in places.
+    pub(crate) fn is_within(&self, org: &OrgState, earlier: &BTreeSet<Self>) -> bool {
+        earlier.iter().filter(|old| old.is_between_same(self)).any(|old| {
+            let mut sides = self.places.iter().zip(&old.places);
+            old.period.0 <= self.period.0
+                && self.period.1 <= old.period.1
+                && sides.all(|(new, old)| new.iter().all(|place| cover(old, org, place)))
+        })
     }
 }
 
@@ -150,9 +171,12 @@ impl OrgState {
         for (id, exclusion) in all {
             let held = exclusion.holdings(self, user, roles);
             for (one, other) in held.iter().flat_map(|one| held.iter().map(move |it| (one, it))) {
-                if one.0 < other.0 && exclusion.is_conflict(self, now, one, other) {
+                if one.0 < other.0
+                    && let Some(period) = exclusion.overlap(self, now, one, other)
+                {
                     let members = [one.0.clone(), other.0.clone()];
-                    found.insert(Conflict { exclusion: id.clone(), members });
+                    let places = [one.1, other.1].map(|it| Reach::of_grant(it).places(self));
+                    found.insert(Conflict { exclusion: id.clone(), members, places, period });
                 }
             }
         }
@@ -163,7 +187,9 @@ impl OrgState {
     pub(crate) fn violations(&self, all: &Exclusions, now: Tick) -> Vec<(ObjectId, Conflict)> {
         let subjects: BTreeSet<ObjectId> = all.values().flat_map(|it| it.holders(self)).collect();
         let each = |subject: ObjectId| {
-            self.conflicts(all, &subject, now).into_iter().map(move |it| (subject.clone(), it))
+            let mut conflicts = Vec::from_iter(self.conflicts(all, &subject, now));
+            conflicts.dedup_by(|one, other| one.is_between_same(other));
+            conflicts.into_iter().map(move |it| (subject.clone(), it))
         };
         subjects.into_iter().flat_map(each).collect()
     }
@@ -171,7 +197,7 @@ impl OrgState {
 
 impl std::fmt::Display for Conflict {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self { exclusion, members: [one, other] } = self;
+        let Self { exclusion, members: [one, other], .. } = self;
         write!(f, "exclusion `{exclusion}` forbids holding both `{one}` and `{other}`")
     }
 }

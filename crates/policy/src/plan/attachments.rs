@@ -39,10 +39,16 @@ pub(super) fn edit(
         return Err(Rejection::new(RejectionCode::Forbidden, message));
     }
     let id = kind.id(org, target);
-    let is_visible = Viewer::of_actor(state, actor).is_some_and(|viewer| {
-        visible(&viewer, state, target)
-            && (!matches!(target, ObjectId::Org(_)) || visible(&viewer, state, &id))
-    });
+    let viewer = Viewer::of_actor(state, actor);
+    // Whether an edit of one entry changes anything would reveal that entry.
+    if matches!(target, ObjectId::Org(_))
+        && !viewer.as_ref().is_some_and(|it| it.sees_all(state, org.as_str()))
+    {
+        let message =
+            format!("changing the {kind} requires an owner: ask an owner to make the change");
+        return Err(Rejection::new(RejectionCode::Forbidden, message));
+    }
+    let is_visible = viewer.is_some_and(|viewer| visible(&viewer, state, target));
     if !is_visible || !exists_in(state, org, target) {
         return Err(not_found::attachment_target(target));
     }

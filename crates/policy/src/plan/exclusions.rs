@@ -52,7 +52,7 @@ pub(super) fn validate(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rej
     Ok(())
 }
 
-/// Rejects changes that give anyone a conflict that they did not have before.
+/// Rejects changes that give anyone a new conflict, or that extend one.
 pub(super) fn check(
     before: &State,
     after: &State,
@@ -65,12 +65,16 @@ pub(super) fn check(
         for subject in affected(new, changes) {
             let has = new.conflicts(all, &subject, now);
             if !has.is_empty() {
-                let fresh = &has - &old.conflicts(all, &subject, now);
-                added.extend(fresh.into_iter().map(|conflict| (subject.clone(), conflict)));
+                let had = old.conflicts(all, &subject, now);
+                let fresh = has.into_iter().find(|it| !it.is_within(new, &had));
+                added.extend(fresh.map(|conflict| (subject.clone(), conflict)));
             }
         }
         if let Some((_, first)) = added.first() {
-            let subjects = added.iter().filter(|(_, it)| it == first).map(|(subject, _)| subject);
+            let subjects = added
+                .iter()
+                .filter(|(_, it)| it.is_between_same(first))
+                .map(|(subject, _)| subject);
             let message =
                 format!("{first}: take one away first, or let it end before the other starts");
             return Err(

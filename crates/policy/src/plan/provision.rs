@@ -235,7 +235,7 @@ impl<'a> Provisioner<'a> {
         more.groups.push(Membership { group: group.clone(), bounds: Bounds::ALWAYS });
         let [before, after] =
             [user, &user.with_more(more)].map(|user| self.org.user_conflicts(all, user, now));
-        !after.is_subset(&before)
+        !after.iter().all(|conflict| conflict.is_within(self.org, &before))
     }
 
     fn remove_group(&self, draft: &mut Draft<'_>, id: &UserGroupId) -> Result<(), Rejection> {

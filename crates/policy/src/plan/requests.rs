@@ -12,6 +12,7 @@ use crate::model::intent::Intent;
 use crate::model::mutation::{Deferred, Mutation, Submission};
 use crate::model::object::Proposal;
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::reassignment::Reassignment;
 use crate::model::state::State;
 use crate::model::version::ClusterVersion;
 
@@ -37,6 +38,7 @@ fn asks_for_access(mutation: &Mutation) -> bool {
             | Command::AssignUserRoles { verb: Verb::Add, .. }
             | Command::AssignRoles { verb: Verb::Add, .. },
         )
+        | Mutation::Reassign { request: Reassignment::Move { .. }, .. }
         | Mutation::Widen { .. } => true,
         Mutation::Compound { parts, edits, .. } => {
             edits.is_empty() && parts.iter().all(asks_for_access)

@@ -32,6 +32,8 @@ pub struct ActionRight {
     pub conditions: String,
     /// The conditions in short: the bounds of numbers, and how many other tests there are.
     pub limit: String,
+    /// Whether the table selects a row by `when`, and so cannot have other conditions.
+    pub is_first_match: bool,
     pub own_only: bool,
     pub places: Vec<Place>,
 }
@@ -192,6 +194,7 @@ fn rights(org: &OrgState, extents: Extents<'_>) -> Vec<ActionRight> {
                     entity: entity.clone(),
                     action: way.action.clone(),
                     row: way.row,
+                    is_first_match: table.rows.iter().any(|row| row.when.is_some()),
                     conditions: way.clause.to_string(),
                     limit: limit(&way.clause) + if own_only { " own" } else { "" },
                     own_only,

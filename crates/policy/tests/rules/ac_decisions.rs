@@ -501,7 +501,8 @@ fn ac_22_places_limit_what_a_groups_controls_reach() {
     assert_eq!(unsaid(EntityAction::Create), (Reason::OutOfScope, vec![]));
     assert_eq!(
         where_to(&world, Ask::Entity { entity: "order", action: EntityAction::Read }),
-        ["zone:de"]
+        ["store:north-2"],
+        "the zone has a suspended store"
     );
     world.ok(give("Orders", &["Orders"]));
     assert_eq!(

@@ -358,9 +358,7 @@ fn a_scope_in_an_action_table_cannot_be_removed() {
         own: false,
     };
     world.ok(scope);
-    let done =
-        world.ok(set(wish(), table(vec![row("write", Some("archived"), &["acme.archive"])])));
-    assert!(done.warnings[0].contains("AuthZEN"), "{done:?}");
+    world.ok(set(wish(), table(vec![row("write", Some("archived"), &["acme.archive"])])));
     let removal = remove(ObjectId::Scope(id("acme"), id("acme.archive")));
     let rejection = world.rejection(removal.clone());
     assert_eq!(

@@ -101,7 +101,7 @@ fn separate_places_are_allowed_until_a_store_moves() {
 }
 
 #[test]
-fn an_existing_violation_is_reported_and_blocks_nothing_else() {
+fn an_existing_violation_is_reported_and_cannot_grow() {
     let mut world = vendors(true);
     world.ok(give("sid", "Pay", "store:north-1"));
     let stricter =
@@ -114,6 +114,7 @@ fn an_existing_violation_is_reported_and_blocks_nothing_else() {
     let findings = lint::all(&world.state, world.acme_state());
     assert!(findings.iter().any(|it| &*it.place == "user:sid" && it.text.contains("`vendors`")));
     world.ok(give("sid", "Desk", "org"));
+    assert_violates(&mut world, give("sid", "Pay", "org"));
     assert!(world.no(forced(set_id("pay"))) == NewerCode::ExclusionInvalid);
 }
 

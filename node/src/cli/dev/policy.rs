@@ -36,8 +36,7 @@ pub(super) async fn load(calls: &Calls, policy: Standalone, key: &Path) -> Resul
         target: ObjectId::Credential(id),
         value: AttachmentValue::SearchRight,
     };
-    // These follow the organisation's creation, because the policy may require approvals.
-    commands.splice(1..1, [credential, search.into_command(org.clone())]);
+    commands.extend([credential, search.into_command(org.clone())]);
     let client = calls.admin(calls.leader().await?, None).await?;
     for command in &commands {
         if let Some(rejection) = submit(&client, command, "policy file").await? {

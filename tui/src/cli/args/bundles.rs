@@ -168,13 +168,13 @@ pub enum ExclusionVerb {
         /// Exclusion ID
         id: String,
         /// Permission set ID or name (repeatable)
-        #[arg(long = "permission-set", value_name = "SET")]
+        #[arg(long = "permission-set", value_name = "SET", value_delimiter = ',')]
         sets: Vec<String>,
         /// User group ID or name (repeatable)
-        #[arg(long = "user-group", value_name = "GROUP")]
+        #[arg(long = "user-group", value_name = "GROUP", value_delimiter = ',')]
         groups: Vec<String>,
         /// Role ID or name (repeatable)
-        #[arg(long = "role", value_name = "ROLE")]
+        #[arg(long = "role", value_name = "ROLE", value_delimiter = ',')]
         roles: Vec<String>,
         /// Allow two of the permission sets at places without a common store
         #[arg(long, value_name = "on|off", value_parser = crate::parse::parse_switch, action = clap::ArgAction::Set, num_args = 0..=1, require_equals = true, default_value = "off", default_missing_value = "on")]

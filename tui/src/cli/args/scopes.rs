@@ -112,9 +112,9 @@ pub enum ActionsVerb {
         /// Number of the row, from 1
         #[arg(long, value_name = "N")]
         row: usize,
-        /// Tests that must all hold, joined with `and`; an empty value removes them
-        #[arg(long, value_name = "TESTS")]
-        require: String,
+        /// Tests that must all hold, joined with `and`; an empty value removes them (repeatable)
+        #[arg(long, value_name = "TESTS", required = true)]
+        require: Vec<String>,
     },
     /// Show an entity's action table
     #[command(after_help = "Example:\n  bailiwick --dev entity actions show warranty")]

@@ -56,9 +56,9 @@ async fn edit<A: Api>(
     context: &Context<'_, A>,
     entity: &str,
     number: usize,
-    tests: &str,
+    tests: &[String],
 ) -> Result<Plan, CliError> {
-    let require = parse_all(tests).map_err(CliError::Usage)?;
+    let require = parse_all(&tests.join(" and ")).map_err(CliError::Usage)?;
     let (org, target) = (context.org().await?, entity_id(context, entity).await?);
     let request = attachments::request(&org, target.clone(), context.at_for_change());
     let missing = || {

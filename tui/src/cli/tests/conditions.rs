@@ -37,7 +37,7 @@ fn a_limit_is_explained_previewed_reviewed_and_undone() {
     let promotion = done(&fake, "preview user-group members add managers cashier").stdout;
     assert_has(&promotion, "action payback/issue if resource.amount <= 500");
 
-    done(&fake, "review open spring");
+    done(&fake, "review create spring --place org");
     done(&fake, "review confirm spring cashier");
     let review = || done(&fake, "review show spring cashier --json").json()["rights"][0].clone();
     assert_eq!(review()["decision"], "confirmed");
@@ -118,10 +118,51 @@ fn a_custom_module_works_like_the_platforms_and_survives_an_export() {
     let copy = Fake::acme_at(ClusterVersion::V3);
     done(&copy, &format!("apply {export} --yes"));
     assert_has(&done(&copy, "exclusion list").stdout, "permission-set:drawer, user-group:managers");
+    let other = file(&copy, "other.yaml", "roles: {}");
+    done(&copy, &format!("diff --file {other} --prune --exit-code"));
     let empty = file(&copy, "empty.yaml", "exclusions: {}\nmodules: {}\npermission-sets: {}\n");
     done(&copy, "user sets remove cashier Drawer --yes");
     done(&copy, &format!("apply {empty} --prune --yes"));
     assert!(
         copy.org("acme").custom_modules().is_empty() && copy.org("acme").exclusions().is_empty()
     );
+}
+
+#[test]
+fn a_careless_request_is_not_permitted() {
+    let fake = shop();
+    let refund = REFUND.replace("=80", "=5").replace("--created-by manager", "");
+    done(&fake, &format!("check {refund} --created-by leaver"));
+    for name in ["'cashier '", "Cashier", "identity:cashier", "CASHIER@shop.example", "''"] {
+        assert_refused(
+            &fake,
+            &format!("check {refund} --created-by {name}"),
+            &["creator != subject"],
+        );
+    }
+    assert_refused(
+        &fake,
+        &format!("check {refund} --property resource.soldBy=null"),
+        &["creator != subject"],
+    );
+    assert_refused(
+        &fake,
+        "check --subject user:cashier --action issue --resource action:payback/view",
+        &["names `view`"],
+    );
+    for (property, problem) in
+        [("amont=80", "does not declare"), ("amount=80,5", "expected number")]
+    {
+        assert_refused(
+            &fake,
+            &format!("who-can --table payback --do issue --property resource.{property}"),
+            &[problem],
+        );
+    }
+    let tests = file(
+        &fake,
+        "tests.yaml",
+        "tests: [{subject: 'user:cashier', table: paybak, do: view, expect: deny}]",
+    );
+    assert_refused(&fake, &format!("test {tests}"), &["not found"]);
 }

@@ -1,5 +1,6 @@
 //! Actions × user groups: the limits of action tables. A cell can be edited in place.
 
+use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, GroupActions};
 use bailiwick_rpc::call::ActionMatrixRequest;
 use ratatui::text::Span;
@@ -15,6 +16,8 @@ use crate::console::widgets::grid::{
 const MATRIX: QueryKey = QueryKey::Data(View::LimitMatrix, 0);
 /// The lines below the grid, for the conditions of the selected cell.
 const DETAIL_LINES: u16 = 4;
+/// The fields of the form, over which the tests of a row are spread.
+const FORM_LINES: usize = 4;
 
 pub static SCREEN: Screen = Screen {
     title: "Limits",
@@ -26,7 +29,12 @@ pub static SCREEN: Screen = Screen {
         |model, _| edit(model),
     )
     .when(|model| {
-        selected(model).and_then(|it| it.right).map(drop).ok_or("the group lacks this action")
+        let right = selected(model).and_then(|it| it.right).ok_or("the group lacks this action")?;
+        if right.is_first_match {
+            Err("this table selects rows by `when`, so it has no limits")
+        } else {
+            Ok(())
+        }
     })],
     age_query: Some(MATRIX),
     queries: |model| Ok(vec![query(model, MATRIX)]),
@@ -79,15 +87,20 @@ fn selected(model: &Model) -> Option<Selection<'_>> {
 fn edit(model: &mut Model) {
     let Some(right) = selected(model).and_then(|it| it.right).cloned() else { return };
     let (entity, row) = (right.entity.to_string(), right.row);
-    let build = move |[tests]: [FormEntry; 1]| {
-        let (entity, require) = (entity.clone(), tests.text.unwrap_or_default());
+    let build = move |lines: [FormEntry; FORM_LINES]| {
+        let (entity, require) =
+            (entity.clone(), lines.into_iter().filter_map(|line| line.text).collect());
         Ok(Subcommand::Entity(EntityVerb::Actions(ActionsVerb::Edit { entity, row, require })))
     };
     let title = format!("Limits of {} {}", right.action, right.entity);
-    let note = "The change applies to everyone who has this row. The preview lists them.";
+    let note = "All conditions must hold. They apply to everyone who has this row.";
     let words = ["entity", "actions", "edit", right.entity.as_str(), &format!("--row={row}")];
-    Form::command(title, note, &words, [("--require", right.conditions.as_str())], build)
-        .open(model);
+    let tests: Vec<String> =
+        parse_all(&right.conditions).iter().flatten().map(ToString::to_string).collect();
+    let mut chunks = tests.chunks(tests.len().div_ceil(FORM_LINES).max(1));
+    let texts = [(); FORM_LINES].map(|()| chunks.next().unwrap_or_default().join(" and "));
+    let lines = texts.each_ref().map(|text| ("--require", text.as_str()));
+    Form::command(title, note, &words, lines, build).open(model);
 }
 
 /// Splits the screen into the title, the grid, the details and the legend.
@@ -119,7 +132,8 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let others = Vec::from_iter(
                 source.matrix.groups.iter().filter(has_row).map(|it| it.name.as_str()),
             );
-            let mut facts = vec![format!("Row {}", right.row), styled::places(&right.places)];
+            let mut facts =
+                vec![format!("Action table row {}", right.row), styled::places(&right.places)];
             facts
                 .extend((!others.is_empty()).then(|| format!("shared with {}", others.join(", "))));
             vec![
@@ -134,7 +148,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     };
     let details = padded(details, 1);
     canvas.lines(details, &folded(lines, details.width.into()));
-    let meaning = "any no limit  +2 two more conditions  own only own instances  · not granted";
+    let meaning = "any: no limit   +2: two more conditions   own: own instances   ·: not granted";
     canvas.lines(padded(legend, 1), &[(meaning.to_owned(), theme.dim)]);
 }
 

@@ -5,6 +5,7 @@ use bailiwick_policy::name::fold;
 
 use super::answers::sheet::padded;
 use super::prelude::*;
+use crate::console::names;
 use crate::sentence::capitalised;
 
 const FINDINGS: QueryKey = QueryKey::Data(View::Lint, 0);
@@ -17,6 +18,9 @@ pub static SCREEN: Screen = Screen {
     age_query: Some(FINDINGS),
     queries: |model| {
         Ok(vec![Query::read(FINDINGS, Read::Lint(model.org.clone()), Fresh::OnChange)])
+    },
+    prose: |model| {
+        findings(model).0.iter().map(|it| (it.text.to_string(), model.theme.text)).collect()
     },
     focus: |model| Focus::Rows(findings(model).0.len()),
     draw,
@@ -66,15 +70,15 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             vec![
                 Cell::new(kind.replace('-', " "), theme.dim),
                 object.into(),
-                capitalised(&finding.text).into(),
+                capitalised(&names::in_text(model, &finding.text)).into(),
             ]
             .into()
         },
     );
     let below = padded(below, 1);
-    let detail = findings
-        .get(cursor.at)
-        .map(|finding| (format!("▲ {}", capitalised(&finding.text)), theme.warn));
+    let detail = findings.get(cursor.at).map(|finding| {
+        (format!("▲ {}", capitalised(&names::in_text(model, &finding.text))), theme.warn)
+    });
     canvas.lines(
         below,
         &folded([(String::new(), theme.text)].into_iter().chain(detail), below.width.into()),

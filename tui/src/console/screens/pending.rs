@@ -4,7 +4,7 @@
 
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::stored::Delta;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
@@ -335,10 +335,13 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
             }));
         }
     }
-    // The preview describes a change better than the console can.
+    // The preview describes a change better than the console can. That of a request has only the
+    // request itself.
+    let is_new_proposal =
+        |it: Delta| matches!((it.before, it.after), (None, Some(Stored::Proposal(_))));
     match &staged.phase {
         Phase::Previewed(sent) | Phase::Sent { sent, .. } | Phase::Conflict { sent, .. }
-            if !sent.reply.changes.is_empty() =>
+            if sent.reply.changes.iter().any(|it| !is_new_proposal(it.clone().into())) =>
         {
             let title = format!("Changes to {}", counted(sent.reply.changes_total, "object"));
             let changes = summary::changes(theme, &sent.reply, model.pending.is_full);

@@ -6,9 +6,12 @@
 //! `resend` repeats a write under its old id.
 
 use bailiwick_policy::codec;
+use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{RequestId, StoreCode, Tick};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
+use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, RejectionBody, SubmitReply, SubmitRequest,
@@ -213,9 +216,7 @@ pub fn on_preview(
     }
     staged.phase = match &reply.rejected {
         // The edit becomes a proposal, which is previewed next; the same key then sends it.
-        Some((_, body))
-            if body.code == RejectionCode::ApprovalRequired.as_str() && !staged.propose =>
-        {
+        Some((_, body)) if needs_proposal(&body.code, &staged.command) && !staged.propose => {
             staged.propose = true;
             Phase::Staged
         }
@@ -436,4 +437,13 @@ pub fn on_outcome(
         Err(error) => format!("cannot check the outcome: {error}"),
     });
     fx.push(Effect::AskOutcome { id: request, delay_ms });
+}
+
+/// Whether a change that is rejected with this code can still be proposed. An admin who lacks some of
+/// a user's rights can request that user's move.
+fn needs_proposal(code: &str, command: &Command) -> bool {
+    let is_move =
+        || matches!(command.into(), Mutation::Reassign { request: Reassignment::Move { .. }, .. });
+    code == RejectionCode::ApprovalRequired.as_str()
+        || (code == RejectionCode::DelegationExceedsOwn.as_str() && is_move())
 }

@@ -29,7 +29,10 @@ const CHANGE_LINES: (usize, usize) = (16, 200);
 /// What to do about a warning, by a fragment of its text: warnings have no codes.
 const FIXES: &[(&str, &str)] = &[
     ("the assignment gives", "assign the set again, and choose always under Let them act there"),
-    ("outside their own places", "add the place to the user's own places (Users, Edit) first"),
+    (
+        "outside their own places",
+        "only if the user should act there: add the place to the user's own places (Users, Edit)",
+    ),
     ("also apply at the added places", "remove those that the user should not use there"),
     ("temporary places remain", "to end them now, remove the assignments (Users, Remove set)"),
     ("temporary places permanent", "to keep them temporary, leave them out of the places"),

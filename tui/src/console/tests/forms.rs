@@ -31,7 +31,7 @@ fn sample(label: &str) -> String {
         "--lasts" => "8h",
         "--approval" => "required",
         "--least-privilege-registration" => "off",
-        "--service-account" | "--allow-search" => "on",
+        "--service-account" | "--allow-search" | "--overlapping-places-only" => "on",
         "--kind" => "user",
         "--email-verification" => "vouched",
         "--at" => "at_exactly=3",

@@ -32,9 +32,9 @@ const MATRICES: [&str; 10] = [
     "6 tab tab T",
     "6 tab tab tab",
     "6 tab tab tab T",
-    "6 backtab backtab",
-    "6 backtab backtab T",
-    "6 backtab backtab T T",
+    "6 backtab backtab backtab",
+    "6 backtab backtab backtab T",
+    "6 backtab backtab backtab T T",
 ];
 
 fn opened(world: Fake, keys: &str) -> Driver {
@@ -478,8 +478,8 @@ const EDITS: [[&str; 5]; 9] = [
     ["6 tab tab tab", "=orders", "=notes.mine", "down space", "Add notes.mine to Orders"],
     ["6 tab tab tab T", "pickers", "=orders", "space", "Take Orders away from Pickers"],
     ["6 tab tab tab T", "pickers", "=ORDERS_EDITOR", "space", "Give Pickers "],
-    ["6 backtab backtab", "=sites", "ccadmin", "down down space", "Add "],
-    ["6 backtab backtab T T", "=erp", "=sites", "space", " Sites"],
+    ["6 backtab backtab backtab", "=sites", "ccadmin", "down down space", "Add "],
+    ["6 backtab backtab backtab T T", "=erp", "=sites", "space", " Sites"],
 ];
 
 /// The objects that the edits change, without their timestamps.

@@ -201,3 +201,20 @@ fn a_preview_and_a_card_name_what_they_refer_to() {
     let named = ["Tess Lowe (tess)", "+ Store desk at Cardiff Church Street (north-8)"];
     assert_shows(&driver, &named, &["user:", "store:", "store-desk", "permission "]);
 }
+
+#[test]
+fn a_zone_admin_requests_a_move_of_rights_that_they_lack() {
+    let world = shop();
+    let (sets, permissions) = (vec![Assign::new("store-desk")], Vec::new());
+    world.given(Command::AssignSets {
+        org: id(ORG),
+        user: id("nora"),
+        verb: Verb::Remove,
+        sets,
+        permissions,
+    });
+    let mut driver = Driver::over(as_nora(world));
+    find(&mut driver, "tess");
+    driver.press("m enter").type_text("north-8").press("enter p").seconds(1);
+    assert_shows(&driver, &["request"], &["0000000", "delegation_exceeds_own"]);
+}

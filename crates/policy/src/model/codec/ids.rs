@@ -143,6 +143,7 @@ fn parse_attachment(org: &OrgCode, text: &str) -> Option<IdKind> {
         ("store", id) => ObjectId::Store(org.clone(), id.parse().ok()?),
         ("entity", id) => ObjectId::Entity(org.clone(), id.parse().ok()?),
         ("credential", id) => ObjectId::Credential(id.parse().ok()?),
+        ("org", id) if id == org.as_str() => ObjectId::Org(org.clone()),
         ("settings", id) if id == org.as_str() => ObjectId::Settings(org.clone()),
         ("proposal", id) => ObjectId::Proposal(org.clone(), id.parse().ok()?),
         _record => RecordId::parse(target)?.object_id(org),

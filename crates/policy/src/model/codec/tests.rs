@@ -40,6 +40,15 @@ const OBJECTS: &[(&str, &str)] = &[
         "attachment:provider-sessions:user:ann",
         r#"{"provider_sessions":{"by_credential":{"sso-1":5},"revoked":[4],"revoked_at":9}}"#,
     ),
+    (
+        "attachment:exclusions:org:acme",
+        r#"{"exclusions":{"pay":{"permission-sets":["a"],"user-groups":["b"],"roles":["c"],"overlapping-places-only":true}}}"#,
+    ),
+    ("attachment:modules:org:acme", r#"{"modules":{"Till/Drawer":"VE"}}"#),
+    (
+        "attachment:action-table:entity:pay",
+        r#"{"action_table":{"properties":{"resource.sum":"number"},"rows":[{"action":"a","require":["resource.sum <= 0.5","creator != subject","time in Mon-Fri|Sun 22:00-06:00"],"scopes":["s"]}]}}"#,
+    ),
     ("attachment:labels:store:s1", r#"{"labels":{"state":"MA","zip":"02134"}}"#),
     ("attachment:search-right:credential:gate", r#""search_right""#),
     ("attachment:directory:application:okta", r#"{"directory":{"places":["zone:north"]}}"#),

@@ -63,7 +63,7 @@ fn a_faulty_test_is_rejected_with_the_expected_form() {
         ("resource.amount", "PROPERTY OPERATOR VALUE"),
         ("resource.amount ~ 5", "PROPERTY OPERATOR VALUE"),
         ("resource.amount == 5", "invalid value `= 5`"),
-        ("resource.amount <= 1e3", "a decimal number"),
+        ("resource.amount <= 1e30", "a decimal number"),
         ("resource.amount <= 1,000", "a decimal number"),
         ("resource.code = 007", "double quotes"),
         ("resource.a = b or resource.c = d", "double quotes"),

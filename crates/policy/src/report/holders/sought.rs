@@ -1,6 +1,8 @@
 //! The holders of anything that a request can name. Those of an action are the holders of its rows'
 //! scopes, each with the tests that the request leaves open.
 
+use std::net::IpAddr;
+
 use super::affected::SubjectKey;
 use super::sources::Describer;
 use super::users::UserSearch;
@@ -13,7 +15,8 @@ use crate::decide::request::{Context, Subject, Verdict};
 use crate::decide::target::{ACTION_UNKNOWN, Asked, Target};
 use crate::decide::{PolicyView, decide};
 use crate::limits::PAGE_ROWS_MAX;
-use crate::model::condition::Clause;
+use crate::model::action_table::Table;
+use crate::model::condition::{Clause, Properties, PropertyType, Source};
 use crate::model::ids::Tick;
 use crate::model::place::Place;
 use crate::model::state::State;
@@ -111,6 +114,12 @@ impl Sought<'_> {
         let probe =
             PageOf { kind: Some(SubjectKind::Application), rows: 1, after: page.after.clone() };
         who_can(&view.state, &view.index, &request, &probe)?;
+        if let Asked::Action(it) = &self.asked
+            && let Some(table) =
+                view.state.orgs.get(self.org).and_then(|org| org.table_for(&it.entity))
+        {
+            check_properties(table, &it.properties)?;
+        }
         let local_time = |time| {
             let (store, _) = codes(store_or_till(request.context.place?)?)?;
             view.state.orgs.get(self.org)?.local_time(store, time)
@@ -151,6 +160,25 @@ pub(super) fn describer<'a>(
         });
         held.reduce(merge)
     }
+}
+
+/// A misspelt or mistyped property would give a list that answers another question.
+fn check_properties(table: &Table, properties: &Properties) -> Result<(), String> {
+    let creator = table.creator_property.as_deref().unwrap_or(Properties::CREATED_BY);
+    for (property, value) in properties.iter().filter(|_| table.is_additive()) {
+        let is_standard =
+            [creator, Properties::PLACE, Properties::ASSIGNED_TO].contains(&&*property.name);
+        match table.properties.get(&property) {
+            Some(PropertyType::Address) if value.to_plain().parse::<IpAddr>().is_ok() => {}
+            Some(declared) if *declared == value.kind() => {}
+            Some(declared) => {
+                return Err(format!("invalid value of {property}: expected {declared}"));
+            }
+            None if is_standard && property.of == Source::Resource => {}
+            None => return Err(format!("the action table does not declare {property}")),
+        }
+    }
+    Ok(())
 }
 
 /// Combines two rows of one subject. The summary has the obligations of both, unless one row covers

@@ -34,7 +34,9 @@ struct Work {
 impl Ledger {
     /// The credentials on whose authority a change takes effect.
     pub fn responsible(&self, step: &Step<'_>) -> Vec<CredentialId> {
-        let earlier = self.taking_effect(step).into_iter().flat_map(|work| &work.credentials);
+        // A request carries no authority, provided that its approver is told so.
+        let work = self.taking_effect(step).filter(|_| !step.warns("may not make this change"));
+        let earlier = work.into_iter().flat_map(|work| &work.credentials);
         let sender =
             step.credential().filter(|_| !matches!(step.mutation, Mutation::SignIn { .. }));
         earlier.chain(sender).cloned().collect()

@@ -10,7 +10,6 @@ use bailiwick_admin::results::access::Identity;
 use bailiwick_admin::results::decision::{Decision, ExplanationRecord};
 use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_pdp::Error;
-use bailiwick_policy::condition;
 use bailiwick_policy::decide::request::{Reason, Subject};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::api::{
@@ -120,12 +119,8 @@ impl AccessRequest {
         if self.properties.is_some() {
             let raw: RawProperties = serde_json::from_slice(call.body())
                 .map_err(|error| Problem::invalid("properties", error))?;
-            // As in AuthZEN, a value that no test can read counts as missing.
-            let readable = raw
-                .properties
-                .into_iter()
-                .filter(|(_, json)| condition::Value::from_json(json.get()).is_some());
-            properties.extend(readable.map(|(name, json)| (name, json.to_string())));
+            properties
+                .extend(raw.properties.into_iter().map(|(name, json)| (name, json.to_string())));
         }
         let time = self.time.as_deref();
         let target =

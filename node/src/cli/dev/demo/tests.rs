@@ -10,6 +10,7 @@ use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::state::State;
+use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::CheckRequest;
 
 use super::traffic::Samples;
@@ -33,6 +34,7 @@ fn run(state: &mut State, actor: Actor, command: Command) -> Outcome {
 
 fn new_cluster() -> State {
     let mut state = State::default();
+    state.cluster_version = VersionRange::SUPPORTED.max;
     let init = Command::InitCluster { cluster: "t".into(), operator: Secret::TokenHash([1; 32]) };
     run(&mut state, Actor::System, init);
     state

@@ -79,7 +79,7 @@ fn status(model: &Model, trial: &Trial) -> TextLine {
         (Verdict::Valid(valid), _)
             if valid.preview.as_ref().is_some_and(|it| it.rejected.is_some()) =>
         {
-            ("✗ Correct the file, then press R".to_owned(), theme.bad)
+            ("✗ Correct or remove the refused rows, then press R".to_owned(), theme.bad)
         }
         (Verdict::Valid(valid), _) => {
             (format!("Press enter to import {}", objects(valid)), theme.accent)

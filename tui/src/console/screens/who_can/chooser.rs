@@ -165,6 +165,7 @@ impl Chooser {
     pub fn awaits(&self, model: &Model) -> Option<QueryKey> {
         let is_missing = |key: QueryKey| match key {
             STORES => stores(model, &self.text).is_none(),
+            ACTIONS => limits::matrix(model, ACTIONS).is_none(),
             _ => places::loaded(model, key).is_none(),
         };
         let mut keys = self.queries(model).into_iter().map(|query| query.key);
@@ -322,6 +323,9 @@ fn typed_date(model: &Model, text: &str) -> Result<Date, String> {
 }
 
 fn period_entry(model: &Model, label: &str, text: &str) -> Result<Entry, String> {
+    if !model.sees_all() {
+        return Err("only owners can ask about a period".to_owned());
+    }
     let range = parse_period(text, Tick(model.wall_ms))?;
     let detail = format!("{} to {}", date_of(range.start), date_of(Tick(range.end.0 - 1)));
     Ok(Entry { label: label.to_owned(), detail, choice: Choice::Period(label.to_owned(), range) })

@@ -405,8 +405,8 @@ fn time(name: &str) -> Option<Field> {
 fn other(noun: &str, name: &str) -> Option<Field> {
     Some(match (name, noun) {
         ("require", _) => field(
-            "Conditions",
-            "Such as resource.amount <= 50 and creator != subject.",
+            "Condition",
+            "Such as resource.amount <= 50, or creator != subject. Optional.",
             Kind::Checked(|text| bailiwick_policy::condition::parse_all(text).map(drop)),
         ),
         ("invitation code", _) => text("Invitation code", "It starts with bw_, and works once."),
