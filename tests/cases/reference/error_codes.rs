@@ -66,8 +66,9 @@ fn gateway_codes_are_listed() {
 #[test]
 fn authzen_reasons_are_listed() {
     let _story = Story::begin("reference::error_codes::authzen_reasons_are_listed");
-    let code = source::read("crates/pdp/src/authzen/response.rs");
-    let constants = code.lines().filter(|line| line.starts_with("pub(crate) const "));
+    let code = source::read("crates/pdp/src/authzen/response.rs")
+        + &source::read("crates/policy/src/decide/target.rs");
+    let constants = code.lines().filter(|line| line.starts_with("pub") && line.contains(" const "));
     Page::read(PAGE)
         .assert_lists("AuthZEN reasons", constants.filter_map(|line| line.split('"').nth(1)));
 }

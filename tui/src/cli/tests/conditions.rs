@@ -48,6 +48,7 @@ fn a_limit_is_explained_previewed_reviewed_and_undone() {
 
     done(&fake, &format!("undo {} --yes", fake.revision()));
     assert_eq!(run(&fake, &format!("check {REFUND}")).exit, Exit::Denied);
+    let fake = fake.later(60_000);
     let past = done(
         &fake,
         "who-can --table payback --do issue --property resource.amount=80 --during 2020-01-01..",

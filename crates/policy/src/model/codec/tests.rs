@@ -284,7 +284,8 @@ fn only_the_outermost_command_can_have_a_key() {
 fn the_released_types_read_the_same_json() {
     for (key, json) in OBJECTS.iter().filter(|(key, _)| key.starts_with("attachment")) {
         let stored = object(key, json);
-        if matches!(stored.id().classify(), IdKind::Attachment(kind, _) if kind.is_internal()) {
+        let feature = Stored::from(stored.clone()).feature().expect(key);
+        if feature.version > ClusterVersion::V2 {
             assert!(released::attachment::Attachment::from_object(&stored).is_none(), "{key}");
             continue;
         }
