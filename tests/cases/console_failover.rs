@@ -36,7 +36,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.press("2 /");
     console.type_text("kiosk");
     console.press("enter");
-    console.expect("Kiosk active custom");
+    console.expect("Kiosk active first operator");
     console.press("enter");
     console.expect("Kiosk (custom)");
     console.press("/");
@@ -81,7 +81,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.expect_gone("in flight");
     answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;
     console.press("2 esc");
-    console.expect("Night shift tills active custom");
+    console.expect("Night shift tills active first operator");
 
     story.phase("heal");
     cluster.start_node(leader).await;

@@ -111,7 +111,7 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
     };
     step("3", "s1 Store s1");
     step("end", "s500 Store s500");
-    step("2", "Kiosk active custom");
+    step("2", "Kiosk active first operator");
     console.press("/");
     let mut typed = String::new();
     for character in "kiosk".chars() {
@@ -119,7 +119,7 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
         console.type_text(&character.to_string());
         console.expect_within(ANSWERED, &format!("/{typed}"));
     }
-    step("enter", "Kiosk active custom");
+    step("enter", "Kiosk active first operator");
     step("enter", "Customer [Read]");
     step("b", "±Read+Write");
     step("p", "2 tills gain Write on Customer (Data)");
