@@ -9,8 +9,8 @@ mod parse;
 mod properties;
 mod window;
 
+use core::net::IpAddr;
 use std::fmt;
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use ipnet::IpNet;

@@ -3,9 +3,9 @@
 //! Each test reads one fact, and its constants divide that fact's values into a few classes that no
 //! test can tell apart. One sample of each class therefore stands for all requests.
 
+use core::net::IpAddr;
 use std::collections::BTreeSet;
 use std::fmt;
-use std::net::IpAddr;
 
 use ipnet::IpNet;
 

@@ -1,7 +1,7 @@
 //! Parses tests, properties and values.
 
+use core::net::IpAddr;
 use std::fmt;
-use std::net::IpAddr;
 use std::str::FromStr;
 
 use ipnet::IpNet;

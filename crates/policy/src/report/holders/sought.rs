@@ -1,7 +1,7 @@
 //! The holders of anything that a request can name. Those of an action are the holders of its rows'
 //! scopes, each with the tests that the request leaves open.
 
-use std::net::IpAddr;
+use core::net::IpAddr;
 
 use super::affected::SubjectKey;
 use super::sources::Describer;
