@@ -391,6 +391,12 @@ async fn reports_name_nobody_whom_the_asker_does_not_see() {
     };
     assert!(!remedies(operator).await.is_empty());
     assert!(remedies(&mo).await.is_empty());
+    let till = check_of("acme", "till:s2/t1", "GET", "/v2/customers/42", At::Linearizable);
+    for (who, sees_access_groups) in [(operator, true), (&mo, false)] {
+        let reply = who.explain(till.clone()).await.expect("an answer");
+        let remedies = reply.explanation.expect("the chain").remedies;
+        assert_eq!(!remedies.is_empty(), sees_access_groups, "{remedies:?}");
+    }
 
     story.phase("an auditor of a zone sees what an entry changed there, and undoes no part of it");
     for line in [

@@ -286,7 +286,7 @@ pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
     let at = |sub: AdminModule, place: &Place| {
         rights.holds(sub, Action::View, place) || (rights.is_admin() && rights.reaches(place))
     };
-    let bundle = |sub: AdminModule| rights.is_admin() || rights.holds_anywhere(sub, Action::View);
+    let bundle = |sub: AdminModule| sees_bundles(rights, sub);
     match id {
         ObjectId::User(_, user) => sees_user(rights, user),
         ObjectId::Credential(id) => match credential(id) {
@@ -564,10 +564,15 @@ fn shared(rights: &AdminRights<'_>) -> State {
     }
 }
 
+/// Returns whether a user sees the bundles of one kind, both the org's and the catalogue's.
+pub(crate) fn sees_bundles(rights: &AdminRights<'_>, kind: AdminModule) -> bool {
+    rights.is_admin() || rights.holds_anywhere(kind, Action::View)
+}
+
 /// Returns the platform's catalogue with only the kinds of bundles that the user sees.
 fn platform(rights: &AdminRights<'_>) -> Platform {
     let all = &*rights.state.platform;
-    let bundle = |sub: AdminModule| rights.is_admin() || rights.holds_anywhere(sub, Action::View);
+    let bundle = |sub: AdminModule| sees_bundles(rights, sub);
     let mut seen = Platform { version: all.version, meta: all.meta.clone(), ..Platform::default() };
     if bundle(AdminModule::PermissionSets) {
         seen.modules.clone_from(&all.modules);

@@ -6,7 +6,8 @@
 use std::sync::Arc;
 
 use super::Remedy;
-use crate::authority::visibility::{Viewer, visible};
+use crate::authority::rights::AdminModule;
+use crate::authority::visibility::{Viewer, sees_bundles, visible};
 use crate::decide::evaluate::people::named_place;
 use crate::decide::evaluate::{self, MatchedEndpoint, Trace, codes};
 use crate::decide::request::{Reason, Request, Subject, Verdict};
@@ -53,6 +54,11 @@ pub fn remedies(state: &State, request: &Request<'_>) -> Vec<Remedy> {
 /// Turns a remedy that a viewer may not apply into a proposal. Returns `None` if they cannot
 /// propose it, or if it involves an object that they do not see.
 pub fn as_request(state: &State, viewer: &Viewer, remedy: &Remedy) -> Option<Remedy> {
+    // A plan's reads do not list the bundles that it assigns.
+    let rights = viewer.admin_rights(state)?;
+    if !remedy.commands.iter().flat_map(named_bundles).all(|kind| sees_bundles(&rights, *kind)) {
+        return None;
+    }
     let org = remedy.commands.first()?.org()?.clone();
     let commands = remedy.commands.clone();
     let command = Compound { org: org.clone(), commands, attachments: Vec::new() }.into_command();
@@ -66,6 +72,19 @@ pub fn as_request(state: &State, viewer: &Viewer, remedy: &Remedy) -> Option<Rem
     };
     (!reads.iter().any(|(id, _)| is_hidden(id)))
         .then(|| Remedy { text: format!("propose to {}", remedy.text), commands: vec![proposal] })
+}
+
+/// Returns the kinds of bundles that the text of a fix with this command names.
+#[expect(clippy::wildcard_enum_match_arm, reason = "fixes use few of the commands")]
+fn named_bundles(command: &Command) -> &'static [AdminModule] {
+    match command {
+        Command::Resume { .. } => &[],
+        Command::AssignSets { .. } => &[AdminModule::PermissionSets],
+        Command::AssignMembers { .. } => &[AdminModule::UserGroups],
+        Command::AssignControls { .. } => &[AdminModule::AccessControls, AdminModule::UserGroups],
+        Command::AssignUserRoles { .. } | Command::AssignRoles { .. } => &[AdminModule::Roles],
+        _ => &[AdminModule::AccessGroups],
+    }
 }
 
 /// How much a remedy changes. Remedies are sorted by the fields in this order.
