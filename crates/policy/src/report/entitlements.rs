@@ -52,6 +52,11 @@ pub enum What {
 const ACTION: &str = "action ";
 
 impl What {
+    /// Returns whether this is an action of an action table.
+    pub(crate) fn is_action(&self) -> bool {
+        matches!(self, Self::Node(name) if name.starts_with(ACTION))
+    }
+
     /// Returns whether one includes the other. A scope with an entity includes the same scope
     /// without it.
     fn includes(&self, other: &Self) -> bool {
@@ -82,7 +87,7 @@ impl fmt::Display for Entitlement {
             What::Everything => f.write_str("everything, as owner"),
             What::Scope(scope, ..) => write!(f, "scope {scope}"),
             What::Permission(permission) => write!(f, "permission {permission}"),
-            What::Node(action) if action.starts_with(ACTION) => f.write_str(action),
+            What::Node(action) if self.what.is_action() => f.write_str(action),
             What::Node(node) => write!(f, "node {node}"),
             What::Endpoint(endpoint) => write!(f, "{endpoint}"),
             What::StandardUsers => f.write_str("admin rights over standard users"),

@@ -126,11 +126,18 @@ fn row(
         examples: omitted.examples(subjects),
         gained: gained.len() as u64,
         lost: lost.len() as u64,
-        gained_examples: omitted.examples(gained),
-        lost_examples: omitted.examples(lost),
+        gained_examples: omitted.examples(actions_last(gained)),
+        lost_examples: omitted.examples(actions_last(lost)),
         later,
         org: org.cloned(),
     }
+}
+
+/// One scope can give many actions, which would leave no room for other examples.
+fn actions_last(all: &BTreeSet<Entitlement>) -> Vec<&Entitlement> {
+    let mut sorted = Vec::from_iter(all);
+    sorted.sort_by_key(|one| one.what.is_action());
+    sorted
 }
 
 /// All that decisions read of a user.
