@@ -202,16 +202,18 @@ fn cells(model: &Model, row: &Denial) -> Row {
         explain::describe_access(&row.method, &row.path).into(),
         reason,
         count(row.count).into(),
-        or_dot(row.place.clone().or_else(|| store_of(&row.subject))),
+        or_dot(place_of(row).map(str::to_owned)),
         Cell::age(model, row.first.0),
     ]
     .into()
 }
 
-/// A till or a store acts at its own store.
-fn store_of(subject: &str) -> Option<String> {
-    let id = subject.strip_prefix("till:").or(subject.strip_prefix("store:"))?;
-    Some(format!("store:{}", id.split('/').next()?))
+/// A store is shown by its code alone. A till or a store acts at its own store.
+fn place_of(row: &Denial) -> Option<&str> {
+    if let Some(place) = &row.place {
+        return Some(place.strip_prefix("store:").unwrap_or(place));
+    }
+    row.subject.strip_prefix("till:").or(row.subject.strip_prefix("store:"))?.split('/').next()
 }
 
 /// The lines below the table: what the counts lack, and the details of the selected row.
