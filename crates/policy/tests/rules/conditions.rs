@@ -39,8 +39,9 @@ const TIMES: [&str; 4] = [
 /// The command that applies a policy file to `acme`.
 pub fn apply(world: &World, file: Json) -> Command {
     let org = world.acme_state();
-    let document = Document::from_file(serde_json::from_value(file).unwrap(), org, false).unwrap();
-    let changes = document.changes(&world.state, org, false).unwrap();
+    let document = Document::from_file(serde_json::from_value(file).expect("a file"), org, false)
+        .expect("a document");
+    let changes = document.changes(&world.state, org, false).expect("changes");
     Mutation::Apply { org: id("acme"), changes }.into_command()
 }
 
@@ -151,7 +152,7 @@ impl Case {
             ("resource.created_by", self.creator.map(Value::parse)),
             ("resource.assigned_to", Some(Value::parse(self.assignee.unwrap_or("leaver")))),
         ] {
-            value.into_iter().for_each(|value| resource.insert(name, value).unwrap());
+            value.into_iter().for_each(|value| resource.insert(name, value).expect("a property"));
         }
         Asked::Action(Box::new(resource))
     }
@@ -175,7 +176,7 @@ impl Case {
     fn meets(self, clause: &FilterClause, user: &str) -> bool {
         let holds = |test: &FilterTest| {
             let order = match test.property {
-                Some(_) => self.amount.map(|it| it.cmp(&test.values[0].parse().unwrap())),
+                Some(_) => self.amount.map(|it| it.cmp(&test.values[0].parse().expect("a number"))),
                 None => self.creator.map(|it| it.cmp(user)),
             };
             order.is_some_and(|order| match test.operator.as_str() {
@@ -197,14 +198,17 @@ impl Case {
         let asked = self.asked();
         let target = asked.target(&view.state, "acme", Context::default(), || None);
         let holds = |tests| {
-            parse_all(tests).unwrap().iter().all(|it| it.holds(&target.facts(Subject::User(user))))
+            parse_all(tests)
+                .expect("tests")
+                .iter()
+                .all(|it| it.holds(&target.facts(Subject::User(user))))
         };
         tests.strip_prefix("not ").map_or_else(|| holds(tests), |test| !holds(test))
     }
 }
 
 fn any_request() -> Asked<'static> {
-    Asked::parse("", "action:pay/issue").unwrap()
+    Asked::parse("", "action:pay/issue").expect("an action")
 }
 
 proptest! {

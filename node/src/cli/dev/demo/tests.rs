@@ -33,8 +33,7 @@ fn run(state: &mut State, actor: Actor, command: Command) -> Outcome {
 }
 
 fn new_cluster() -> State {
-    let mut state = State::default();
-    state.cluster_version = VersionRange::SUPPORTED.max;
+    let mut state = State { cluster_version: VersionRange::SUPPORTED.max, ..State::default() };
     let init = Command::InitCluster { cluster: "t".into(), operator: Secret::TokenHash([1; 32]) };
     run(&mut state, Actor::System, init);
     state
