@@ -118,7 +118,10 @@ impl Writer<'_> {
             Mutation::CancelSchedule { id, .. } => format!("cancel schedule {id}"),
             Mutation::RunSchedule { id, .. } => format!("run schedule {id}"),
             Mutation::FailSchedule { id, .. } => format!("record the failure of schedule {id}"),
-            Mutation::Review { request, .. } => request.describe(),
+            Mutation::Review { request, .. } => {
+                request.describe_with(|user| self.name(Kind::User, user))
+            }
+
             Mutation::RecordReview { id, .. } => format!("record the rights in review {id}"),
             Mutation::SetAuditRetention { days: None } => "keep the audit log forever".to_owned(),
             Mutation::SetAuditRetention { days: Some(days) } => {

@@ -74,7 +74,11 @@ pub fn parse_period(text: &str, now: Tick) -> Result<Range<Tick>, String> {
         Ok::<_, String>(parse_past(text)?.from(now)..parse_past_until(text)?.from(now))
     };
     let (from, to) = text.split_once("..").unwrap_or((text, text));
-    let end = if to.trim().is_empty() { now } else { span(to.trim(), now).map_err(invalid)?.end };
+    let end = if matches!(to.trim(), "" | "now") {
+        now
+    } else {
+        span(to.trim(), now).map_err(invalid)?.end
+    };
     let start = span(from.trim(), Tick(end.0.saturating_sub(1)).min(now)).map_err(invalid)?.start;
     if start > now {
         return Err(format!("invalid period `{text}`: it starts in the future"));
@@ -192,6 +196,7 @@ mod tests {
             ("2026-03-03", "2026-03-03T00", "2026-03-04T00"),
             ("monday..yesterday", "2026-12-21T00", "2026-12-26T00"),
             ("2h..", "2026-12-26T09", "2026-12-26T11"),
+            ("2h..now", "2026-12-26T09", "2026-12-26T11"),
         ] {
             assert_eq!(period(text), Ok([start, end].map(|it| format!("{it}:00:00Z"))), "{text}");
         }

@@ -66,6 +66,10 @@ impl ReviewCommand {
 
     /// The command as an instruction, such as `confirm 3 rights in review q4`.
     pub fn describe(&self) -> String {
+        self.describe_with(UserId::to_string)
+    }
+
+    pub(crate) fn describe_with(&self, name: impl Fn(&UserId) -> String) -> String {
         match self {
             Self::Create { id, place, .. } => format!("open review {id} of {place}"),
             Self::Decide { id, verdict, rights, .. } => {
@@ -74,7 +78,7 @@ impl ReviewCommand {
                     Verdict::Revoked => "revoke",
                 };
                 match rights.as_slice() {
-                    [one] => format!("{verb} {} of {} in review {id}", one.right, one.user),
+                    [one] => format!("{verb} {} of {} in review {id}", one.right, name(&one.user)),
                     all => format!("{verb} {} rights in review {id}", all.len()),
                 }
             }
