@@ -487,3 +487,28 @@ tests:
             exp_annotations:
               summary: n1 has the alarm clock
               runbook: docs/reference/metrics.md#alarms
+
+  - name: followers
+    interval: 1m
+    input_series:
+      - series: 'bailiwick_followers{job="bailiwick", instance="n1", status="late"}'
+        values: 2x35
+      - series: 'bailiwick_followers{job="bailiwick", instance="n1", status="silent"}'
+        values: 1x35
+    alert_rule_test:
+      - { alertname: BailiwickFollowerLate, eval_time: 20m }
+      - alertname: BailiwickFollowerLate
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: bailiwick }
+            exp_annotations:
+              summary: Changes do not reach a follower
+              runbook: docs/guides/followers.md#watch-the-fleet
+      - { alertname: BailiwickFollowerSilent, eval_time: 20m }
+      - alertname: BailiwickFollowerSilent
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: bailiwick }
+            exp_annotations:
+              summary: A follower has no usable copy
+              runbook: docs/guides/followers.md#watch-the-fleet

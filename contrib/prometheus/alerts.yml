@@ -278,3 +278,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has the alarm {{ $labels.kind }}"
           runbook: docs/reference/metrics.md#alarms
+
+  - name: bailiwick-followers
+    rules:
+      # Every node counts the whole cluster, and one that is cut off counts too many.
+      - alert: BailiwickFollowerLate
+        expr: min by (job) (bailiwick_followers{status="late"}) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: Changes do not reach a follower
+          runbook: docs/guides/followers.md#watch-the-fleet
+      - alert: BailiwickFollowerSilent
+        expr: min by (job) (bailiwick_followers{status="silent"}) > 0
+        for: 30m
+        labels: { severity: critical }
+        annotations:
+          summary: A follower has no usable copy
+          runbook: docs/guides/followers.md#watch-the-fleet

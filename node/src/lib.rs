@@ -8,8 +8,10 @@ pub mod cli;
 pub mod cluster;
 pub mod config;
 mod error;
+pub mod follower;
+pub mod lease;
 pub mod process;
-mod recovery;
+pub mod recovery;
 pub mod server;
 mod service;
 

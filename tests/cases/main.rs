@@ -29,6 +29,7 @@ mod disks;
 mod effects;
 mod erasure;
 mod faults;
+mod followers;
 mod gateway_configs;
 mod gateways;
 mod hostile;

@@ -12,7 +12,9 @@ use bailiwick_policy::name::fold;
 use bailiwick_rpc::api::*;
 use parking_lot::Mutex;
 
+use crate::authzen::response::OBLIGATIONS_UNSUPPORTED;
 use crate::freshness::wall_clock;
+use crate::gateway::PLACES_TOO_MANY;
 
 /// The number of shards, each with its own lock. It exceeds a node's number of check threads.
 const SHARDS: usize = 16;
@@ -47,6 +49,20 @@ struct Key<'a> {
     place: Option<&'a str>,
     reason: &'static str,
     observed: bool,
+}
+
+impl<'a> Key<'a> {
+    fn new(request: DeniedRequest<'a>, reason: &'static str, observed: bool) -> Self {
+        Self {
+            org: request.org,
+            subject: truncate(request.subject, SUBJECT_BYTES),
+            method: truncate(request.method, METHOD_BYTES),
+            path: truncate(request.path, PATH_BYTES),
+            place: request.place.map(|place| truncate(place, SUBJECT_BYTES)),
+            reason,
+            observed,
+        }
+    }
 }
 
 struct Row {
@@ -122,25 +138,54 @@ impl DenyFeed {
             (Verdict::Permit, None, Some(denied)) => (denied.as_str(), true),
             (Verdict::Permit, None, None) | (Verdict::Indeterminate, ..) => return,
         };
-        let key = Key {
-            org: request.org,
-            subject: truncate(request.subject, SUBJECT_BYTES),
-            method: truncate(request.method, METHOD_BYTES),
-            path: truncate(request.path, PATH_BYTES),
-            place: request.place.map(|place| truncate(place, SUBJECT_BYTES)),
-            reason,
-            observed,
-        };
-        self.add(key, wall_clock(), request.revision);
+        self.add(Key::new(request, reason, observed), wall_clock(), request.revision);
     }
 
     fn add(&self, key: Key<'_>, at: Tick, revision: Revision) {
         let hash = self.hasher.hash_one(key);
-        let index = usize::try_from(hash % SHARDS as u64).unwrap_or(0);
-        match self.shards.get(index).and_then(Mutex::try_lock) {
-            Some(mut shard) => shard.add(key, hash, at, revision),
+        match self.shard(hash).and_then(Mutex::try_lock) {
+            Some(mut shard) => shard.add(key, hash, 1, (at, at), revision),
             None => {
                 self.missed.fetch_add(1, Ordering::Relaxed);
+            }
+        }
+    }
+
+    fn shard(&self, hash: u64) -> Option<&Mutex<Shard>> {
+        self.shards.get(usize::try_from(hash % SHARDS as u64).ok()?)
+    }
+
+    /// Removes and returns all rows.
+    pub fn drain(&self) -> Vec<Denial> {
+        let rows = self.shards.iter().flat_map(|shard| std::mem::take(&mut shard.lock().rows));
+        rows.map(|row| to_denial(&row)).collect()
+    }
+
+    /// Adds the rows that a follower has drained. Rows with an unknown reason are dropped.
+    pub fn import(&self, org: &str, rows: &[Denial]) {
+        let now = wall_clock();
+        for row in rows {
+            let mut known = Reason::ALL
+                .iter()
+                .map(|it| it.as_str())
+                .chain([PLACES_TOO_MANY, OBLIGATIONS_UNSUPPORTED]);
+            let Some(reason) = known.find(|it| *it == row.reason) else { continue };
+            let Denial { subject, method, path, place, .. } = row;
+            let revision = row.revision.unwrap_or_default();
+            let request =
+                DeniedRequest { org, subject, method, path, place: place.as_deref(), revision };
+            let key = Key::new(request, reason, row.observed);
+            let hash = self.hasher.hash_one(key);
+            if let Some(shard) = self.shard(hash) {
+                // Reports add counts up.
+                let count = row.count.min(u32::MAX.into());
+                shard.lock().add(
+                    key,
+                    hash,
+                    count,
+                    (row.first.min(now), row.last.min(now)),
+                    revision,
+                );
             }
         }
     }
@@ -186,10 +231,18 @@ impl DenyFeed {
 }
 
 impl Shard {
-    fn add(&mut self, key: Key<'_>, hash: u64, at: Tick, revision: Revision) {
+    fn add(
+        &mut self,
+        key: Key<'_>,
+        hash: u64,
+        count: u64,
+        (first, last): (Tick, Tick),
+        revision: Revision,
+    ) {
         if let Some(row) = self.rows.iter_mut().find(|row| row.hash == hash && row.key() == key) {
-            row.count = row.count.saturating_add(1);
-            row.last = row.last.max(at);
+            row.count = row.count.saturating_add(count);
+            row.first = row.first.min(first);
+            row.last = row.last.max(last);
             row.revision = row.revision.max(revision);
             return;
         }
@@ -206,9 +259,9 @@ impl Shard {
             place: place.map(Into::into),
             reason,
             observed,
-            count: 1,
-            first: at,
-            last: at,
+            count,
+            first,
+            last,
             revision,
         });
     }

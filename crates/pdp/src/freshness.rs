@@ -17,6 +17,11 @@ pub fn wall_clock() -> Tick {
     Tick(u64::try_from(since_epoch().as_millis()).unwrap_or(u64::MAX))
 }
 
+/// A random ID that changes when the machine boots.
+pub fn boot_id() -> Option<String> {
+    std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()
+}
+
 /// Converts a staleness to milliseconds, rounding up so that it is never understated.
 pub fn millis_rounded_up(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX)

@@ -30,6 +30,7 @@ const ANONYMOUS: Subject<'static> = Subject::Store("");
 pub(crate) const BODILESS_METHODS: [&str; 2] = ["GET", "HEAD"];
 /// The longest list of places in a header. Many servers reject more than 8 KiB of headers.
 const PLACES_BYTES_MAX: usize = 6 * 1_024;
+pub(crate) const PLACES_TOO_MANY: &str = "places_too_many";
 
 /// A call that a gateway wants to forward.
 #[derive(Clone, Debug, Default)]
@@ -63,6 +64,8 @@ pub struct Answer {
     pub retry_after_s: Option<u64>,
     /// The age of the policy in milliseconds, if this is a stale answer.
     pub stale_ms: Option<u64>,
+    /// The age of the policy in milliseconds, if this server ever gives stale answers.
+    pub age_ms: Option<u64>,
     /// The result of the check, if one was made.
     pub reply: CheckReply,
 }
@@ -206,7 +209,16 @@ impl From<Error> for Refusal {
 impl From<Refusal> for Answer {
     fn from(Refusal { outcome, reason, message, retry_after_s, .. }: Refusal) -> Self {
         let (reason, reply) = (reason.to_owned(), CheckReply::default());
-        Self { outcome, reason, message, subject: None, retry_after_s, stale_ms: None, reply }
+        Self {
+            outcome,
+            reason,
+            message,
+            subject: None,
+            retry_after_s,
+            stale_ms: None,
+            age_ms: None,
+            reply,
+        }
     }
 }
 
@@ -260,13 +272,14 @@ impl Pdp {
         };
         let reply = self.decide_one(&authenticated, &request, deadline, Some(veto)).await?;
         let stale_ms = Some(reply.staleness_ms).filter(|ms| self.reader().is_stale(*ms));
+        let age_ms = self.reader().stale_after_ms().map(|_| reply.staleness_ms);
         if let Some(reason) = veto(&reply) {
             // A vetoed call uses no grant, so it has not been counted yet.
             if let Some(org) = authenticated.org() {
                 self.usage().traffic().count(&self.reader().latest().state, org.as_str(), true);
             }
             let refusal = Refusal::new(Outcome::Deny, reason, explain_veto(&request, &reply));
-            return Ok(Answer { stale_ms, ..refusal.into() });
+            return Ok(Answer { stale_ms, age_ms, ..refusal.into() });
         }
         let outcome = match reply.decision.as_str() {
             "permit" => Outcome::Permit,
@@ -282,6 +295,7 @@ impl Pdp {
             subject,
             retry_after_s: None,
             stale_ms,
+            age_ms: age_ms.filter(|_| outcome != Outcome::Indeterminate),
             reply,
         })
     }
@@ -449,7 +463,7 @@ fn veto(reply: &CheckReply) -> Option<&'static str> {
         return is_limited.then_some(Reason::OutOfScope.as_str());
     }
     let bytes: usize = reply.places.iter().map(|place| place.len() + 1).sum();
-    (bytes > PLACES_BYTES_MAX).then_some("places_too_many")
+    (bytes > PLACES_BYTES_MAX).then_some(PLACES_TOO_MANY)
 }
 
 fn explain_veto(request: &CheckRequest, reply: &CheckReply) -> String {

@@ -37,7 +37,7 @@ pub enum StaleRefusal {
 
 /// The operator's choice to serve stale answers, and the view that serves them.
 #[derive(Default)]
-pub(crate) struct StaleAnswers {
+pub struct StaleAnswers {
     /// The greatest acceptable staleness in milliseconds, or 0 if stale answers are disabled.
     age_max_ms: AtomicU64,
     was_ever_enabled: AtomicBool,

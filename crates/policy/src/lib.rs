@@ -23,8 +23,8 @@ pub use model::{
 };
 #[doc(hidden)]
 pub use model::{
-    action_resource, audit_retention, codec, condition, exclusion, intent, modules, mutation,
-    provider_session, reassignment, stored,
+    action_resource, audit_retention, codec, condition, exclusion, follower, intent, modules,
+    mutation, provider_session, reassignment, stored,
 };
 pub use plan::execute;
 pub use report::{

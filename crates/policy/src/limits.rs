@@ -309,6 +309,26 @@ pub const EXCLUSION_MEMBERS_MAX: usize = 32;
 /// Maximum number of sub-modules that an organisation adds to the platform's.
 pub const CUSTOM_MODULES_MAX: usize = 500;
 
+/// Followers of an organisation, without revoked ones.
+///
+/// `follower list` returns them all at once.
+pub const FOLLOWERS_MAX: usize = 5_000;
+
+/// Enforcement points of one follower.
+///
+/// Each is validated whenever the follower changes.
+pub const FOLLOWER_POINTS_MAX: usize = 100;
+
+/// The longest period for which a follower decides without contact.
+///
+/// A follower deletes its copy after this time.
+pub const FOLLOWER_OFFLINE_MS_MAX: u64 = 30 * 24 * 60 * 60 * 1_000;
+
+/// The shortest period for which a follower decides without contact.
+///
+/// A follower counts as current for this long after its last contact.
+pub const FOLLOWER_OFFLINE_MS_MIN: u64 = 60 * 1_000;
+
 /// Maximum number of commands in one compound change.
 ///
 /// The leader plans and validates each command separately.

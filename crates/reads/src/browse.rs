@@ -53,6 +53,7 @@ fn whoami(cx: &Context, now: Tick) -> WhoAmI {
         Principal::Operator => ("operator", None, None),
         Principal::User { user, .. } => ("user", Some(user), None),
         Principal::EnforcementPoint { .. } => ("enforcement_point", None, None),
+        Principal::Follower { .. } => ("follower", None, None),
         Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
             ("application", None, Some(id))
         }

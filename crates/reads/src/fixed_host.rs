@@ -10,6 +10,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
+use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
@@ -95,6 +96,10 @@ impl Host for FixedHost {
         _: OrgCode,
         _: &mut [DirectoryRow],
     ) -> Result<Vec<u64>, Error> {
+        needs_cluster()
+    }
+
+    async fn contacts(&self, _: &OrgCode) -> Result<(Contacts, Vec<u64>), Error> {
         needs_cluster()
     }
 

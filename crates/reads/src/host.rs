@@ -9,6 +9,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
+use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
@@ -86,6 +87,9 @@ pub trait Host: Send + Sync + 'static {
         org: OrgCode,
         rows: &mut [DirectoryRow],
     ) -> Result<Vec<u64>, Error>;
+
+    /// What any node last heard from each of an organisation's followers.
+    async fn contacts(&self, org: &OrgCode) -> Result<(Contacts, Vec<u64>), Error>;
 
     /// What the nodes have skipped in the recent requests of an organisation's directories.
     async fn skipped(&self, org: OrgCode) -> Result<Vec<Skipped>, Error>;

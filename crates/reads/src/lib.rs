@@ -16,6 +16,7 @@ mod denials;
 mod directories;
 mod erasure;
 mod fixed_host;
+mod followers;
 mod history;
 mod holders;
 mod host;

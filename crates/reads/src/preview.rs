@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 
 use crate::audit::AuditLog;
 use crate::outcome::rejection_body;
-use crate::{Context, Read, Snapshot, erasure, redact};
+use crate::{Context, Read, Snapshot, erasure, followers, redact};
 
 /// The changes that a preview lists. Further ones are only counted.
 const CHANGES_LISTED: usize = 200;
@@ -32,7 +32,14 @@ impl Read for PreviewRequest {
             )));
         }
         let at = self.at_least.clone().map_or(At::Local, At::AtLeast);
-        cx.evaluate_with_audit(at, self, preview).await
+        let snapshot = cx.snapshot(&at).await?;
+        let (state, with_impact) = (snapshot.state().clone(), !self.without_impact);
+        let (mut reply, changes) =
+            cx.read_audit(move |audit| preview(&snapshot, audit, self)).await?;
+        if with_impact && reply.rejected.is_none() {
+            reply.warnings.extend(followers::warn_of_unreachable(&cx, state, changes).await?);
+        }
+        Ok(reply)
     }
 }
 
@@ -70,11 +77,12 @@ pub fn row_faults(state: &State, command: &Command) -> Vec<RowFault> {
     plan::faults(state, command).into_iter().map(to_wire).collect()
 }
 
+/// Returns the reply, and all planned changes.
 fn preview(
     snapshot: &Snapshot,
     audit: &dyn AuditLog,
     request: PreviewRequest,
-) -> Result<PreviewReply, Error> {
+) -> Result<(PreviewReply, Vec<Delta>), Error> {
     let (state, viewer) = (snapshot.state(), &snapshot.viewer()?);
     let (now, with_impact) = (snapshot.now, !request.without_impact);
     let commands = request
@@ -101,18 +109,19 @@ fn preview(
         (*index, body)
     });
     // A new object comes from the caller's own command, so it needs no filtering.
-    let is_visible = |change: &Delta| {
+    let is_visible = |change: &&Delta| {
         change.before.as_ref().is_none_or(|object| visible(viewer, state, &object.id()))
     };
-    Ok(PreviewReply {
+    let reply = PreviewReply {
         revision: snapshot.revision(),
         rejected,
         changes_total: planned.changes.len() as u64,
         changes: planned
             .changes
-            .into_iter()
+            .iter()
             .filter(is_visible)
             .take(CHANGES_LISTED)
+            .cloned()
             .map(redact::secrets)
             .collect(),
         impact: planned.impact,
@@ -124,7 +133,8 @@ fn preview(
             .filter(|(id, _)| state.get(id).is_none() || visible(viewer, state, id))
             .collect(),
         warnings: planned.warnings.iter().map(ToString::to_string).collect(),
-    })
+    };
+    Ok((reply, planned.changes))
 }
 
 /// The digest of some commands and their whole impact, including what the examples omit. A change

@@ -59,7 +59,9 @@ async fn page(cx: Context, request: ReviewRequest) -> Result<ReviewReply, Error>
     let (mut usage_since, mut has_usage_gaps) = (None, false);
     if !grants.is_empty() {
         let marks = usage::collect(&cx, &code, &grants).await?;
-        (usage_since, has_usage_gaps) = (Some(marks.since), marks.has_gaps());
+        let offline = crate::followers::unreachable(&cx, &cx.latest().state, &org.org.org).await?;
+        (usage_since, has_usage_gaps) =
+            (Some(marks.since), marks.has_gaps() || !offline.is_empty());
         observed.since = usage_since.filter(|_| !has_usage_gaps);
         let used = usage::merge(grants.len(), &marks.replies).into_iter().zip(grants);
         observed.last = used.filter_map(|(mark, grant)| Some((grant, mark?.1))).collect();

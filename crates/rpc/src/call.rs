@@ -40,6 +40,7 @@ macro_rules! with_calls {
                 "directories": DirectoriesRequest => DirectoriesReply,
                 "effective_scopes": ScopesRequest => ScopesReply,
                 "faults": FaultsRequest => FaultsReply,
+                "followers": FollowersRequest => FollowersReply,
                 "get": GetRequest => GetReply,
                 "holders": HoldersRequest => HoldersReply,
                 "holdings": HoldingsRequest => HoldingsReply,

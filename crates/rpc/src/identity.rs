@@ -14,7 +14,7 @@ use crate::client_certificate::CertificateFacts;
 use crate::preface::{ClientHello, Refusal, RefusalCode};
 
 /// What the names of nodes end in. `internal` is reserved for private use.
-const NODE_SUFFIX: &str = ".bailiwick.internal";
+pub(crate) const NODE_SUFFIX: &str = ".bailiwick.internal";
 
 /// The longest cluster name: it is a label of a DNS name.
 const CLUSTER_BYTES_MAX: usize = 63;

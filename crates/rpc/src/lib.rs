@@ -18,6 +18,8 @@ pub mod client_certificate;
 pub mod identity;
 mod peer_names;
 pub mod renewal;
+#[doc(hidden)]
+pub mod signed;
 pub mod tls;
 pub mod token;
 

@@ -18,6 +18,7 @@ use rustls::{CertificateError, RootCertStore};
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
 
 use crate::peer_names::PeerNames;
+use crate::signed::Signed;
 use crate::tls::{
     CallerTls, Material, NodeSettings, PeerTls, TlsError, caller_config, provider,
     read_certificates, roots_of,
@@ -119,6 +120,12 @@ impl NodeTls {
     /// TLS of the listener for callers.
     pub fn callers(&self) -> &Arc<CallerTls> {
         &self.callers
+    }
+
+    /// Signs a message with the certificate that identifies this node to its peers.
+    #[doc(hidden)]
+    pub fn sign(&self, message: Vec<u8>) -> Result<Signed, TlsError> {
+        Signed::new(message, &self.in_use.load().peers)
     }
 
     /// The CAs that currently verify the certificates of clients.

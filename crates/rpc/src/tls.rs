@@ -262,6 +262,12 @@ impl CallerTls {
         Ok(Self { now: ArcSwap::new(caller_config(material)?) })
     }
 
+    /// Gives new connections the certificates of `other`.
+    #[doc(hidden)]
+    pub fn replace_with(&self, other: &Self) {
+        self.replace(other.server_config());
+    }
+
     /// Connections from here on use this.
     pub(crate) fn replace(&self, config: Arc<ServerConfig>) {
         self.now.store(config);
@@ -392,7 +398,7 @@ pub(crate) struct Material {
     pub(crate) files: NodeFiles,
     pub(crate) ca: Vec<CertificateDer<'static>>,
     pub(crate) chain: Vec<CertificateDer<'static>>,
-    key: PrivateKeyDer<'static>,
+    pub(crate) key: PrivateKeyDer<'static>,
 }
 
 impl Material {

@@ -137,7 +137,7 @@ pub(crate) fn spare(folder: &Path, bytes: u64) -> io::Result<()> {
 
 /// Writes a file whole: after this returns it survives the loss of power, and before that the old
 /// one does.
-pub(crate) fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
+pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     let temporary = path.with_extension("tmp");
     let fault = |e| Fault::io(path.display().to_string(), &e);
     let mut file = OpenOptions::new()
@@ -162,14 +162,14 @@ pub(crate) fn publish(from: &Path, to: &Path) -> Result<(), Fault> {
 }
 
 /// Makes the names in a folder survive the loss of power.
-pub(crate) fn sync_folder(folder: &Path) -> Result<(), Fault> {
+pub fn sync_folder(folder: &Path) -> Result<(), Fault> {
     let fault = |e| Fault::io(folder.display().to_string(), &e);
     File::open(folder).map_err(fault)?.sync_all().map_err(fault)
 }
 
 /// Makes a folder that only its owner may read, and its name in the one above. One that is there
 /// stays as it is.
-pub(crate) fn make_folder(folder: &Path) -> Result<(), Fault> {
+pub fn make_folder(folder: &Path) -> Result<(), Fault> {
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
@@ -183,7 +183,7 @@ pub(crate) fn make_folder(folder: &Path) -> Result<(), Fault> {
 }
 
 /// The bytes of a file, or none if there is no such file.
-pub(crate) fn read_if_there(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
+pub fn read_if_there(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),

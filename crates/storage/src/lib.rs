@@ -45,7 +45,7 @@ pub use chain::ChainVerdict;
 pub use codec::{decode_entry, decode_envelope, encode_entry, encode_envelope};
 pub use confirmation::Confirmation;
 pub use content::content_hash;
-pub use disk::{DiskSpace, Room, disk_free};
+pub use disk::{DiskSpace, Room, disk_free, make_folder, read_if_there, sync_folder, write_whole};
 pub use engine::Order;
 pub use fault::{Fault, FaultKind};
 pub use folders::Folders;

@@ -1,5 +1,5 @@
-//! The node's command line: `serve`, `check-config`, `dev`, `certs`, `operator`, `backup`,
-//! `force-new-cluster`, `audit verify`, `completions` and `man`.
+//! The node's command line: `serve`, `follow`, `check-config`, `dev`, `certs`, `operator`,
+//! `backup`, `force-new-cluster`, `audit verify`, `completions` and `man`.
 
 mod backup;
 mod certs;
@@ -19,7 +19,7 @@ use bailiwick_storage::Fault;
 use clap::builder::BoolishValueParser;
 use clap::{CommandFactory, Parser, Subcommand};
 
-use crate::config::{Config, NamesVariable, Overrides, Variables};
+use crate::config::{Config, FollowerConfig, FollowerFlags, NamesVariable, Overrides, Variables};
 use crate::error::BoxError;
 use crate::recovery::verify;
 use crate::server;
@@ -66,6 +66,18 @@ Examples:
             value_parser = NamesVariable(BoolishValueParser::new(), "`true` or `false`")
         )]
         moved: bool,
+    },
+    /// Run a follower, which answers checks for one place, also while the cluster is unreachable
+    #[command(after_help = "\
+Example:
+  bailiwick-node follow --upstream https://bailiwick.example:7420 --ca ca.pem \\
+    --token-file north-7.token --data copy --plain-listen 127.0.0.1:7430")]
+    Follow {
+        /// Configuration file (TOML); flags override variables, which override the file
+        #[arg(long, env = "BAILIWICK_CONFIG", value_name = "FILE")]
+        config: Option<PathBuf>,
+        #[command(flatten)]
+        flags: FollowerFlags,
     },
     /// Check a node's configuration and the files that it names, without starting the node
     #[command(after_help = "\
@@ -176,6 +188,7 @@ pub fn main() -> ExitCode {
     let is_node = matches!(cli.verb, Verb::Serve { .. });
     let result = match cli.verb {
         Verb::Serve { config, overrides, moved } => serve(config, overrides, filter, moved),
+        Verb::Follow { config, flags } => follow(config.as_deref(), &flags, &filter),
         Verb::CheckConfig { config, overrides } => load(config.as_deref(), &overrides)
             .and_then(|config| {
                 filter.apply(config.log.as_deref())?;
@@ -228,13 +241,24 @@ fn serve(
     server::serve(std::sync::Arc::new(server::System { load_config }), config, moved)
 }
 
-/// Reads the configuration of a node.
-fn load(file: Option<&Path>, overrides: &Overrides) -> Result<Config, BoxError> {
+fn follow(file: Option<&Path>, flags: &FollowerFlags, filter: &Filter) -> Result<(), BoxError> {
+    let config = FollowerConfig::resolve(file, &variables(), flags)?;
+    filter.apply(config.log.as_deref())?;
+    crate::follower::serve(&server::System::without_config(), &config)
+}
+
+/// Reads the environment, and warns of misspelt variables.
+fn variables() -> Variables {
     let variables = Variables::of_process();
     for variable in variables.unrecognised(&flag_variables(&Cli::command())) {
         tracing::warn!(variable, "ignoring an unrecognised environment variable");
     }
-    let config = Config::resolve_for_serving(file, &variables, overrides)?;
+    variables
+}
+
+/// Reads the configuration of a node.
+fn load(file: Option<&Path>, overrides: &Overrides) -> Result<Config, BoxError> {
+    let config = Config::resolve_for_serving(file, &variables(), overrides)?;
     for key in config.shares.obsolete_keys() {
         tracing::warn!(key, "this setting has no effect and can be removed");
     }

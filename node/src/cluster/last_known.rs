@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bailiwick_pdp::StateSource;
-use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up};
+use bailiwick_pdp::freshness::{Timestamp, boot_id, millis_rounded_up};
 use bailiwick_pdp::task::ticker;
 use bailiwick_policy::ids::Tick;
 use bailiwick_storage::{Confirmation, View};
@@ -27,8 +27,6 @@ const LEADER_WAIT: Duration = Duration::from_secs(3);
 const RECORD_INTERVAL: Duration = Duration::from_secs(10);
 /// How often the task looks for a change that it must record or log.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Where Linux publishes a random ID that changes when the machine boots.
-const BOOT_ID_FILE: &str = "/proc/sys/kernel/random/boot_id";
 
 /// What a node knows about its state until its first read barrier succeeds.
 pub struct LastKnown {
@@ -65,7 +63,7 @@ impl LastKnown {
     /// Reads the record in a data directory. `view` must include every entry that the log knows to
     /// be committed.
     pub fn load(directory: &Path, view: &View) -> Self {
-        let boot_id = std::fs::read_to_string(BOOT_ID_FILE).ok();
+        let boot_id = boot_id();
         let record = Confirmation::read(directory).unwrap_or_else(|fault| {
             warn!(file = %fault.place, error = %fault.cause, "ignoring the unreadable record of the state's age");
             None

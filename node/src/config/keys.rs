@@ -4,7 +4,6 @@
 use std::cell::Cell;
 use std::iter::once;
 
-use serde::Deserialize;
 use serde::de::value::{Error, MapDeserializer};
 use serde::de::{Deserializer, Error as _, IntoDeserializer, Visitor};
 
@@ -34,7 +33,7 @@ pub(super) enum Kind {
 impl Setting {
     /// All settings, without their aliases.
     pub fn all() -> Vec<Self> {
-        Self::below(Vec::new())
+        Self::below::<Config>(Vec::new())
     }
 
     /// The dotted key, such as `tls.ca`.
@@ -47,17 +46,18 @@ impl Setting {
         format!("{PREFIX}{}", self.path.join("_").to_ascii_uppercase())
     }
 
-    fn below(path: Vec<&'static str>) -> Vec<Self> {
+    /// The settings of a configuration of type `T` below a table.
+    pub(super) fn below<T: serde::de::DeserializeOwned>(path: Vec<&'static str>) -> Vec<Self> {
         let shape = Cell::new(Shape::Value(Kind::Other));
         // The probe always fails, after it has recorded the shape.
-        drop(Config::deserialize(Probe { path: &path, shape: &shape }));
+        drop(T::deserialize(Probe { path: &path, shape: &shape }));
         match shape.get() {
             Shape::Value(kind) => vec![Self { path, kind }],
             Shape::Table(keys) => keys
                 .iter()
                 .map(|key| path.iter().chain([key]).copied().collect::<Vec<_>>())
                 .filter(|path| !is_alias(path))
-                .flat_map(Self::below)
+                .flat_map(Self::below::<T>)
                 .collect(),
         }
     }

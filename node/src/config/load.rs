@@ -3,6 +3,8 @@
 
 use std::path::Path;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_path_to_error::Segment;
 use toml::de::{DeTable, DeValue};
 use toml::{Table, Value};
@@ -73,25 +75,38 @@ impl Config {
         flags: &Overrides,
         check: fn(&Self) -> Result<(), String>,
     ) -> Result<Self, ConfigError> {
-        let mut sources = Sources { file, ..Sources::default() };
-        sources.read_file()?;
-        sources.apply(variables, flags)?;
-        let mut config: Self =
-            serde_path_to_error::deserialize(Value::Table(sources.merged.clone()))
-                .map_err(|error| sources.explain(&error))?;
-        config.raft.derive_omitted(sources.merged.get("raft"), config.staleness_bound_ms);
-        check(&config).map_err(|reason| {
-            let keys = reason.split('`').skip(1).step_by(2);
-            let paths: Vec<Vec<&str>> = keys.map(|key| key.split('.').collect()).collect();
-            ConfigError { place: sources.locate_all(&paths), reason: reason.clone() }
-        })?;
-        Ok(config)
+        resolve(file, variables, flags, |config: &mut Self, merged| {
+            config.raft.derive_omitted(merged.get("raft"), config.staleness_bound_ms);
+            check(config)
+        })
     }
+}
+
+/// Merges the three sources. `complete` validates the result, and quotes the keys that are wrong.
+pub(super) fn resolve<T: DeserializeOwned>(
+    file: Option<&Path>,
+    variables: &Variables,
+    flags: &impl Serialize,
+    complete: impl FnOnce(&mut T, &Table) -> Result<(), String>,
+) -> Result<T, ConfigError> {
+    let mut sources =
+        Sources { file, settings: Setting::below::<T>(Vec::new()), ..Sources::default() };
+    sources.read_file()?;
+    sources.apply(variables, flags)?;
+    let mut config = serde_path_to_error::deserialize(Value::Table(sources.merged.clone()))
+        .map_err(|error| sources.explain(&error))?;
+    complete(&mut config, &sources.merged).map_err(|reason| {
+        let keys = reason.split('`').skip(1).step_by(2);
+        let paths: Vec<Vec<&str>> = keys.map(|key| key.split('.').collect()).collect();
+        ConfigError { place: sources.locate_all(&paths), reason: reason.clone() }
+    })?;
+    Ok(config)
 }
 
 #[derive(Default)]
 struct Sources<'a> {
     file: Option<&'a Path>,
+    settings: Vec<Setting>,
     /// The contents of the file.
     text: String,
     merged: Table,
@@ -114,12 +129,12 @@ impl Sources<'_> {
         ALIASES.iter().try_for_each(|alias| rename(&mut self.merged, alias)).map_err(fail)
     }
 
-    fn apply(&mut self, variables: &Variables, flags: &Overrides) -> Result<(), ConfigError> {
+    fn apply(&mut self, variables: &Variables, flags: &impl Serialize) -> Result<(), ConfigError> {
         let flags = Table::try_from(flags).map_err(|error| ConfigError {
             place: "command line".to_owned(),
             reason: error.to_string(),
         })?;
-        for setting in Setting::all() {
+        for setting in self.settings.clone() {
             let variable = format!("environment variable `{}`", setting.variable());
             let flag = || format!("flag `--{}`", setting.key().replace('_', "-"));
             // clap fills an absent flag from its variable, so a flag counts only if it differs.
@@ -165,7 +180,7 @@ impl Sources<'_> {
     fn explain_missing(&self, table: &[&str], message: &str) -> Option<String> {
         let key = message.strip_prefix("missing field `")?.strip_suffix('`')?;
         let path: Vec<&str> = table.iter().copied().chain([key]).collect();
-        let setting = Setting::all().into_iter().find(|setting| setting.path.starts_with(&path))?;
+        let setting = self.settings.iter().find(|setting| setting.path.starts_with(&path))?;
         let remedy = match self.file {
             Some(_) => "add it to the file",
             None => "pass --config FILE",

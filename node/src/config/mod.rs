@@ -7,6 +7,7 @@
 
 pub mod address;
 mod flags;
+mod follower;
 mod keys;
 mod load;
 mod members;
@@ -28,6 +29,7 @@ use serde::{Deserialize, Serialize};
 use tracing_subscriber::EnvFilter;
 
 pub use flags::{NamesVariable, Overrides};
+pub use follower::{FollowerConfig, FollowerFlags};
 pub use keys::Setting;
 pub use load::ConfigError;
 pub use quotas::Shares;

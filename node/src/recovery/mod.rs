@@ -21,7 +21,7 @@ use bailiwick_storage::Folders;
 
 pub use input::Input;
 pub use ownership::ensure_same_owner;
-pub use renew::replace_log;
+pub use renew::{Renewal, catch_up, renew, replace_log};
 pub use restore::refuse_unfinished;
 
 use crate::error::BoxError;

@@ -23,17 +23,17 @@ use crate::error::BoxError;
 use bailiwick_pdp::freshness::wall_clock;
 
 /// The parameters of a new incarnation.
-pub(super) struct Renewal {
+pub struct Renewal {
     /// The ID of this node.
-    pub(super) node: u64,
+    pub node: u64,
     /// The voters of the new cluster.
-    pub(super) voters: BTreeMap<u64, PeerNode>,
+    pub voters: BTreeMap<u64, PeerNode>,
     /// Node IDs that must never be used again.
-    pub(super) retired: Vec<u64>,
+    pub retired: Vec<u64>,
     /// An operator credential to add to the existing ones.
-    pub(super) operator: Option<Secret>,
+    pub operator: Option<Secret>,
     /// The reason to record in the audit log.
-    pub(super) reason: String,
+    pub reason: String,
 }
 
 /// Selects the log's `RaftLogStorage` implementation for `TypeConfig`.

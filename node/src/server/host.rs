@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_pdp::freshness::{boot_id, wall_clock};
 use bailiwick_rpc::net::{Net, Tcp};
 use bailiwick_storage::{Fault, IdentityExpectation, Opened, Storage, UsageRead, UsageStore};
 use futures::StreamExt;
@@ -28,6 +28,11 @@ pub trait Host: Send + Sync + 'static {
     /// Opens the grant usage data in a data directory. Blocks.
     fn open_usage(&self, data: &Path) -> (UsageStore, UsageRead);
 
+    /// An ID that changes when the machine boots.
+    fn boot_id(&self) -> Option<String> {
+        boot_id()
+    }
+
     /// Installs a signal handler, and returns the signals that it receives.
     fn signal(&self, kind: SignalKind) -> io::Result<BoxStream<'static, ()>>;
 
@@ -38,6 +43,13 @@ pub trait Host: Send + Sync + 'static {
 /// The operating system, with TCP and RocksDB.
 pub(crate) struct System {
     pub load_config: Box<dyn Fn() -> Result<Config, BoxError> + Send + Sync>,
+}
+
+impl System {
+    /// The host of a follower, which does not reload its configuration.
+    pub fn without_config() -> Self {
+        Self { load_config: Box::new(|| Err("there is no configuration to reload".into())) }
+    }
 }
 
 impl Host for System {

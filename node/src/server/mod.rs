@@ -38,8 +38,9 @@ use crate::service::{Dependencies, Service};
 use crate::{api, process, recovery};
 pub use host::Host;
 pub(crate) use host::System;
-use signals::{StopSignal, StopSignals};
-use supervisor::Supervisor;
+use signals::StopSignal;
+pub(crate) use signals::StopSignals;
+pub(crate) use supervisor::Supervisor;
 
 /// Threads for Raft and the peers. They are separate so that requests cannot delay heartbeats.
 const RAFT_THREADS: usize = 2;
@@ -134,6 +135,10 @@ async fn run(
         usage,
         listeners: vec![("peer", peer_stats.clone()), ("client", client_stats.clone())],
         public_url: config.public_url.clone(),
+        signer: {
+            let tls = tls.clone();
+            Box::new(move |message| tls.sign(message))
+        },
         client_ca: {
             let tls = tls.clone();
             Box::new(move || tls.client_ca())
@@ -350,6 +355,8 @@ fn has_free_space(file: &Path) -> bool {
 }
 
 fn spawn_service_tasks(tasks: &mut Supervisor, runtime: &Handle, service: &Service, pdp: &Pdp) {
+    let publisher = service.clone();
+    tasks.spawn("copies", runtime, async move { publisher.publish_copies().await });
     let (service, key_sets, accounts) = (service.clone(), pdp.clone(), pdp.clone());
     tasks.spawn("usage", runtime, async move { service.collect_usage().await });
     let counter = pdp.clone();

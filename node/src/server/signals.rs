@@ -11,10 +11,10 @@ use super::Host;
 /// SIGTERM and SIGINT. They end the process at once until [`Self::listen`] is first called. From
 /// then on, a signal is kept until it is received.
 #[derive(Default)]
-pub(super) struct StopSignals(Option<[BoxStream<'static, ()>; 2]>);
+pub(crate) struct StopSignals(Option<[BoxStream<'static, ()>; 2]>);
 
 /// A signal that stops the node.
-pub(super) enum StopSignal {
+pub(crate) enum StopSignal {
     Terminate,
     Interrupt,
 }

@@ -4,7 +4,9 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::admission::{Permit, QUEUE_WAIT_MAX, Tenant, Work};
-use bailiwick_pdp::authn::{Authenticated, invitation_forbidden, role_forbidden};
+use bailiwick_pdp::authn::{
+    Authenticated, follower_forbidden, invitation_forbidden, role_forbidden,
+};
 use bailiwick_pdp::consistency::ReadView;
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::authority::visibility::Viewer;
@@ -20,7 +22,7 @@ use super::{Inner, Service};
 /// The kinds of credentials that may call an operation.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Access {
-    /// Every valid credential.
+    /// Every valid credential but a follower's.
     Any,
     /// Users and operators.
     Browse,
@@ -37,6 +39,8 @@ pub(super) enum Access {
     Audit,
     /// Operators and the backup role.
     Backup,
+    /// Followers, which may do nothing else.
+    Follow,
     /// Operators, also on a stale node.
     Diagnostics,
     /// Operators. The text completes "only a platform operator may …".
@@ -59,6 +63,11 @@ impl Access {
     fn authorize(self, principal: &Principal) -> Result<(), Error> {
         let forbidden = |message: &str| Err(Error::Forbidden(message.to_owned()));
         match (self, principal) {
+            (Self::Follow, Principal::Follower { .. }) => Ok(()),
+            (Self::Follow, _) => forbidden(
+                "this is not a follower's key: create one with `bailiwick follower create`",
+            ),
+            (_, Principal::Follower { .. }) => Err(follower_forbidden()),
             (Self::Any, _)
             | (_, Principal::Operator)
             | (Self::Metrics, Principal::Platform(PlatformRole::Metrics))
@@ -105,6 +114,7 @@ impl Access {
             | Self::Search { .. }
             | Self::Audit
             | Self::Backup
+            | Self::Follow
             | Self::Operator(_) => false,
         }
     }

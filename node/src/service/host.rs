@@ -10,6 +10,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
+use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
@@ -94,6 +95,10 @@ impl Host for NodeHost {
 
     async fn traffic(&self, org: Option<OrgCode>) -> Result<(Traffic, Vec<u64>), Error> {
         traffic::collect(&self.0.service, org).await
+    }
+
+    async fn contacts(&self, org: &OrgCode) -> Result<(Contacts, Vec<u64>), Error> {
+        super::followers::contacts(&self.0.service, Some(org)).await
     }
 
     async fn skipped(&self, org: OrgCode) -> Result<Vec<Skipped>, Error> {

@@ -19,6 +19,7 @@ mod directories;
 mod directory_activity;
 mod erasure;
 mod files;
+mod followers;
 #[cfg(test)]
 mod history_tests;
 mod host;
@@ -87,6 +88,7 @@ pub struct Dependencies {
     /// The connection counters of the RPC listeners, by the listener's name in the metrics.
     pub listeners: Vec<(&'static str, Arc<Stats>)>,
     pub client_ca: ClientCa,
+    pub signer: followers::Signer,
     /// The URL at which applications reach the HTTP listener, if it is configured.
     pub public_url: Option<String>,
 }
@@ -108,6 +110,7 @@ struct Inner {
     denied_writes: write::DeniedWriteLog,
     directory_activity: directory_activity::DirectoryActivity,
     provisioning: provision::Monitor,
+    followers: followers::Followers,
     sign_in_limits: sign_in::Limits,
     file_slots: Arc<Semaphore>,
     stream_slots: change_stream::StreamSlots,
@@ -117,7 +120,8 @@ struct Inner {
 }
 
 impl Service {
-    /// Creates the service. The owner must also run [`Self::collect_usage`].
+    /// Creates the service. The owner must also run [`Self::collect_usage`] and
+    /// [`Self::publish_copies`].
     pub fn new(dependencies: Dependencies) -> Self {
         let Dependencies {
             cluster_name,
@@ -129,6 +133,7 @@ impl Service {
             usage,
             listeners,
             client_ca,
+            signer,
             public_url,
         } = dependencies;
         Self(Arc::new(Inner {
@@ -147,6 +152,7 @@ impl Service {
             denied_writes: write::DeniedWriteLog::default(),
             directory_activity: directory_activity::DirectoryActivity::default(),
             provisioning: provision::Monitor::default(),
+            followers: followers::Followers::new(signer),
             sign_in_limits: sign_in::Limits::default(),
             file_slots: Arc::new(Semaphore::new(files::CONCURRENT_FILES)),
             stream_slots: change_stream::StreamSlots::default(),

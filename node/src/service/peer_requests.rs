@@ -20,8 +20,8 @@ use serde::{Deserialize, Serialize};
 
 use super::write::{Origin, receive, replicate};
 use super::{
-    Inner, Service, audit, credential_expiry, denials, diagnostics, directories, sign_in, status,
-    traffic, usage,
+    Inner, Service, audit, credential_expiry, denials, diagnostics, directories, followers,
+    sign_in, status, traffic, usage,
 };
 use crate::cluster::{PeerRequests, wire};
 
@@ -70,6 +70,10 @@ impl PeerRequests for Service {
                     wire::encode(&self.0.directory_activity.skipped(&wire::decode(request)?))
                 }
                 diagnostics::TOPIC => wire::encode(&diagnostics::local(&self.0).await),
+                followers::TOPIC => {
+                    let org: Option<_> = wire::decode(request)?;
+                    wire::encode(&followers::local_contacts(&self.0, org.as_ref()).await)
+                }
                 traffic::TOPIC => {
                     let org: Option<_> = wire::decode(request)?;
                     wire::encode(&traffic::local(&self.0, org.as_ref()))

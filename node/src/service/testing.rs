@@ -430,6 +430,7 @@ impl Fixture {
             usage: UsageStore::memory(Tick(EPOCH_MS)),
             listeners: vec![("client", Arc::default())],
             public_url: Some("https://bailiwick.example".to_owned()),
+            signer: Box::new(|_| Err(bailiwick_rpc::tls::TlsError::Setup("no key".to_owned()))),
             client_ca: Box::new(|| {
                 vec![CertificateDer::from_pem_slice(CA.certificate_pem().as_bytes()).unwrap()]
             }),

@@ -17,9 +17,9 @@ use bailiwick_policy::report::list::{List, ListQuery};
 use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::call::{
-    ActionMatrixRequest, AuditEntryRequest, DiffRequest, FaultsRequest, GetRequest, HistoryRequest,
-    InverseRequest, LintRequest, ListRequest, OutcomeRequest, SummariesRequest, TenuresRequest,
-    WhoAmIRequest, ZoneGroupsRequest,
+    ActionMatrixRequest, AuditEntryRequest, DiffRequest, FaultsRequest, FollowersRequest,
+    GetRequest, HistoryRequest, InverseRequest, LintRequest, ListRequest, OutcomeRequest,
+    SummariesRequest, TenuresRequest, WhoAmIRequest, ZoneGroupsRequest,
 };
 use tokio::sync::Semaphore;
 
@@ -193,6 +193,7 @@ async fn call_all(
                 .err(),
         ),
         ("summaries", service.read(caller, SummariesRequest::new(None, Vec::new())).await.err()),
+        ("followers", service.read(caller, FollowersRequest::new(None, At::Local)).await.err()),
         ("zone_groups", service.read(caller, ZoneGroupsRequest::new(None, At::Local)).await.err()),
         (
             "action_matrix",

@@ -25,6 +25,8 @@ const REQUESTS: &Limits = &[
     ("crates/storage/src/codec/effects.rs", "STEP_INFLATED_BYTES_MAX", "Maximum size of the objects that one change writes, before compression."),
     ("crates/rpc/src/api/change.rs", "COMMAND_LEVELS_MAX", "Maximum nesting depth of a command."),
     ("crates/rpc/src/api.rs", "READS_MAX", "Maximum number of objects that one change lists for conflict detection."),
+    ("node/src/lease.rs", "COPY_PART_BYTES_MAX", "Maximum size of each of the two parts of a follower's copy, before compression."),
+    ("node/src/service/followers/publisher.rs", "NODE_FOLLOWERS_MAX", "Maximum number of an organisation's followers that one node serves."),
     ("node/src/api/rest/table.rs", "BODY_BYTES_MAX", "Maximum size of the JSON body of a management API request."),
     ("node/src/service/files/mod.rs", "UPLOAD_BYTES_MAX", "Maximum size of a policy file, an import or a call log in a management API request."),
     ("node/src/service/files/mod.rs", "UPLOAD_VALUES_MAX", "Maximum number of keys and values in a policy file in a management API request."),

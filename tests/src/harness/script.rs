@@ -58,6 +58,17 @@ impl Shell {
         self.expect(0, script).stdout.trim_end().to_owned()
     }
 
+    /// Starts a follower with the key in `shop.token` and its copy in `copy`.
+    pub fn follow(&self, cluster: &Cluster, plain_listen: &str) -> Background {
+        let urls =
+            Vec::from_iter(cluster.nodes().iter().map(|node| format!("https://{}", node.web_addr)))
+                .join(",");
+        self.spawn(&format!(
+            "bailiwick-node follow --upstream {urls} --token-file shop.token --data copy \
+             --plain-listen {plain_listen} 2>>follower.log"
+        ))
+    }
+
     /// Starts one command in the background.
     pub fn spawn(&self, command: &str) -> Background {
         let child = Command::new("bash")
@@ -71,6 +82,11 @@ impl Shell {
 }
 
 impl Background {
+    /// The process ID.
+    pub fn pid(&self) -> u32 {
+        self.0.id()
+    }
+
     /// Whether the command is still running.
     pub fn is_running(&mut self) -> bool {
         self.0.try_wait().expect("a status").is_none()

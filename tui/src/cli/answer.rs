@@ -217,6 +217,10 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
         let message = "the console shows the code and cannot mail it: use --send in a shell";
         return Err(CliError::Usage(message.to_owned()));
     }
+    if let Some(NewSecret { purpose: Purpose::Followers { .. }, .. }) = secret {
+        let message = "the console shows one key at a time: use --where in a shell";
+        return Err(CliError::Usage(message.to_owned()));
+    }
     let secret = secret.map(|secret| (secret.description(), secret.token));
     let mentioned = commands.iter().flat_map(sentence::mentioned).collect();
     let names = sentence::look_up(api, mentioned, &request.at).await;

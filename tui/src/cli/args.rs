@@ -12,6 +12,7 @@ mod changes;
 mod common;
 mod directories;
 mod files;
+mod followers;
 mod issuers;
 mod matrix;
 mod notify;
@@ -42,6 +43,7 @@ pub use self::changes::*;
 pub use self::common::*;
 pub use self::directories::*;
 pub use self::files::*;
+pub use self::followers::*;
 pub use self::issuers::*;
 pub use self::matrix::*;
 pub use self::notify::*;
@@ -232,6 +234,9 @@ pub enum Subcommand {
     /// Manage applications and their keys
     #[command(subcommand, arg_required_else_help = true)]
     Application(ApplicationVerb),
+    /// Manage followers: servers in shops that keep deciding while the cluster is unreachable
+    #[command(subcommand, arg_required_else_help = true)]
+    Follower(FollowerVerb),
     /// Manage directories: the systems, such as Entra ID or Okta, that provision users with SCIM
     #[command(subcommand, arg_required_else_help = true)]
     Directory(DirectoryVerb),

@@ -12,8 +12,8 @@ use super::args::{
 };
 use super::check::CheckResult;
 use super::commands::{
-    access_groups, applications, directories, endpoints, exclusions, groups, issuers, orgs, places,
-    platform, roles, scopes, sets, users,
+    access_groups, applications, directories, endpoints, exclusions, followers, groups, issuers,
+    orgs, places, platform, roles, scopes, sets, users,
 };
 use super::context::Context;
 use super::exit::CliError;
@@ -67,6 +67,7 @@ pub(crate) fn action<'a, A: Api>(
         Subcommand::User(verb) => users::action(context, verb),
         Subcommand::PermissionSet(verb) => sets::action(context, verb),
         Subcommand::Role(verb) => roles::action(context, verb),
+        Subcommand::Follower(verb) => followers::action(context, verb),
         Subcommand::Exclusion(verb) => exclusions::action(context, verb),
         Subcommand::Module(verb) => sets::module_action(context, verb),
         Subcommand::EndpointPrivilege(verb) => roles::endpoint_privilege_action(context, verb),

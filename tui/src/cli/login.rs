@@ -92,7 +92,7 @@ pub(crate) async fn login<A: Api>(
     check_no_token(&token_file)?;
     // First the profile: if this ends before the answer is here, the token may be the only way in.
     let added = add(place)?;
-    let outcome = secret::submit(context, &command, request_id, &token, Some(&token_file)).await;
+    let outcome = secret::submit(context, &command, request_id, &[(&token_file, &token)]).await;
     let is_kept = outcome.as_ref().is_ok_and(secret::may_be_valid);
     if !is_kept {
         take_out(&place.config, &added)?;

@@ -233,6 +233,7 @@ pub(super) fn can_be_proposed(subcommand: &Subcommand) -> bool {
         | Subcommand::PermissionSet(_)
         | Subcommand::Role(_)
         | Subcommand::Exclusion(_)
+        | Subcommand::Follower(_)
         | Subcommand::Module(_)
         | Subcommand::Application(_)
         | Subcommand::EndpointPrivilege(_)

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, RequestId};
+use bailiwick_policy::impact::counted;
 use bailiwick_policy::limits::CODE_CHARS_MAX;
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::token::Token;
@@ -30,10 +31,27 @@ pub(crate) struct NewSecret {
 
 /// What a secret is for, with IDs as they were given on the command line.
 pub(crate) enum Purpose {
-    Credential { id: String },
-    Invitation { user: String, mail: Option<Box<Invitation>> },
-    ApplicationKey { application: String, key_id: CredentialId },
-    DirectoryKey { directory: String, key_id: CredentialId, scim_url: Option<String> },
+    Credential {
+        id: String,
+    },
+    Invitation {
+        user: String,
+        mail: Option<Box<Invitation>>,
+    },
+    ApplicationKey {
+        application: String,
+        key_id: CredentialId,
+    },
+    DirectoryKey {
+        directory: String,
+        key_id: CredentialId,
+        scim_url: Option<String>,
+    },
+    /// The secret is one of several followers' keys, which all go to files in a directory.
+    Followers {
+        directory: PathBuf,
+        others: Vec<(PathBuf, Token)>,
+    },
 }
 
 /// The outcome of registering a secret.
@@ -73,6 +91,9 @@ enum Handover {
         key: Option<String>,
         key_file: Option<PathBuf>,
     },
+    Followers {
+        token_directory: Option<PathBuf>,
+    },
     Directory {
         directory: String,
         key_id: CredentialId,
@@ -87,6 +108,9 @@ impl NewSecret {
     pub fn description(&self) -> String {
         match &self.purpose {
             Purpose::Credential { id } => format!("token for credential {id}"),
+            Purpose::Followers { others, .. } => {
+                format!("keys of {}", counted(others.len() as u64 + 1, "follower"))
+            }
             Purpose::Invitation { user, .. } => {
                 let user = user.trim_start_matches("user:");
                 // A quoted `bailiwick …` would be completed with the inviter's own credential.
@@ -133,11 +157,19 @@ pub(crate) async fn register<A: Api>(
     let id = request_id(context).await?;
     let description = secret.description();
     let NewSecret { token, purpose, file } = secret;
-    let outcome = submit(context, command, id, &token, file.as_deref()).await?;
+    let mut files = Vec::from_iter(file.as_deref().map(|path| (path, &token)));
+    if let Purpose::Followers { directory, others } = &purpose {
+        fs::create_dir_all(directory).map_err(|error| file_failure(directory, &error))?;
+        files.extend(others.iter().map(|(path, token)| (path.as_path(), token)));
+    }
+    let outcome = submit(context, command, id, &files).await?;
     let shown = (may_be_valid(&outcome) && file.is_none()).then(|| token.reveal().to_owned());
     let handover = match purpose {
         Purpose::Credential { id } => {
             Handover::Token { credential: id, token: shown, token_file: file }
+        }
+        Purpose::Followers { directory, .. } => {
+            Handover::Followers { token_directory: Some(directory) }
         }
         Purpose::Invitation { user, mail } => {
             let sent = match mail.filter(|_| shown.is_some()) {
@@ -166,10 +198,13 @@ impl Render for SecretResult {
     fn render(&self, text: &mut Text) {
         let advice = "run `bailiwick credential list` to check whether the credential was created";
         render_outcome(&self.write, advice, text);
-        let (Handover::Token { token: secret, token_file: file, .. }
-        | Handover::Directory { token: secret, token_file: file, .. }
-        | Handover::Code { code: secret, code_file: file, .. }
-        | Handover::Key { key: secret, key_file: file, .. }) = &self.handover;
+        let (secret, file) = match &self.handover {
+            Handover::Token { token: secret, token_file: file, .. }
+            | Handover::Directory { token: secret, token_file: file, .. }
+            | Handover::Code { code: secret, code_file: file, .. }
+            | Handover::Key { key: secret, key_file: file, .. } => (secret, file),
+            Handover::Followers { token_directory } => (&None, token_directory),
+        };
         let description = &self.description;
         if let Handover::Code { sent_to: Some(address), .. } = &self.handover {
             text.note(format!("mailed the {description} to {address}"));
@@ -232,19 +267,22 @@ pub async fn request_id<A: Api>(context: &Context<'_, A>) -> Result<RequestId, C
 
 /// Submits a command with a new secret.
 ///
-/// The file is written first, so that a secret that cannot be saved is never registered, and is
+/// Each file is written first, so that a secret that cannot be saved is never registered, and is
 /// removed if the command certainly failed. A termination signal only ends the wait, because the
 /// command may still be applied and the secret must then be handed over.
 pub async fn submit<A: Api>(
     context: &Context<'_, A>,
     command: &Command,
     id: RequestId,
-    token: &Token,
-    file: Option<&Path>,
+    files: &[(&Path, &Token)],
 ) -> Result<SubmitOutcome, CliError> {
-    if let Some(path) = file {
-        new_file::private(path, &format!("{}\n", token.reveal()))
-            .map_err(|error| CliError::Local(format!("{}: {error}", path.display())))?;
+    let remove_first =
+        |count| files.iter().take(count).for_each(|(path, _)| _ = fs::remove_file(path));
+    for (written, (path, token)) in files.iter().enumerate() {
+        if let Err(error) = new_file::private(path, &format!("{}\n", token.reveal())) {
+            remove_first(written);
+            return Err(file_failure(path, &error));
+        }
     }
     let reason = context.common.reason.clone();
     let outcome = tokio::select! {
@@ -255,12 +293,14 @@ pub async fn submit<A: Api>(
         }
         outcome = write::submit(context, command, id, None, reason) => outcome,
     };
-    if let Some(path) = file
-        && !outcome.as_ref().is_ok_and(may_be_valid)
-    {
-        let _ = fs::remove_file(path);
+    if !outcome.as_ref().is_ok_and(may_be_valid) {
+        remove_first(files.len());
     }
     outcome
+}
+
+fn file_failure(path: &Path, error: &std::io::Error) -> CliError {
+    CliError::Local(format!("{}: {error}", path.display()))
 }
 
 /// Renders the outcome of a write that cannot be retried. `advice` says how to resolve an unknown

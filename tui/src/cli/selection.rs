@@ -25,6 +25,20 @@ pub(super) async fn codes<A: Api>(
     Ok(listed.items.iter().filter_map(code).collect())
 }
 
+/// The stores that match a selector. Fails if none does.
+pub(super) async fn matching<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    selector: &Selector,
+) -> Result<Vec<StoreCode>, CliError> {
+    let all = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
+    let stores = codes(context, org, selector.narrow(all)).await?;
+    if stores.is_empty() {
+        return Err(CliError::Local(selector.matches_nothing().to_string()));
+    }
+    Ok(stores)
+}
+
 /// One command for each batch of the matching stores. Fails if none matches.
 pub(super) async fn commands<A: Api>(
     context: &Context<'_, A>,
@@ -32,10 +46,6 @@ pub(super) async fn commands<A: Api>(
     command: impl Fn(OrgCode, Vec<StoreCode>) -> Command,
 ) -> Result<Vec<Command>, CliError> {
     let org = context.org().await?;
-    let all = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
-    let stores = codes(context, &org, selector.narrow(all)).await?;
-    if stores.is_empty() {
-        return Err(CliError::Local(selector.matches_nothing().to_string()));
-    }
+    let stores = matching(context, &org, selector).await?;
     Ok(stores.chunks(ALLOCATE_STORES_MAX).map(|part| command(org.clone(), part.to_vec())).collect())
 }

@@ -4,10 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_admin::results::followers::not_current;
 use bailiwick_admin::results::usage::{GrantUsage, NodeWindow, UsageReport};
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::impact::counted;
-use bailiwick_rpc::api::UsageRequest;
+use bailiwick_rpc::api::{ApiError, At, UsageRequest};
+use bailiwick_rpc::call::FollowersRequest;
 
 use super::args::Usage;
 use super::context::Context;
@@ -57,7 +59,13 @@ pub(crate) async fn usage<A: Api>(
     {
         uncovered_days = Some(days);
     }
+    let silent_followers =
+        match context.api.call(FollowersRequest::new(request.org, At::Local)).await {
+            Err(error) if error.code() == ApiError::UNSUPPORTED => Vec::new(),
+            reply => not_current(&reply?),
+        };
     Ok(UsageReport {
+        silent_followers,
         rows,
         windows: windows.into_values().map(NodeWindow::from).collect(),
         silent,
@@ -84,6 +92,12 @@ impl Render for UsageReport {
         if !self.silent.is_empty() {
             let silent = node_list(&Vec::from_iter(self.silent.iter().copied()));
             text.note(format!("no response from {silent}: usage recorded there is missing"));
+        }
+        if !self.silent_followers.is_empty() {
+            text.note(format!(
+                "the recent usage at these late or silent followers is missing: {}",
+                self.silent_followers.join(", ")
+            ));
         }
         for window in self.windows.iter().filter(|window| window.missed > 0) {
             text.note(format!(

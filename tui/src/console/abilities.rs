@@ -105,8 +105,8 @@ fn needed(model: &Model, view: View, action: &str) -> &'static [Ability] {
         (View::UserGroups, "give-control" | "take-control") => &[AssignControls],
         (View::UserGroups, "give-set" | "take-set") => &[AssignGroupSets],
         (View::UserGroups, "remove") => &[DeleteUserGroup, AssignMembers],
-        // Only owners have this ability, and only they manage directories.
-        (View::Credentials | View::Directories, _) => &[CreateCredential],
+        // Only owners have this ability, and only they manage directories and followers.
+        (View::Credentials | View::Directories | View::Followers, _) => &[CreateCredential],
         (View::ControlMatrix, _) => &[EditControl, AssignControls],
         (View::RoleMatrix, _) => &[EditRole, EditApplication],
         (View::Explain, _) => &[],

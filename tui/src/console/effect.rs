@@ -19,8 +19,8 @@ use bailiwick_rpc::api::{
     WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use bailiwick_rpc::call::{
-    ActionMatrixReply, ActionMatrixRequest, SummariesRequest, TenuresReply, ZoneGroupsReply,
-    ZoneGroupsRequest,
+    ActionMatrixReply, ActionMatrixRequest, FollowersReply, FollowersRequest, SummariesRequest,
+    TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
 };
 use crossterm::event::Event;
 
@@ -63,6 +63,7 @@ pub enum Read {
     /// The tenures of a period, page by page, up to about this number.
     Tenures(HoldersRequest, Range<Tick>, usize),
     ZoneGroups(ZoneGroupsRequest),
+    Followers(FollowersRequest),
     ActionMatrix(ActionMatrixRequest),
     RevisionAt(RevisionAtRequest),
     DecisionHistory(DecisionHistoryRequest),
@@ -112,6 +113,7 @@ pub enum Response {
     Tenures(TenuresReply),
     Summaries(Vec<ChangeSummary>),
     ZoneGroups(ZoneGroupsReply),
+    Followers(FollowersReply),
     ActionMatrix(ActionMatrixReply),
     RevisionAt(Box<RevisionAtReply>),
     DecisionHistory(Box<DecisionHistoryReply>),

@@ -350,6 +350,7 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Tenures(request, period, limit) => {
             crate::cli::tenures::read(api, request, period, limit).await.map(Response::Tenures)
         }
+        Read::Followers(request) => api.call(request).await.map(Response::Followers),
         Read::ZoneGroups(request) => api.call(request).await.map(Response::ZoneGroups),
         Read::ActionMatrix(request) => api.call(request).await.map(Response::ActionMatrix),
         Read::AuditEntry(revision) => api

@@ -71,7 +71,8 @@ views! {
     "7" "Checks":
         Denies => denies::SCREEN, Explain => explain::SCREEN, WhoCan => who_can::SCREEN,
         Answers => answers::ANSWERS, Lint => lint::SCREEN;
-    "8" "Cluster": Cluster => cluster::SCREEN, Orgs => orgs::SCREEN;
+    "8" "Cluster": Cluster => cluster::SCREEN, Orgs => orgs::SCREEN,
+        Followers => followers::SCREEN;
     "9" "Audit": Audit => audit::SCREEN;
     "0" "Tasks": Proposals => proposals::SCREEN, Jobs => answers::JOBS,
         Schedules => schedules::SCREEN, Reviews => reviews::SCREEN;

@@ -57,6 +57,9 @@ pub fn attached(attached: &AttachedFields) -> Map<String, Value> {
         ];
         all.extend(parts.map(|(name, value)| (name.to_owned(), value)));
     }
+    if let Some(Value::Object(settings)) = all.remove("follower") {
+        all.extend(settings.into_iter().map(|(name, value)| (format!("follower_{name}"), value)));
+    }
     all.remove("exclusions");
     for exclusion in attached.exclusions.iter().flatten() {
         all.insert(format!("exclusion {}", exclusion.id), exclusion.describe().into());

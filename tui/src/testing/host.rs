@@ -12,6 +12,7 @@ use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
+use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
@@ -180,6 +181,10 @@ impl Host for FakeHost {
     }
 
     /// No directory sends requests to this cluster.
+    async fn contacts(&self, _: &OrgCode) -> Result<(Contacts, Vec<u64>), Error> {
+        Ok((Contacts::new(), self.dead.clone()))
+    }
+
     async fn skipped(&self, _: OrgCode) -> Result<Vec<Skipped>, Error> {
         Ok(Vec::new())
     }

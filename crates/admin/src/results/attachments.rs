@@ -14,6 +14,7 @@ use serde::Serialize;
 
 use super::directories::{DirectoryLink, DirectorySettings};
 use super::exclusions::ExclusionRecord;
+use super::followers::FollowerSettings;
 use super::people::{SetAssignment, TemporaryPlaceRecord};
 use crate::action_table::{format_row, format_tests};
 
@@ -56,6 +57,9 @@ pub struct AttachedFields {
     /// The sub-modules that an organisation defines.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub modules: Option<CustomModules>,
+    /// The settings of a credential that is a follower's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub follower: Option<Box<FollowerSettings>>,
 }
 
 impl AttachedFields {
@@ -74,6 +78,7 @@ impl AttachedFields {
                 AttachmentKind::Exclusions => fields.exclusions = Some(Vec::new()),
                 AttachmentKind::Modules => fields.modules = Some(CustomModules::new()),
                 AttachmentKind::SignIn
+                | AttachmentKind::Follower
                 | AttachmentKind::Author
                 | AttachmentKind::Intent
                 | AttachmentKind::ProviderSessions => {}
@@ -94,6 +99,7 @@ impl AttachedFields {
                 AttachmentValue::Exclusions(all) => {
                     fields.exclusions = Some(all.iter().map(Into::into).collect())
                 }
+                AttachmentValue::Follower(it) => fields.follower = Some(Box::new(it.into())),
                 AttachmentValue::Modules(all) => fields.modules = Some(all.clone()),
                 AttachmentValue::Author(_)
                 | AttachmentValue::Intent(_)

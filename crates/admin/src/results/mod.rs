@@ -14,6 +14,7 @@ pub mod denies;
 pub mod directories;
 pub mod error;
 pub mod exclusions;
+pub mod followers;
 pub mod holders;
 pub mod item;
 pub mod lint;

@@ -349,6 +349,7 @@ impl From<&Credential> for CredentialRecord {
             Principal::Operator => ("operator", None, None),
             Principal::User { user, .. } => ("user", Some(user), None),
             Principal::EnforcementPoint { .. } => ("enforcement-point", None, None),
+            Principal::Follower { .. } => ("follower", None, None),
             Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
                 ("application", None, Some(id))
             }

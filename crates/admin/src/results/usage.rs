@@ -18,6 +18,8 @@ pub struct UsageReport {
     pub windows: Vec<NodeWindow>,
     /// The nodes that did not answer. Uses that only they have seen are missing.
     pub silent: BTreeSet<u64>,
+    /// The followers that are late or silent. Their recent uses are missing.
+    pub silent_followers: Vec<String>,
     /// The start of the period that all answering nodes cover.
     #[schemars(with = "schema::Milliseconds")]
     pub since: Tick,

@@ -99,13 +99,13 @@ pub(super) fn user(
             issuer.id
         ));
     }
-    match (org.user_with_email(&name).map(|id| &**id), by_external_id) {
-        (Some(one), Some(other)) if one != other => {
-            Err("the token's email address identifies more than one user".to_owned())
-        }
-        (Some(id), _) | (None, Some(id)) => Ok(id.to_owned()),
-        (None, None) => Err("no user has the token's email address".to_owned()),
+    let by_email = org.user_with_email(&name).map(|id| &**id);
+    if org.hides_namesake(&name)
+        || by_email.zip(by_external_id).is_some_and(|(one, other)| one != other)
+    {
+        return Err("the token's email address identifies more than one user".to_owned());
     }
+    Ok(by_email.or(by_external_id).ok_or("no user has the token's email address")?.to_owned())
 }
 
 /// Such an issuer can no longer be configured, but one may already be stored.

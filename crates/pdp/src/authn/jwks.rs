@@ -219,6 +219,13 @@ impl KeySets {
 }
 
 impl Pdp {
+    /// The keys that this node accepts for an issuer that publishes them at `url`.
+    pub fn fetched_keys(&self, issuer: &Issuer, url: &str, platform: &Platform) -> Vec<PublicKey> {
+        let is_allowed = host_of(url).is_ok_and(|host| platform.allows_host(host));
+        let keys = self.0.key_sets.status(issuer, url, platform).keys;
+        keys.filter(|_| is_allowed).unwrap_or_default().to_vec()
+    }
+
     /// Keeps the issuers' key sets up to date. Never returns. Each URL is fetched on its own task,
     /// so that a slow issuer does not delay the others.
     pub async fn refresh_key_sets(&self) {

@@ -163,6 +163,11 @@ pub fn invitation_forbidden() -> Error {
     )
 }
 
+/// The error for a follower's key that is used for anything but following.
+pub fn follower_forbidden() -> Error {
+    Error::Forbidden("a follower's key can only be used with `bailiwick-node follow`".to_owned())
+}
+
 /// The error for a platform role that is used for another task than its own.
 pub fn role_forbidden(role: PlatformRole) -> Error {
     Error::Forbidden(format!("this credential can only {}", role.task()))

@@ -43,6 +43,9 @@ pub struct SearchReply {
     page: PageFields,
     #[serde(flatten)]
     found: Found,
+    /// The place of a follower, outside which nothing is listed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    limited_to: Option<String>,
     #[serde(skip)]
     pub(crate) revision: Revision,
     #[serde(skip)]
@@ -181,6 +184,7 @@ impl SearchRequest {
                 count: ids.len(),
             },
             found,
+            limited_to: stored.extent.as_ref().map(|it| it.place.to_string()),
             revision,
             staleness_ms: read.staleness_ms(),
         })

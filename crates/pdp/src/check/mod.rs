@@ -4,6 +4,7 @@
 mod assumed;
 mod evaluate;
 mod explain;
+mod filter;
 mod record;
 
 use std::borrow::Cow;
@@ -284,6 +285,7 @@ fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
     match viewer.principal {
         Principal::Platform(role) => Err(crate::authn::role_forbidden(role)),
         Principal::Invitation { .. } => Err(invitation_forbidden()),
+        Principal::Follower { .. } => Err(crate::authn::follower_forbidden()),
         Principal::Operator
         | Principal::User { .. }
         | Principal::EnforcementPoint { .. }

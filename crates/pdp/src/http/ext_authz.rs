@@ -40,13 +40,14 @@ const AUTHORIZATION: &str = "authorization";
 /// Headers that are stripped from a permitted call. These are the caller's copies of Bailiwick's
 /// headers, unless the response overwrites them, and the headers with which some frameworks
 /// override the method or path that was checked.
-const STRIPPED_HEADERS: [&str; 14] = [
+const STRIPPED_HEADERS: [&str; 15] = [
     headers::REASON,
     headers::REVISION,
     headers::OBLIGATIONS,
     headers::PLACES,
     headers::WOULD_DENY,
     headers::STALE,
+    headers::STALENESS,
     headers::SUBJECT,
     headers::CERTIFICATE,
     headers::KEY,

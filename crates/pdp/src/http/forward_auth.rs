@@ -81,6 +81,7 @@ pub(super) fn answer_headers(answer: &Answer) -> Vec<(&'static str, String)> {
         (headers::PLACES, list(&reply.places)),
         (headers::WOULD_DENY, reply.would_deny.clone()),
         (headers::STALE, answer.stale_ms.map(|ms| ms.to_string())),
+        (headers::STALENESS, answer.age_ms.map(|ms| ms.to_string())),
         ("retry-after", answer.retry_after_s.map(|seconds| seconds.to_string())),
         (
             "www-authenticate",

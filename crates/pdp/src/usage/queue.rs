@@ -2,12 +2,14 @@
 //! in entries and in bytes, and each org has a quota of entries, so that an org with many tills
 //! cannot crowd out the others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bailiwick_policy::decide::request::{Ask, Context, EntityAction, Request, Subject};
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::permission::Action;
+use bailiwick_policy::state::State;
+use bailiwick_policy::usage::{self, Used};
 
 /// The most entries. This many distinct permits are more than a node processes in a minute.
 pub const QUEUE_MAX: usize = 131_072;
@@ -110,7 +112,23 @@ impl OwnedRequest {
 }
 
 impl Use {
-    fn org(&self) -> &str {
+    pub fn revision(&self) -> Revision {
+        match self {
+            Self::Request(revision, _) | Self::Credential(revision, ..) => *revision,
+        }
+    }
+
+    /// The grants on which the use rests in a state.
+    pub fn grants(&self, state: &State) -> BTreeSet<Used> {
+        match self {
+            Self::Request(_, owned) => {
+                owned.request().map(|it| usage::used_by(state, &it)).unwrap_or_default()
+            }
+            Self::Credential(_, _, id) => usage::of_credential(state, id),
+        }
+    }
+
+    pub fn org(&self) -> &str {
         match self {
             Self::Request(_, owned) => &owned.org,
             Self::Credential(_, org, _) => org.as_str(),

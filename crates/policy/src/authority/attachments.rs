@@ -121,6 +121,7 @@ fn is_delegated(
         | AttachmentKind::Exclusions
         | AttachmentKind::Modules
         | AttachmentKind::SearchRight
+        | AttachmentKind::Follower
         | AttachmentKind::SignIn
         | AttachmentKind::IssuerOptions
         | AttachmentKind::Directory

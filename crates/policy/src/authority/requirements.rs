@@ -408,6 +408,7 @@ fn makes_credential<'a>(kind: &CredentialKind) -> Requirements<'a> {
         }
         Principal::User { .. }
         | Principal::EnforcementPoint { .. }
+        | Principal::Follower { .. }
         | Principal::Invitation { .. } => Requirements::Owner,
     }
 }

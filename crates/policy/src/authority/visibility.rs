@@ -42,7 +42,7 @@ impl Viewer {
     /// Like `of_secret`, by the credential's id.
     pub fn of_credential(state: &State, id: &CredentialId) -> Option<Self> {
         let credential = state.credentials.get(id)?;
-        let principal = state.principal(&credential.kind);
+        let principal = state.principal(credential);
         let lets_in = !credential.revoked
             && credential.bounds.hold(state.clock)
             && is_active(state, &principal)
@@ -95,7 +95,9 @@ impl Viewer {
                 rights.is_owner()
                     || (checks(&rights, subject) && place.is_none_or(|place| knows(&rights, place)))
             }),
-            Principal::Invitation { .. } | Principal::Platform(_) => false,
+            Principal::Follower { .. } | Principal::Invitation { .. } | Principal::Platform(_) => {
+                false
+            }
         }
     }
 
@@ -139,6 +141,7 @@ impl Viewer {
             | Principal::EnforcementPoint { .. }
             | Principal::Application { .. }
             | Principal::Directory { .. }
+            | Principal::Follower { .. }
             | Principal::Platform(_)
             | Principal::Invitation { .. } => None,
         }
@@ -162,6 +165,7 @@ impl Viewer {
             Principal::EnforcementPoint { .. }
             | Principal::Application { .. }
             | Principal::Directory { .. }
+            | Principal::Follower { .. }
             | Principal::Platform(_)
             | Principal::Invitation { .. } => false,
         }
@@ -176,6 +180,7 @@ impl Viewer {
             Principal::EnforcementPoint { .. }
             | Principal::Application { .. }
             | Principal::Directory { .. }
+            | Principal::Follower { .. }
             | Principal::Platform(_)
             | Principal::Invitation { .. } => false,
         }
@@ -188,6 +193,7 @@ impl Viewer {
             Principal::EnforcementPoint { .. }
             | Principal::Application { .. }
             | Principal::Directory { .. }
+            | Principal::Follower { .. }
             | Principal::Platform(_)
             | Principal::Invitation { .. } => false,
         }
@@ -201,6 +207,7 @@ impl Viewer {
             | Principal::EnforcementPoint { .. }
             | Principal::Application { .. }
             | Principal::Directory { .. }
+            | Principal::Follower { .. }
             | Principal::Platform(_)
             | Principal::Invitation { .. } => None,
         }
@@ -236,7 +243,9 @@ fn knows(rights: &AdminRights<'_>, place: &str) -> bool {
 fn is_active(state: &State, principal: &Principal) -> bool {
     match principal {
         Principal::Operator => true,
-        Principal::EnforcementPoint { org } => state.orgs.contains_key(org),
+        Principal::EnforcementPoint { org } | Principal::Follower { org } => {
+            state.orgs.contains_key(org)
+        }
         // Version 1 does not reserve the code, and an organisation's keys must not become roles.
         Principal::Platform(_) => !state.orgs.contains_key(reserved_org()),
         Principal::Application { org, application: id } | Principal::Directory { org, id } => {
@@ -262,6 +271,7 @@ pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
         Principal::EnforcementPoint { .. }
         | Principal::Application { .. }
         | Principal::Directory { .. }
+        | Principal::Follower { .. }
         | Principal::Platform(_)
         | Principal::Invitation { .. } => false,
     }
@@ -604,6 +614,7 @@ pub fn visible_part(viewer: &Viewer, state: &State, mut row: AuditRow) -> Option
         Principal::EnforcementPoint { .. }
         | Principal::Application { .. }
         | Principal::Directory { .. }
+        | Principal::Follower { .. }
         | Principal::Platform(_)
         | Principal::Invitation { .. } => return None,
     };

@@ -5,6 +5,9 @@ use super::request::Subject;
 use crate::model::state::OrgState;
 
 pub fn users<'a>(org: &'a OrgState, name: &str) -> [Option<Subject<'a>>; 3] {
+    if org.hides_namesake(name) {
+        return [None; 3];
+    }
     [
         org.users.get_key_value(name).map(|(id, _)| id.as_str()),
         org.attachments.user_with_external_id(name).map(|id| id.as_str()),
@@ -24,7 +27,7 @@ pub fn applications<'a>(org: &'a OrgState, name: &str) -> [Option<Subject<'a>>; 
 
 /// The subjects that a resource can mean by its creator or assignee: `user:NAME`,
 /// `application:NAME`, or a user's name alone.
-pub(super) fn owners<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
+pub(crate) fn owners<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
     let typed = match name.split_once(':') {
         Some(("user", name)) => users(org, name),
         Some(("application", name)) => applications(org, name),

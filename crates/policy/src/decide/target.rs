@@ -74,7 +74,7 @@ struct Rows<'a> {
 struct Owner<'a> {
     /// The name in a [`Context`]. It is empty unless exactly one subject is meant.
     name: Cow<'a, str>,
-    /// Those whom the caller may mean. `None` if the name is blank.
+    /// Those whom the caller may mean. `None` if that cannot be told.
     subjects: Option<Vec<Subject<'a>>>,
 }
 
@@ -321,6 +321,9 @@ impl<'a> Owner<'a> {
             return Self { name: "".into(), subjects: None };
         };
         let exact = names::owners(org, given);
+        if org.may_lack_name(given, !exact.is_empty()) {
+            return Self { name: "".into(), subjects: None };
+        }
         let name = match names::unique(exact.iter().copied()) {
             Some(Subject::User(id)) if !id.contains(':') => id.into(),
             Some(subject) => subject.to_string().into(),

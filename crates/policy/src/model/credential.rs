@@ -30,6 +30,10 @@ pub enum Principal {
         org: OrgCode,
         id: ApplicationId,
     },
+    /// A server that can only download its copy of the policy, and report on its use.
+    Follower {
+        org: OrgCode,
+    },
     /// The holder of a one-time code, which can only be exchanged for a credential of its user.
     Invitation {
         org: OrgCode,
@@ -45,6 +49,7 @@ impl Principal {
             Self::Operator | Self::Platform(_) => None,
             Self::User { org, .. }
             | Self::EnforcementPoint { org }
+            | Self::Follower { org }
             | Self::Application { org, .. }
             | Self::Directory { org, .. }
             | Self::Invitation { org, .. } => Some(org),
@@ -60,6 +65,7 @@ impl Principal {
             }
             Self::Operator
             | Self::EnforcementPoint { .. }
+            | Self::Follower { .. }
             | Self::Invitation { .. }
             | Self::Platform(_) => None,
         }
@@ -72,6 +78,7 @@ impl Principal {
             Self::Operator => author.is_none(),
             Self::User { user, .. } => author == Some(user),
             Self::EnforcementPoint { .. }
+            | Self::Follower { .. }
             | Self::Application { .. }
             | Self::Directory { .. }
             | Self::Invitation { .. }

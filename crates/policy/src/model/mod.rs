@@ -23,6 +23,8 @@ pub mod effects;
 pub mod erasure;
 #[doc(hidden)]
 pub mod exclusion;
+#[doc(hidden)]
+pub mod follower;
 pub mod group_sets;
 pub mod ids;
 #[doc(hidden)]

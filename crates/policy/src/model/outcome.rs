@@ -255,6 +255,7 @@ codes! {
         ExclusionInvalid = "exclusion_invalid",
         ExclusionViolated = "exclusion_violated",
         ExternalIdTaken = "external_id_taken",
+        FollowerInvalid = "follower_invalid",
         IdTokenUsed = "id_token_used",
         IdempotencyKeyReused = "idempotency_key_reused",
         ReviewClosed = "review_closed",

@@ -16,6 +16,7 @@ use crate::model::audit_retention::AuditRetention;
 use crate::model::codec::IdKind;
 use crate::model::directory::Directory;
 use crate::model::effects::EntryId;
+use crate::model::follower::Extent;
 use crate::model::ids::*;
 use crate::model::issuer::{Issuer, IssuerOptions, SignIn, TokenSubject};
 use crate::model::object::*;
@@ -32,6 +33,7 @@ mod put;
 mod records;
 mod requests;
 
+pub(crate) use attachments::external_id_of;
 pub use attachments::{Attachments, Linked};
 pub use names::*;
 pub(crate) use put::bounds_of;
@@ -172,6 +174,9 @@ pub struct OrgState {
     pub attachments: Attachments,
     /// Workflow data, such as scheduled changes.
     pub records: Records,
+    /// Set only in a follower's copy.
+    #[doc(hidden)]
+    pub extent: Option<Arc<Extent>>,
     /// Derived: names of bundles and e-mail addresses of users, by their lookup keys.
     pub names: OrdSet<NameEntry>,
     /// Derived: members by user group.
@@ -241,6 +246,7 @@ impl OrgState {
             proposals: OrdMap::new(),
             attachments: Attachments::default(),
             records: Records::default(),
+            extent: None,
             names: OrdSet::new(),
             group_users: OrdMap::new(),
             control_groups: OrdMap::new(),

@@ -9,11 +9,12 @@ use super::{
 };
 use crate::authority::visibility::{Viewer, visible};
 use crate::model::command::Actor;
+use crate::model::credential::Principal;
 use crate::model::group_sets::normalise;
 use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::name::abbreviate;
 use crate::model::not_found;
-use crate::model::object::{CredentialKind, Meta};
+use crate::model::object::Meta;
 use crate::model::outcome::{Code, NewerCode, Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{
@@ -187,6 +188,7 @@ pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
             | AttachmentKind::Modules
             | AttachmentKind::ServiceAccount
             | AttachmentKind::SearchRight
+            | AttachmentKind::Follower
             | AttachmentKind::SignIn
             | AttachmentKind::IssuerOptions
             | AttachmentKind::PermissionSets
@@ -218,7 +220,9 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         | AttachmentValue::Intent(_)
         | AttachmentValue::ProviderSessions(_) => Ok(()),
         // These also depend on other objects, so `invariants` validates them with the whole change.
-        AttachmentValue::Exclusions(_) | AttachmentValue::Modules(_) => Ok(()),
+        AttachmentValue::Exclusions(_)
+        | AttachmentValue::Modules(_)
+        | AttachmentValue::Follower(_) => Ok(()),
         AttachmentValue::IssuerOptions(all) => issuer_options::validate(org.new, all),
         AttachmentValue::Directory(directory) => directories::validate(org, target, directory),
         AttachmentValue::Link(link) => {
@@ -234,7 +238,10 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         AttachmentValue::ActionTable(table) => action_tables::validate(org, target, table),
         AttachmentValue::SearchRight => match org.after.get(target) {
             Some(Stored::Credential(credential))
-                if matches!(credential.kind, CredentialKind::EnforcementPoint { .. }) =>
+                if matches!(
+                    org.after.principal(&credential),
+                    Principal::EnforcementPoint { .. }
+                ) =>
             {
                 Ok(())
             }

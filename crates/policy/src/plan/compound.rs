@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use super::draft::Draft;
 use super::{Origin, attachments, planned};
 use crate::limits::{ATTACHMENT_EDITS_MAX, COMPOUND_PARTS_MAX};
+use crate::model::command::Command;
 use crate::model::ids::{ObjectId, OrgCode, Revision};
 use crate::model::mutation::{Mutation, Nesting, Operation, Submission};
 use crate::model::not_found;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
-use crate::model::stored::{AttachmentEdit, Delta};
+use crate::model::stored::{AttachmentEdit, AttachmentKind, Delta};
 
 /// Plans each part on the result of the previous one, and adds the net changes to the draft. The
 /// caller then authorizes and validates those like the changes of any other mutation.
@@ -21,7 +22,11 @@ pub(super) fn plan(
     parts: &[Mutation],
     edits: &[AttachmentEdit],
 ) -> Result<(), Rejection> {
-    check_size(parts.len(), edits.len())?;
+    // Each new follower takes a credential, which is as cheap to plan as an edit.
+    let followers = edits.iter().filter(|it| it.kind() == AttachmentKind::Follower).count();
+    let credentials =
+        parts.iter().filter(|it| matches!(it.command(), Some(Command::CreateCredential { .. })));
+    check_size(parts.len() - credentials.count().min(followers), edits.len())?;
     let mut result = Parts::new(draft);
     for part in parts {
         check_combinable(org, part)?;

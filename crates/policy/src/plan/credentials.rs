@@ -371,7 +371,7 @@ pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>, actor: &Actor) {
     let viewer = Viewer::of_actor(state, actor);
     let is_own = |one: &Credential| match state.issuer_of(one).zip(viewer.as_ref()) {
         Some((issuer, viewer)) if viewer.user().is_none() => issuer.id == viewer.credential,
-        Some((issuer, viewer)) => state.principal(&issuer.kind) == viewer.principal,
+        Some((issuer, viewer)) => state.principal(issuer) == viewer.principal,
         None => one.meta.created_by == by,
     };
     let users: BTreeSet<String> =

@@ -9,9 +9,9 @@
 use std::collections::BTreeSet;
 
 use super::{
-    applications, attachments, catalogue, controls, directories, exclusions, group_sets, groups,
-    issuers, modules, names, proposals, removals, roles, routes, rows, scopes, sets, user_groups,
-    users,
+    applications, attachments, catalogue, controls, directories, exclusions, followers, group_sets,
+    groups, issuers, modules, names, proposals, removals, roles, routes, rows, scopes, sets,
+    user_groups, users,
 };
 use crate::limits::PLACES_REWRITTEN_MAX;
 use crate::model::ids::*;
@@ -193,6 +193,7 @@ impl Transition<'_> {
         }
         removals::unnamed(self.new, &places)?;
         directories::check(self, changes, &places)?;
+        followers::check(self, changes, &places)?;
         users::shut_out(self.after, &self.new.org.org, &left)?;
         groups::is_allocatable(self.new, self.new.org.default_group.as_ref())?;
         if owners { users::has_owner(self.new) } else { Ok(()) }

@@ -22,6 +22,7 @@ mod erasure;
 mod events;
 mod exclusions;
 pub mod execute;
+mod followers;
 mod group_sets;
 mod groups;
 mod invariants;
@@ -324,6 +325,7 @@ fn warnings(
     if !matches!(origin, Origin::Part) {
         all.extend(applications::warn_of_no_access(after, changes));
         all.extend(issuers::warnings(changes));
+        all.extend(followers::warnings(changes));
         all.extend(exclusions::warn_of_violations(state, after, changes));
         all.extend(action_tables::warn_of_time_zones(state, after, changes));
         all.extend(issuer_options::warnings(state, after, changes));

@@ -12,6 +12,7 @@ pub mod directories;
 pub mod document;
 pub mod entitlements;
 pub mod explain;
+pub mod fleet;
 pub mod history;
 pub mod holders;
 pub mod impact;
@@ -22,6 +23,8 @@ mod managers;
 pub mod matrix;
 pub mod overview;
 pub mod preview;
+#[doc(hidden)]
+pub mod projection;
 pub mod relations;
 pub mod reviews;
 pub mod rights;

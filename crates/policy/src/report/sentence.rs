@@ -6,7 +6,7 @@ mod kind;
 
 use std::fmt::Display;
 
-use self::attachments::{describe_directory_change, describe_edit};
+use self::attachments::{describe_directory_change, describe_edit, describe_new_followers};
 use self::kind::Kind;
 use super::attachments::subjects;
 use super::impact::counted;
@@ -163,7 +163,9 @@ impl Writer<'_> {
         {
             return format!("{}, with labels", self.mutation(import));
         }
-        if let Some(sentence) = describe_directory_change(parts, edits, |id| self.object(id)) {
+        if let Some(sentence) = describe_new_followers(parts, edits)
+            .or_else(|| describe_directory_change(parts, edits, |id| self.object(id)))
+        {
             return sentence;
         }
         let parts = parts.iter().map(|part| self.mutation(part));
@@ -488,6 +490,7 @@ impl Writer<'_> {
             Principal::Platform(role) => format!("a program that can only {}", role.task()),
             Principal::Operator => "a platform operator".to_owned(),
             Principal::EnforcementPoint { .. } => "a gateway".to_owned(),
+            Principal::Follower { .. } => "a follower".to_owned(),
             Principal::User { .. }
             | Principal::Application { .. }
             | Principal::Directory { .. }

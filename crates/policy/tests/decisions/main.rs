@@ -13,6 +13,7 @@ mod agreement;
 mod equivalence;
 mod explanations;
 mod files;
+mod followers;
 mod group_sets;
 mod holders;
 mod impact;

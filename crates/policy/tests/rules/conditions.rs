@@ -9,6 +9,7 @@ use bailiwick_policy::decide::request::{Context, Subject, Verdict};
 use bailiwick_policy::decide::target::Asked;
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::document::Document;
+use bailiwick_policy::follower::Follower;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::preview::preview;
@@ -20,6 +21,7 @@ use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use serde_json::{Value as Json, json};
 
+use crate::followers::copy_of;
 use crate::world::*;
 
 const USERS: [&str; 3] = ["ann", "u0", "u1"];
@@ -212,6 +214,18 @@ fn any_request() -> Asked<'static> {
 }
 
 proptest! {
+    #[test]
+    fn a_follower_applies_conditions_as_the_cluster_does(file in shop(), place in select(&PLACES)) {
+        let (world, view) = build(file);
+        let mut follower = Follower::new(id(place));
+        follower.org_wide_users = true;
+        let copy = PolicyView::new(copy_of(&world.state, &follower));
+        for (user, case) in USERS.into_iter().flat_map(|user| cases(user).into_iter().map(move |it| (user, it))) {
+            let expected = case.is_within(&view, &follower.place) && case.is_permitted(&view, user);
+            prop_assert_eq!(case.is_permitted(&copy, user), expected, "{} {:?}", user, case);
+        }
+    }
+
     #[test]
     fn the_filter_equals_the_single_checks(file in shop(), user in select(&USERS), time in select(&TIMES)) {
         let ((_, view), asked) = (build(file), any_request());

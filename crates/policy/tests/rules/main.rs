@@ -36,6 +36,7 @@ mod document_beside;
 mod document_files;
 mod erasure;
 mod exclusions;
+mod followers;
 mod group_sets;
 mod group_sets_delegation;
 mod groups;

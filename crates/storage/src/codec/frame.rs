@@ -10,7 +10,7 @@ pub(crate) const FORMAT: u8 = 1;
 pub(crate) const HEAD_BYTES: usize = 7;
 
 /// Puts a payload into a frame.
-pub(crate) fn wrap(version: u16, payload: &[u8]) -> Vec<u8> {
+pub fn wrap(version: u16, payload: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(HEAD_BYTES + payload.len());
     out.push(FORMAT);
     out.extend_from_slice(&version.to_be_bytes());
@@ -21,11 +21,7 @@ pub(crate) fn wrap(version: u16, payload: &[u8]) -> Vec<u8> {
 
 /// Takes the payload out of a frame whose version is at most `newest`. `place` names the key family
 /// in a fault.
-pub(crate) fn unwrap<'a>(
-    place: &str,
-    newest: u16,
-    bytes: &'a [u8],
-) -> Result<(u16, &'a [u8]), Fault> {
+pub fn unwrap<'a>(place: &str, newest: u16, bytes: &'a [u8]) -> Result<(u16, &'a [u8]), Fault> {
     let Some((&[format, v0, v1, c0, c1, c2, c3], payload)) =
         bytes.split_first_chunk::<HEAD_BYTES>()
     else {

@@ -4,10 +4,10 @@
 mod effects;
 mod entry;
 mod envelope;
-pub(crate) mod frame;
+pub mod frame;
 mod payload;
 pub(crate) mod record;
-pub(crate) mod strict;
+pub mod strict;
 
 pub use effects::{
     EncodedStep, STEP_BYTES_MAX, STEP_INFLATED_BYTES_MAX, StepError, encode_effects,

@@ -8,18 +8,18 @@ use serde::de::DeserializeOwned;
 use crate::fault::{Fault, FaultKind};
 
 /// Named fields: for the log and for metadata, where versions differ and room doesn't matter.
-pub(crate) fn to_named<T: Serialize>(value: &T) -> Vec<u8> {
+pub fn to_named<T: Serialize>(value: &T) -> Vec<u8> {
     rmp_serde::to_vec_named(value)
         .expect("plain values without maps of unknown length always encode")
 }
 
 /// Positions: for rows in bulk.
-pub(crate) fn to_positional<T: Serialize>(value: &T) -> Vec<u8> {
+pub fn to_positional<T: Serialize>(value: &T) -> Vec<u8> {
     rmp_serde::to_vec(value).expect("plain values without maps of unknown length always encode")
 }
 
 /// Decodes either, and refuses what it would have to ignore.
-pub(crate) fn from_slice<T: DeserializeOwned>(place: &str, bytes: &[u8]) -> Result<T, Fault> {
+pub fn from_slice<T: DeserializeOwned>(place: &str, bytes: &[u8]) -> Result<T, Fault> {
     let mut ignored: Option<String> = None;
     let mut decoder = rmp_serde::Deserializer::new(std::io::Cursor::new(bytes));
     let value = serde_ignored::deserialize(&mut decoder, |path| {

@@ -1,6 +1,7 @@
 //! The node's HTTP routers: the routes of `bailiwick_pdp::http`, and those that need the service
 //! layer.
 
+mod followers;
 #[cfg(test)]
 mod tests;
 
@@ -24,7 +25,7 @@ use tokio::sync::Mutex;
 use super::{rest, scim};
 use crate::service::Service;
 
-const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+pub(crate) const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// All routes of the TLS listener.
 pub fn tls_router(pdp: &Pdp, service: &Service, public_url: Option<&str>) -> Router {
@@ -34,6 +35,7 @@ pub fn tls_router(pdp: &Pdp, service: &Service, public_url: Option<&str>) -> Rou
         .merge(authzen::routes(pdp.clone(), Arc::new(service.clone())))
         .merge(authzen::discovery(public_url))
         .merge(rest::router(pdp, service))
+        .merge(followers::routes(pdp, service))
         .merge(scim::router(pdp, service, "https", public_url));
     router(pdp.clone(), routes)
 }

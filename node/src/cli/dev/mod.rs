@@ -3,6 +3,7 @@
 
 pub mod calls;
 pub mod demo;
+mod followers;
 mod policy;
 mod state;
 
@@ -134,6 +135,10 @@ async fn supervise(
     }
     if !options.no_demo {
         demo::load(&calls, &demo::ORG.parse()?).await?;
+        let upstreams = cluster.configs.iter().filter_map(|(_, config)| config.web_listen.as_ref());
+        let upstream =
+            Vec::from_iter(upstreams.map(|address| format!("https://{address}"))).join(",");
+        followers::start(&calls, &cluster.home, &upstream, options.base_port).await?;
     }
     cluster.write(dev_json, operator)?;
     println!("ready: {NODES} nodes, org {}, {}", demo::ORG, dev_json.display());

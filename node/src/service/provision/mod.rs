@@ -71,7 +71,7 @@ impl Service {
 
 /// The directory whose key a credential is.
 fn directory_of(state: &State, credential: &CredentialId) -> Option<(OrgCode, ApplicationId)> {
-    match state.principal(&state.credentials.get(credential)?.kind) {
+    match state.principal(state.credentials.get(credential)?) {
         Principal::Directory { org, id } => Some((org, id)),
         _other => None,
     }

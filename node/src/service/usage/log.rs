@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bailiwick_pdp::task::ticker;
-use bailiwick_pdp::usage::{MINUTE_MS, UsageRecorder, Use};
+use bailiwick_pdp::usage::{MINUTE_MS, UsageRecorder};
 use bailiwick_pdp::{Error, Pdp};
-use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::state::State;
 use bailiwick_policy::usage::{self, Used};
 use bailiwick_reads::usage::MarksReply;
@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use super::counts::Counts;
+use crate::lease::Marks;
 
 /// How long one collection may hold the lock on the marks.
 const COLLECT_TIME_MAX: Duration = Duration::from_millis(300);
@@ -93,6 +94,34 @@ impl UsageLog {
         .await
     }
 
+    /// The last collected use of each of some grants.
+    pub async fn last_uses(
+        self: &Arc<Self>,
+        org: OrgCode,
+        grants: Vec<String>,
+    ) -> Result<Vec<Option<Tick>>, Error> {
+        self.with_counts(move |_, counts| {
+            let marks = grants.iter().map(|grant| counts.get(org.as_str(), grant));
+            marks.map(|mark| Some(Tick(u64::from(mark?.last) * MINUTE_MS))).collect()
+        })
+        .await
+    }
+
+    /// Adds a follower's marks.
+    pub async fn import(self: &Arc<Self>, org: OrgCode, marks: Marks) -> Result<(), Error> {
+        self.with_counts(move |log, counts| {
+            let now = log.pdp.reader().now();
+            for (grant, (first, last)) in marks {
+                for time in [first, last] {
+                    let minute = u32::try_from(time.min(now).0 / MINUTE_MS).unwrap_or(u32::MAX);
+                    counts.mark(org.as_str(), &grant, minute);
+                }
+            }
+            counts.write();
+        })
+        .await
+    }
+
     /// Collects uses for a limited time, and returns how many are left.
     async fn collect(self: &Arc<Self>) -> usize {
         let collecting = self.with_counts(|log, counts| {
@@ -147,17 +176,8 @@ fn collect(
     let deadline = Instant::now() + time_max;
     let mut uses = recorder.take().into_iter();
     for (index, (minute, used)) in uses.by_ref().enumerate() {
-        let (org, grants) = match &used {
-            Use::Request(revision, request) => match request.request() {
-                Some(request) => (request.org, usage::used_by(&state_at(*revision), &request)),
-                None => continue,
-            },
-            Use::Credential(revision, org, id) => {
-                (org.as_str(), usage::of_credential(&state_at(*revision), id))
-            }
-        };
-        for grant in &grants {
-            counts.mark(org, &grant.key(), minute);
+        for grant in used.grants(&state_at(used.revision())) {
+            counts.mark(used.org(), &grant.key(), minute);
         }
         if (index + 1).is_multiple_of(CLOCK_EVERY) && Instant::now() >= deadline {
             break;
@@ -172,6 +192,7 @@ fn collect(
 #[cfg(test)]
 mod tests {
     use bailiwick_pdp::usage::OwnedRequest;
+    use bailiwick_pdp::usage::Use;
     use bailiwick_policy::authority::visibility::Viewer;
     use bailiwick_policy::decide::request::{Ask, Context, Request, Subject};
     use bailiwick_policy::object::{CredentialKind, Meta, Org, Scope, User, UserType};

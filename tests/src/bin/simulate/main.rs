@@ -8,6 +8,7 @@
 
 mod batch;
 mod faults;
+mod follower;
 mod history;
 mod invariants;
 mod machine;

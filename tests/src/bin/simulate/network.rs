@@ -22,6 +22,8 @@ use crate::machine::{Machine, Process};
 
 /// How long TCP, as the node configures it, waits for an acknowledgement.
 pub const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(5);
+/// Connections to this port seem to come from the same machine.
+pub const LOOPBACK_PORT: &str = ":7431";
 /// The latency of a healthy link.
 const LATENCY: std::ops::Range<Duration> = Duration::ZERO..Duration::from_millis(2);
 
@@ -102,7 +104,10 @@ impl Net for Network {
             let (requests, server_reader) = pipe(from, to, connection.clone());
             let (replies, client_reader) = pipe(to, from, connection);
             let accepted = Box::new(tokio::io::join(server_reader, replies));
-            backlog.send((accepted, format!("10.0.0.{}:1", from.index))).map_err(|_| refused())?;
+            let network = if address.ends_with(LOOPBACK_PORT) { 127 } else { 10 };
+            backlog
+                .send((accepted, format!("{network}.0.0.{}:1", from.index)))
+                .map_err(|_| refused())?;
             Ok(Box::new(tokio::io::join(client_reader, requests)) as BoxIo)
         };
         connecting.boxed()

@@ -36,7 +36,7 @@ pub struct Settings {
     pub nodes: usize,
     /// The cluster version at the start.
     pub version: u32,
-    /// More lines for each node's configuration file.
+    /// More lines for each node's configuration file, in which `{machine}` is its machine's index.
     pub config: String,
 }
 
@@ -264,6 +264,7 @@ impl World {
         };
         let members = (1..=*nodes).map(member).collect::<Vec<_>>().join(", ");
         let (peer, client) = addresses(machine);
+        let config = config.replace("{machine}", &machine.to_string());
         let text = format!(
             r#"
             cluster = "{CLUSTER}"

@@ -131,6 +131,7 @@ fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
         Principal::Operator => ("operator", "all organisations".to_owned()),
         Principal::User { org, user } => ("user", format!("{user} of {org}")),
         Principal::EnforcementPoint { org } => ("gateway", org.to_string()),
+        Principal::Follower { org } => ("follower", org.to_string()),
         Principal::Application { org, application: id } | Principal::Directory { org, id } => {
             ("application", format!("{id} of {org}"))
         }

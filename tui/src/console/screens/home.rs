@@ -132,6 +132,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = Vec::from_iter(summary_query(model));
     if model.sees_all() {
         queries.push(cluster::traffic_query(TRAFFIC, org.clone()));
+        queries.extend(super::followers::query(model));
         queries.push(Query::read(LINT, Read::Lint(org), Fresh::Every(LINT_EVERY_MS)));
     }
     Ok(queries)

@@ -14,6 +14,7 @@ pub mod directories;
 pub mod endpoints;
 pub mod exclusions;
 pub mod explain;
+pub mod followers;
 pub mod getting_started;
 pub mod grants;
 pub mod home;

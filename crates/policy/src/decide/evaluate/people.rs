@@ -131,10 +131,11 @@ pub fn places(state: &State, request: &Request<'_>) -> Vec<Place> {
 /// Like [`places`], for an evaluation. A zone or concept with a closed store is replaced with its
 /// open stores, so that a list that is limited to these places leaves out that store.
 pub(crate) fn places_of(org: &OrgState, ask: Ask<'_>, outcomes: &Outcomes<'_>) -> Vec<Place> {
-    let places = outcomes.reach().places(org);
+    let reach = org.within_extent(outcomes.reach());
     if administers(ask) {
-        return places;
+        return reach.places(org);
     }
+    let places = reach.open(org).places(org);
     let without_closed = |place: &Place| {
         let (open, closed): (Vec<Place>, Vec<Place>) = match place {
             Place::Zone(_) | Place::Concept(_) => org

@@ -42,7 +42,7 @@ impl CredentialKind {
 }
 
 impl From<&CredentialKind> for Principal {
-    /// A kind alone does not tell a directory from an application: see [`State::principal`].
+    /// A kind alone does not reveal a directory or a follower: see [`State::principal`].
     fn from(kind: &CredentialKind) -> Self {
         match kind.clone() {
             CredentialKind::Operator => Self::Operator,
@@ -57,13 +57,22 @@ impl From<&CredentialKind> for Principal {
 }
 
 impl State {
-    /// Who holds a credential of this kind. A directory is stored as an application with an
-    /// attachment, so it has an application's keys, suspension and removal.
-    pub fn principal(&self, kind: &CredentialKind) -> Principal {
+    /// Who holds a credential. A directory is stored as an application with an
+    /// attachment, so it has an application's keys, suspension and removal. A follower is stored as
+    /// an enforcement point with an attachment, so only owners see and revoke it.
+    pub fn principal(&self, credential: &Credential) -> Principal {
         let is_directory = |org, id| {
             self.orgs.get(org).is_some_and(|it| it.attachments.directory(org, id).is_some())
         };
-        match kind {
+        let is_follower = |org| {
+            self.orgs
+                .get(org)
+                .is_some_and(|it| it.attachments.followers().contains_key(&credential.id))
+        };
+        match &credential.kind {
+            CredentialKind::EnforcementPoint { org } if is_follower(org) => {
+                Principal::Follower { org: org.clone() }
+            }
             CredentialKind::Application { org, application } if is_directory(org, application) => {
                 Principal::Directory { org: org.clone(), id: application.clone() }
             }

@@ -51,6 +51,10 @@ const OBJECTS: &[(&str, &str)] = &[
     ),
     ("attachment:labels:store:s1", r#"{"labels":{"state":"MA","zip":"02134"}}"#),
     ("attachment:search-right:credential:gate", r#""search_right""#),
+    (
+        "attachment:follower:credential:shop",
+        r#"{"follower":{"place":"store:s1","offline_seconds":60,"enforcement_points":["gate"],"org_wide_users":false,"emails":true}}"#,
+    ),
     ("attachment:directory:application:okta", r#"{"directory":{"places":["zone:north"]}}"#),
     ("attachment:link:user-group:north", r#"{"link":{"directory":"okta"}}"#),
     (

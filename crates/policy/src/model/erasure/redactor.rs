@@ -382,6 +382,7 @@ impl Redactor {
             | AttachmentValue::ActionTable(_)
             | AttachmentValue::Exclusions(_)
             | AttachmentValue::Modules(_)
+            | AttachmentValue::Follower(_)
             | AttachmentValue::SearchRight
             | AttachmentValue::Directory(_)
             | AttachmentValue::IssuerOptions(_)

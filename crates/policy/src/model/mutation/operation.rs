@@ -360,12 +360,18 @@ fn compound_name(parts: &[Mutation], edits: &[AttachmentEdit]) -> &'static str {
         {
             "directory create"
         }
+        (Some(Mutation::Basic(Command::CreateCredential { .. })), Some(edit))
+            if edit.kind() == AttachmentKind::Follower =>
+        {
+            "follower create"
+        }
         (Some(part), _) => part.operation().name,
         (None, Some(edit)) => match (edit.kind(), edit.target()) {
             (AttachmentKind::ExternalId, ObjectId::Application(..)) => "application edit",
             (AttachmentKind::ExternalId | AttachmentKind::ServiceAccount, _) => "user edit",
             (AttachmentKind::ActionTable, _) => "entity actions",
             (AttachmentKind::SearchRight | AttachmentKind::SignIn, _) => "credential edit",
+            (AttachmentKind::Follower, _) => "follower edit",
             (AttachmentKind::Directory, _) => "directory edit",
             (AttachmentKind::Link, _) if matches!(edit, AttachmentEdit::Set { .. }) => {
                 "directory link"

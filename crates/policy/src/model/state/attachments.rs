@@ -7,6 +7,7 @@ use imbl::{OrdMap, OrdSet};
 use super::put::{join, leave};
 use crate::model::action_table::Table;
 use crate::model::directory::{Directory, Link};
+use crate::model::follower::Follower;
 use crate::model::ids::*;
 use crate::model::intent::Intent;
 use crate::model::issuer::OptionsByIssuer;
@@ -30,6 +31,8 @@ pub struct Attachments {
     set_groups: OrdMap<SetId, OrdSet<UserGroupId>>,
     /// Derived: the attachment of each store that has labels.
     labelled: OrdMap<StoreCode, Arc<Attachment>>,
+    /// Derived: the followers, revoked ones too.
+    followers: OrdMap<CredentialId, Follower>,
 }
 
 /// The users and user groups that are linked to one directory.
@@ -155,6 +158,11 @@ impl Attachments {
         self.get(&ObjectId::Credential(credential.clone()), AttachmentKind::SearchRight).is_some()
     }
 
+    /// The followers, revoked ones too.
+    pub fn followers(&self) -> &OrdMap<CredentialId, Follower> {
+        &self.followers
+    }
+
     /// The settings of an application, if it is a directory.
     pub fn directory(&self, org: &OrgCode, id: &ApplicationId) -> Option<&Directory> {
         let target = ObjectId::Application(org.clone(), id.clone());
@@ -215,7 +223,7 @@ impl Attachments {
         self.by_target.get(&(target.clone(), kind)).cloned().map(Stored::Attachment)
     }
 
-    pub(super) fn objects(&self) -> impl Iterator<Item = Stored> {
+    pub(crate) fn objects(&self) -> impl Iterator<Item = Stored> {
         self.by_target.values().cloned().map(Stored::Attachment)
     }
 
@@ -238,6 +246,11 @@ impl Attachments {
         if let (AttachmentKind::Labels, ObjectId::Store(_, store)) = (kind, &target) {
             self.labelled.insert(store.clone(), attachment.clone());
         }
+        if let (AttachmentValue::Follower(follower), ObjectId::Credential(id)) =
+            (&attachment.value, &target)
+        {
+            self.followers.insert(id.clone(), follower.clone());
+        }
         self.by_target.insert((target, kind), attachment);
     }
 
@@ -245,6 +258,9 @@ impl Attachments {
         let Some(old) = self.by_target.remove(&(target.clone(), kind)) else { return };
         if let (AttachmentKind::Labels, ObjectId::Store(_, store)) = (kind, target) {
             self.labelled.remove(store);
+        }
+        if let (AttachmentKind::Follower, ObjectId::Credential(id)) = (kind, target) {
+            self.followers.remove(id);
         }
         if let Some(id) = external_id_of(&old) {
             self.by_external_id.remove(&(id.clone().into(), target.clone(), kind));
@@ -289,7 +305,7 @@ impl Attachments {
 }
 
 /// The external ID by which an attachment lets requests name its target.
-fn external_id_of(attachment: &Attachment) -> Option<&ExternalId> {
+pub(crate) fn external_id_of(attachment: &Attachment) -> Option<&ExternalId> {
     match (&attachment.value, &attachment.target) {
         (AttachmentValue::ExternalId(id), _) => Some(id),
         (AttachmentValue::Link(link), ObjectId::User(..)) => link.external_id.as_ref(),

@@ -11,6 +11,7 @@ use crate::model::codec::{Compound, IdKind};
 use crate::model::command::Command;
 use crate::model::directory::{Directory, Link};
 use crate::model::exclusion::{Exclusion, Exclusions};
+use crate::model::follower::Follower;
 use crate::model::ids::{
     CredentialId, ExclusionId, ExternalId, IssuerId, ModuleId, ObjectId, OrgCode, UserGroupId,
     UserId,
@@ -73,6 +74,8 @@ pub enum AttachmentValue {
     Exclusions(Exclusions),
     /// The sub-modules that an organisation defines; never empty.
     Modules(CustomModules),
+    /// Makes a credential that of a follower.
+    Follower(Follower),
 }
 
 /// The kind of an attachment. An object has at most one attachment of each kind.
@@ -95,6 +98,7 @@ pub enum AttachmentKind {
     ProviderSessions,
     Exclusions,
     Modules,
+    Follower,
 }
 
 /// A requested change of an attachment.
@@ -151,6 +155,7 @@ impl Attachment {
                 | AttachmentValue::Intent(_)
                 | AttachmentValue::ProviderSessions(_)
                 | AttachmentValue::Exclusions(_)
+                | AttachmentValue::Follower(_)
                 | AttachmentValue::Modules(_),
                 _,
             ) => Grants::Nothing,
@@ -174,6 +179,7 @@ impl Attachment {
             | AttachmentKind::Intent
             | AttachmentKind::ProviderSessions
             | AttachmentKind::Exclusions
+            | AttachmentKind::Follower
             | AttachmentKind::Modules => false,
         }
     }
@@ -220,6 +226,7 @@ impl AttachmentValue {
             Self::ProviderSessions(_) => AttachmentKind::ProviderSessions,
             Self::Exclusions(_) => AttachmentKind::Exclusions,
             Self::Modules(_) => AttachmentKind::Modules,
+            Self::Follower(_) => AttachmentKind::Follower,
         }
     }
 
@@ -253,6 +260,7 @@ impl AttachmentKind {
         Self::ProviderSessions,
         Self::Exclusions,
         Self::Modules,
+        Self::Follower,
     ];
 
     /// Whether only planning writes this kind. No client can set, undo or read it.
@@ -271,6 +279,7 @@ impl AttachmentKind {
             | Self::Labels
             | Self::TemporaryPlaces
             | Self::Exclusions
+            | Self::Follower
             | Self::Modules => false,
         }
     }
@@ -294,6 +303,7 @@ impl AttachmentKind {
             Self::ProviderSessions => "provider-sessions",
             Self::Exclusions => "exclusions",
             Self::Modules => "modules",
+            Self::Follower => "follower",
         }
     }
 
@@ -305,7 +315,9 @@ impl AttachmentKind {
                 matches!(target, ObjectId::User(..))
             }
             Self::ActionTable => matches!(target, ObjectId::Entity(..)),
-            Self::SearchRight | Self::SignIn => matches!(target, ObjectId::Credential(_)),
+            Self::SearchRight | Self::SignIn | Self::Follower => {
+                matches!(target, ObjectId::Credential(_))
+            }
             Self::Directory => matches!(target, ObjectId::Application(..)),
             Self::Link => matches!(target, ObjectId::User(..) | ObjectId::UserGroup(..)),
             Self::IssuerOptions => matches!(target, ObjectId::Settings(_)),
@@ -339,6 +351,7 @@ impl AttachmentKind {
             Self::Labels => Feature::v2("a label", "omit it"),
             Self::Exclusions => Feature::v3("an exclusion", "omit it"),
             Self::Modules => Feature::v3("a custom module", "omit it"),
+            Self::Follower => Feature::v3("a follower", "run a learner"),
             Self::TemporaryPlaces => {
                 Feature::v2("widening a user's places", "edit the user's places")
             }
@@ -368,6 +381,7 @@ impl fmt::Display for AttachmentKind {
             Self::ProviderSessions => "provider sessions",
             Self::Exclusions => "exclusions",
             Self::Modules => "custom modules",
+            Self::Follower => "follower settings",
         })
     }
 }

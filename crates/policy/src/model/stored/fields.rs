@@ -7,8 +7,8 @@
 
 use crate::model::{
     access, action_table, audit_retention, command, condition, directory, effects, erasure,
-    exclusion, intent, issuer, object, outcome, people, permission, place, platform, proposal,
-    provider_session, review, schedule, sign_in, stored, temporary_places,
+    exclusion, follower, intent, issuer, object, outcome, people, permission, place, platform,
+    proposal, provider_session, review, schedule, sign_in, stored, temporary_places,
 };
 
 macro_rules! structs {
@@ -142,7 +142,8 @@ structs! {
 enums! {
     stored::AttachmentValue { ExternalId(_), ServiceAccount, ActionTable(_), SearchRight,
         Directory(_), Link(_), IssuerOptions(_), SignIn(_), PermissionSets(_), Labels(_),
-        TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_), Exclusions(_), Modules(_) }
+        TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_), Exclusions(_), Modules(_),
+        Follower(_) }
     action_table::PropertySource { Resource, Action }
     action_table::Scalar { Bool(_), Integer(_), Text(_) }
     issuer::EmailVerification { Required, Vouched, Assumed }
@@ -157,12 +158,13 @@ enums! {
     effects::Write { Put(_), Remove(_) }
 }
 
-// Cluster version 3, with the last five kinds of attachment. A table without `properties` and
+// Cluster version 3, with the last six kinds of attachment. A table without `properties` and
 // `require` needs only version 2.
 structs! {
     action_table::Table { creator_property, properties, rows }
     action_table::Row { action, when, require, scopes }
     exclusion::Exclusion { permission_sets, user_groups, roles, overlapping_places_only }
+    follower::Follower { place, offline_seconds, enforcement_points, org_wide_users, emails }
     intent::Intent { references, objects, differences, approver, is_request }
     intent::ResolvedReference { kind, text, id }
     provider_session::ProviderSessions { by_credential, revoked, revoked_at }

@@ -102,7 +102,7 @@ fn row_clauses(
         .collect();
     let mut all: Vec<FilterClause> = Vec::new();
     for ((own_only, obligations), places) in by_terms {
-        let mut places = Reach::of_places(&places).places(org);
+        let mut places = org.within_extent(Reach::of_places(&places)).places(org);
         for wider in all.iter().filter(|it| obligations.contains(it.obligations)) {
             let covered = Reach::of_places(&wider.places);
             places.retain(|place| !covered.covers(org, place));

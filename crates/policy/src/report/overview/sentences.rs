@@ -13,7 +13,7 @@ use crate::model::object::{Credential, Org, Store, User};
 use crate::model::outcome::AuditRow;
 use crate::model::place::Bounds;
 use crate::model::state::State;
-use crate::model::stored::{Delta, Stored};
+use crate::model::stored::{AttachmentKind, Delta, Stored};
 use crate::report::attachments::{changed_object, describe_change};
 use crate::report::audit::{undoes, who};
 use crate::report::history::audit_part;
@@ -46,6 +46,7 @@ pub fn summarize_change(
     let action = match undoes(&row) {
         Some(revision) => format!("undid revision {revision}"),
         None if row.changes.iter().any(Delta::marks_erasure) => "erased a user".to_owned(),
+        None if &*row.command == "follower create" => describe_new_followers(&row),
         None if &*row.command == "login" => "accepted an invitation".to_owned(),
         None => describe_proposal(&row, &names)
             .or_else(|| schedules::describe_entry(&row, &names))
@@ -91,6 +92,14 @@ fn main_changes(row: &AuditRow) -> Vec<&Delta> {
     };
     let main = row.changes.iter().map(rank).min();
     row.changes.iter().filter(|change| Some(rank(change)) == main).collect()
+}
+
+fn describe_new_followers(row: &AuditRow) -> String {
+    let keys = row.changes.iter().filter_map(Delta::attachment_key);
+    match Vec::from_iter(keys.filter(|(kind, _)| *kind == AttachmentKind::Follower)).as_slice() {
+        [(_, ObjectId::Credential(id))] => format!("created follower {id}"),
+        all => format!("created {}", counted(all.len() as u64, "follower")),
+    }
 }
 
 fn describe_proposal(row: &AuditRow, names: &Names<'_>) -> Option<String> {
@@ -324,7 +333,7 @@ fn credential_name(credential: &Credential, names: &Names<'_>) -> String {
         Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
             format!("a key for {}", names.application(id))
         }
-        Principal::Operator | Principal::EnforcementPoint { .. } => {
+        Principal::Operator | Principal::EnforcementPoint { .. } | Principal::Follower { .. } => {
             format!("credential {}", credential.label)
         }
     }

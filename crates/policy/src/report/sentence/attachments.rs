@@ -25,6 +25,7 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentValue::Directory(_) => format!("set the places for new users of {target}"),
             AttachmentValue::Link(link) => format!("link {target} to directory {}", link.directory),
             AttachmentValue::IssuerOptions(_) => "set the options of all issuers".to_owned(),
+            AttachmentValue::Follower(it) => format!("make {target} a follower at {}", it.place),
             AttachmentValue::Exclusions(_)
             | AttachmentValue::Modules(_)
             | AttachmentValue::Author(_)
@@ -61,6 +62,7 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentKind::IssuerOptions => "clear the options of all issuers".to_owned(),
             AttachmentKind::Exclusions
             | AttachmentKind::Modules
+            | AttachmentKind::Follower
             | AttachmentKind::Author
             | AttachmentKind::Intent
             | AttachmentKind::ProviderSessions => {
@@ -68,6 +70,25 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             }
         },
     }
+}
+
+/// Describes a change that does nothing but create followers.
+pub(super) fn describe_new_followers(
+    parts: &[Mutation],
+    edits: &[AttachmentEdit],
+) -> Option<String> {
+    let all = parts.iter().zip(edits).map(|pair| match pair {
+        (
+            Mutation::Basic(Command::CreateCredential { id, .. }),
+            AttachmentEdit::Set {
+                target: ObjectId::Credential(target),
+                value: AttachmentValue::Follower(follower),
+            },
+        ) if id == target => Some(format!("follower {id} at {}", follower.place)),
+        _other => None,
+    });
+    let all = all.collect::<Option<Vec<String>>>().filter(|_| parts.len() == edits.len())?;
+    Some(format!("create {}", super::listed(&all, "follower", String::clone)))
 }
 
 /// Describes the creation of a directory, or a change of nothing but links, as an instruction.

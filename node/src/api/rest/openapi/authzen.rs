@@ -161,7 +161,14 @@ fn schemas() -> Vec<(&'static str, Value)> {
         ),
         (
             "Filter",
-            object(&["page", "clauses"], &[("page", &page), ("clauses", &list("FilterClause"))]),
+            object(
+                &["page", "clauses"],
+                &[
+                    ("page", &page),
+                    ("clauses", &list("FilterClause")),
+                    ("limited_to", &json!({"type": "string"})),
+                ],
+            ),
         ),
     ]
 }

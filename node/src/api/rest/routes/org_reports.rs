@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use bailiwick_admin::results::denies::DeniesReport;
+use bailiwick_admin::results::followers::{FollowerList, not_current};
 use bailiwick_admin::results::overview::{OverviewReport, TrafficReport};
 use bailiwick_admin::results::schema;
 use bailiwick_admin::results::suggest::SuggestedGroup;
@@ -14,6 +15,7 @@ use bailiwick_policy::lint::Finding;
 use bailiwick_rpc::api::{
     At, DENIES_MAX, DenialsRequest, OverviewPart, OverviewRequest, SuggestRequest, UsageRequest,
 };
+use bailiwick_rpc::call::FollowersRequest;
 use bailiwick_rpc::call::LintRequest;
 use bailiwick_rpc::call::ZoneGroupsRequest;
 use schemars::JsonSchema;
@@ -43,6 +45,12 @@ pub fn register(api: &mut Api) {
         .description("The log has the columns `method`, `path` and, optionally, `count`.")
         .body_limit(UPLOAD_BYTES_MAX)
         .problems(&[StatusCode::UNPROCESSABLE_ENTITY]);
+    api.get(
+        "/v1/orgs/{org}/reports/followers",
+        "listFollowers",
+        "List the followers and their status",
+        followers,
+    );
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -113,6 +121,15 @@ async fn zone_groups(
     Ok(Reply::new(&call, reply.revision, None, reply.into()))
 }
 
+async fn followers(
+    call: Call,
+    Org(org): Org,
+    Consistency(at): Consistency,
+) -> Result<Reply<FollowerList>, Problem> {
+    let reply = call.service().read(call.caller(), FollowersRequest::new(Some(org), at)).await?;
+    Ok(Reply::new(&call, reply.revision, None, reply.into()))
+}
+
 async fn lint(call: Call, Org(org): Org) -> Result<Reply<LintReport>, Problem> {
     catch_up(&call).await?;
     let reply = call.service().read(call.caller(), LintRequest::new(Some(org))).await?;
@@ -133,12 +150,14 @@ async fn usage(
 ) -> Result<Reply<Paged<UsageReport>>, Problem> {
     catch_up(&call).await?;
     let (cursor, max) = (paging.after, paging.limit);
+    let followers = FollowersRequest::new(Some(org.clone()), At::Local);
     let request = UsageRequest { org: Some(org), of, unused_days, cursor, max };
     let reply = call.service().read(call.caller(), request).await?;
     let report = UsageReport {
         rows: reply.rows.into_iter().map(Into::into).collect(),
         windows: reply.windows.into_iter().map(Into::into).collect(),
         silent: reply.silent.into_iter().collect(),
+        silent_followers: not_current(&call.service().read(call.caller(), followers).await?),
         since: reply.since,
         since_time: reply.since.into(),
         revision: reply.revision,

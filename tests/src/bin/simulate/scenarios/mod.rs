@@ -1,6 +1,7 @@
 //! Scripted runs, for behaviour that the invariants do not describe and for rare sequences of
 //! faults. The seed still chooses all delays, and the invariants still apply.
 
+mod followers;
 mod openraft;
 mod outages;
 mod schedules;
@@ -32,6 +33,12 @@ pub enum Scenario {
     FailedTransfer,
     /// The leader can send, but receives nothing
     DeafLeader,
+    /// A follower that loses power among random faults answers truthfully, and never goes back
+    FollowerFaults,
+    /// A follower without a link, across reboots, days and wrong clocks
+    FollowerOffline,
+    /// An erasure, a restore and a revocation reach a follower's disk
+    FollowerErasure,
 }
 
 impl Scenario {
@@ -41,6 +48,9 @@ impl Scenario {
             Self::UnreachableNode => "serve_stale_ms = 60000",
             // The leader's lease outlasts the wait for the transfer.
             Self::FailedTransfer => "raft = { election_ms_min = 3800, election_ms_max = 4000 }",
+            Self::FollowerFaults | Self::FollowerOffline | Self::FollowerErasure => {
+                r#"web_listen = "machine-{machine}:7420""#
+            }
             _ => "",
         };
         Settings { nodes: 3, version: 3, config: config.to_owned() }
@@ -56,6 +66,9 @@ impl Scenario {
             Self::Schedules => schedules::across_a_leader_change(world, workload).await,
             Self::CoveredSnapshot => openraft::covered_snapshot(world, workload).await,
             Self::FailedTransfer => openraft::failed_transfer(world, workload).await,
+            Self::FollowerFaults => followers::faults(world, workload).await,
+            Self::FollowerOffline => followers::offline(world, workload).await,
+            Self::FollowerErasure => followers::erasure(world, workload).await,
             Self::DeafLeader => openraft::deaf_leader(world, workload).await,
         }
     }

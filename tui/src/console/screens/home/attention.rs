@@ -11,6 +11,7 @@ use bailiwick_rpc::api::ApiError;
 use super::pane::{Line, Link, Pane};
 use super::{LINT, SUMMARY, is_operator, summary};
 use crate::cli::cluster::{faults, quorum};
+use crate::console::screens::followers;
 use crate::console::screens::getting_started::next_steps;
 use crate::console::screens::prelude::*;
 
@@ -29,6 +30,10 @@ pub fn pane(model: &Model) -> Pane {
     let mut issues = connection_issues(model);
     issues.extend(cluster_issues(model));
     issues.extend(org_issues(model));
+    issues.extend(
+        followers::alert(model)
+            .map(|text| (Tone::Warn, text, Some(Link::Screen(View::Followers, String::new())))),
+    );
     if let Some(overview) = summary(model).and_then(|reply| reply.summary.as_ref()) {
         issues.extend(overview_issues(model, overview));
         issues.extend(schedule_issues(model, overview));

@@ -434,6 +434,7 @@ fn add_credential(card: &mut Card<'_>, credential: &Credential) {
         Principal::Operator => "a platform operator".to_owned(),
         Principal::User { user, .. } => format!("user {user}"),
         Principal::EnforcementPoint { .. } => "an enforcement point".to_owned(),
+        Principal::Follower { .. } => "a follower".to_owned(),
         Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
             format!("application {id}")
         }

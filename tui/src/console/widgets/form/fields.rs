@@ -176,6 +176,7 @@ fn identity(noun: &str, name: &str) -> Option<Field> {
         ("id", "application") => parsed::<ApplicationId>("Application ID", PERMANENT),
         ("id", "directory") => parsed::<ApplicationId>("Directory ID", PERMANENT),
         ("id", "credential") => parsed::<CredentialId>("Credential ID", PERMANENT),
+        ("id", "follower") => parsed::<CredentialId>("Follower ID", PERMANENT),
         ("id", "till") => text("Till", "The store's code and the till's, as in north-7/t9."),
         ("id", "cluster") => text("Node ID", "A number that no node has ever had."),
         ("id", "issuer") => text("Issuer ID", "A short identifier, as on the Issuers tab."),
@@ -213,6 +214,9 @@ fn reference(noun: &str, name: &str, removes: bool) -> Option<Field> {
     const SUBJECT: &str = "A user, application, store or till, such as kit or north-7/t1.";
     let record = |label, hint, list| field(label, hint, Kind::Record(list));
     Some(match (name, noun) {
+        ("enforcement point", _) => {
+            text("Gateways", "The credential IDs that may call it, separated by commas.")
+        }
         ("permission set", "exclusion") => record("Permission sets", MEMBERS, List::Sets).list(),
         ("user group", "exclusion") => record("User groups", MEMBERS, List::UserGroups).list(),
         ("role", "exclusion") => record("Roles", MEMBERS, List::Roles).list(),
@@ -339,6 +343,16 @@ fn choice(noun: &str, name: &str) -> Option<Field> {
             "For applications that are registered without roles. Empty keeps the setting.",
             &[("on", "they get no role"), ("off", "they get the default role")],
         ),
+        ("org wide users", _) => one_of(
+            "Head office",
+            "Whether the copy has the owners and the organisation-wide users.",
+            &[("off", "the follower denies them"), ("on", "they are included")],
+        ),
+        ("emails", _) => one_of(
+            "Email addresses",
+            "Needed if tokens or requests name users by them.",
+            &[("off", "they are left out"), ("on", "they are included")],
+        ),
         ("overlapping places only", _) => one_of(
             "Only at one place",
             "Optional: whether two of the sets are allowed at different stores.",
@@ -397,6 +411,9 @@ fn time(name: &str) -> Option<Field> {
         "since" => field("Since", PAST, Kind::Day(Direction::Past)),
         "for" => duration("Duration", "How long it lasts, such as 30m or 2h. At most a week."),
         "lasts" => duration("Lifetime", "Such as 8h or 90d. Empty means no expiry."),
+        "offline for" => {
+            duration("Offline period", "How long it decides without contact, such as 72h.")
+        }
         "key ttl" => duration("Key lifetime", "Such as 90d or 6mo. Empty means no expiry."),
         _ => return None,
     })

@@ -899,6 +899,9 @@ whoCould:
   url: reports/who-could?action=GET&resource=/v2/leads&since=2020-01-01T00:00:00Z&until=2100-01-01T00:00:00Z
   # Like this call, it needs a view of the whole organisation.
   calls: [[browse, {Lint: {org: acme}}]]
+listFollowers:
+  url: reports/followers
+  calls: [[browse, {Lint: {org: acme}}]]
 countStoresByZoneAndGroup:
   url: reports/zone-groups
   calls: [[reports, {Matrix: {request: {org: acme}}}]]

@@ -1,0 +1,119 @@
+//! Followers: servers outside the cluster that decide from a copy of what one place needs.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::codec::Compound;
+use crate::model::command::Command;
+use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision};
+use crate::model::name::{Name, fold};
+use crate::model::object::{CredentialKind, Secret};
+use crate::model::place::Place;
+use crate::model::reach::Reach;
+use crate::model::state::{OrgState, State};
+use crate::model::stored::{AttachmentEdit, AttachmentValue};
+
+const OFFLINE_SECONDS_DEFAULT: u64 = 72 * 60 * 60;
+
+/// The settings of a follower, which are attached to its credential. The JSON form is stored.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Follower {
+    pub place: Place,
+    /// How long it decides without contact.
+    pub offline_seconds: u64,
+    /// The gateways and services that may call it.
+    pub enforcement_points: BTreeSet<CredentialId>,
+    /// Whether its copy has the owners, and the users of the whole organisation.
+    pub org_wide_users: bool,
+    /// Whether its copy has the users' email addresses.
+    pub emails: bool,
+}
+
+/// What a follower's copy of an organisation covers.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Extent {
+    pub place: Place,
+    pub(crate) has_emails: bool,
+    /// The names that several subjects share, of whom the copy may have only one.
+    pub(crate) ambiguous_names: BTreeSet<Arc<str>>,
+}
+
+impl Follower {
+    pub fn new(place: Place) -> Self {
+        Self {
+            place,
+            offline_seconds: OFFLINE_SECONDS_DEFAULT,
+            enforcement_points: BTreeSet::new(),
+            org_wide_users: false,
+            emails: false,
+        }
+    }
+
+    /// The edit that gives a follower these settings.
+    pub fn into_edit(self, id: CredentialId) -> AttachmentEdit {
+        AttachmentEdit::Set {
+            target: ObjectId::Credential(id),
+            value: AttachmentValue::Follower(self),
+        }
+    }
+}
+
+/// The change that creates followers.
+pub fn create(
+    org: &OrgCode,
+    followers: impl IntoIterator<Item = (CredentialId, Secret, Follower)>,
+) -> Compound {
+    let label: Name = "follower".parse().expect("this is a valid name");
+    let parts = followers.into_iter().map(|(id, secret, follower)| {
+        let (label, kind) = (label.clone(), CredentialKind::EnforcementPoint { org: org.clone() });
+        (Command::CreateCredential { id: id.clone(), label, kind, secret }, follower.into_edit(id))
+    });
+    let (commands, attachments) = parts.unzip();
+    Compound { org: org.clone(), commands, attachments }
+}
+
+impl State {
+    /// An organisation's followers whose credentials are valid, ordered by ID.
+    #[doc(hidden)]
+    pub fn followers<'a>(
+        &'a self,
+        org: &'a OrgState,
+    ) -> impl Iterator<Item = (&'a CredentialId, &'a Follower)> {
+        org.attachments.followers().iter().filter(|(id, _)| {
+            self.credentials.get(*id).is_some_and(|it| !it.revoked && it.bounds.hold(self.clock))
+        })
+    }
+}
+
+#[doc(hidden)]
+impl OrgState {
+    /// The revision of the last erasure, or zero.
+    pub fn last_erasure(&self) -> Revision {
+        self.erasures.values().map(|it| it.meta.revision).max().unwrap_or_default()
+    }
+
+    /// Whether this is a copy, and the name means several subjects in the whole organisation.
+    pub fn hides_namesake(&self, name: &str) -> bool {
+        self.extent.as_ref().is_some_and(|extent| extent.ambiguous_names.contains(name))
+    }
+
+    /// Whether this is a copy that cannot tell whether a name means one of its subjects.
+    pub(crate) fn may_lack_name(&self, name: &str, is_known: bool) -> bool {
+        self.extent.as_ref().is_some_and(|extent| {
+            (!is_known && !extent.has_emails && name.contains('@'))
+                || extent.ambiguous_names.iter().any(|it| fold(name).contains(&fold(it)))
+        })
+    }
+
+    /// Limits a reach to the place of a copy, which does not know what is closed elsewhere.
+    pub(crate) fn within_extent(&self, reach: Reach) -> Reach {
+        match &self.extent {
+            Some(extent) => reach.and(self, &Reach::of_places(std::slice::from_ref(&extent.place))),
+            None => reach,
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! The rules for followers. They are checked on the resulting objects, so every route is covered.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::invariants::Transition;
+use super::objects::list_names;
+use super::users;
+use crate::limits::{
+    FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN, FOLLOWER_POINTS_MAX, FOLLOWERS_MAX,
+};
+use crate::model::credential::{CertificateName, Principal};
+use crate::model::follower::Follower;
+use crate::model::ids::{CredentialId, ObjectId};
+use crate::model::object::{CredentialKind, Secret};
+use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
+use crate::model::place::Place;
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+
+pub(super) fn check(
+    org: Transition<'_>,
+    changes: &[Delta],
+    removed_places: &BTreeSet<Place>,
+) -> Result<(), Rejection> {
+    let new_keys = changes.iter().filter_map(|change| match (&change.before, &change.after) {
+        (None, Some(Stored::Credential(new)))
+            if matches!(
+                (&new.kind, &new.secret),
+                (CredentialKind::EnforcementPoint { .. }, Secret::TokenHash(_))
+            ) =>
+        {
+            Some(&new.id)
+        }
+        _other => None,
+    });
+    let new_keys = BTreeSet::from_iter(new_keys);
+    for (id, before, after) in changes.iter().filter_map(sides) {
+        match after {
+            // The key in the shop would become that of an enforcement point.
+            None => return Err(invalid(format!("follower `{id}` can only be revoked"))),
+            Some(_) if before.is_none() && !new_keys.contains(&id) => {
+                return Err(invalid(format!(
+                    "credential `{id}` cannot become a follower: create a new follower"
+                )));
+            }
+            Some(follower) => validate(org, before, follower)?,
+        }
+    }
+    if !new_keys.is_empty() && org.after.followers(org.new).count() > FOLLOWERS_MAX {
+        let message = format!("an organisation can have at most {FOLLOWERS_MAX} followers");
+        return Err(Rejection::new(RejectionCode::TooMany, message));
+    }
+    if !removed_places.is_empty()
+        && let Some((_, it)) =
+            org.after.followers(org.new).find(|(_, it)| removed_places.contains(&it.place))
+    {
+        return Err(invalid(format!(
+            "`{}` has a follower: an owner must revoke or move it first",
+            it.place
+        )));
+    }
+    Ok(())
+}
+
+/// Warns of edits after which a follower refuses more. The impact covers only the cluster's answers.
+pub(super) fn warnings(changes: &[Delta]) -> Vec<Arc<str>> {
+    let warn = |loss: &str, loses: fn(&Follower, &Follower) -> bool| {
+        let edits = changes.iter().filter_map(sides);
+        let ids =
+            Vec::from_iter(edits.filter_map(|(id, old, new)| loses(old?, new?).then_some(id)));
+        let names = list_names(&Vec::from_iter(ids.iter().map(CredentialId::as_str)));
+        (!ids.is_empty()).then(|| format!("these followers will {loss}: {names}").into())
+    };
+    let all = [
+        warn("deny everything outside their new place", |old, new| old.place != new.place),
+        warn("refuse an enforcement point that they accept now", |old, new| {
+            !old.enforcement_points.is_subset(&new.enforcement_points)
+        }),
+        warn("deny owners and organisation-wide users", |old, new| {
+            old.org_wide_users && !new.org_wide_users
+        }),
+        warn("deny requests that name a user by email address", |old, new| {
+            old.emails && !new.emails
+        }),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+fn validate(
+    org: Transition<'_>,
+    before: Option<&Follower>,
+    follower: &Follower,
+) -> Result<(), Rejection> {
+    users::places_known(org.new, std::slice::from_ref(&follower.place))?;
+    let offline_ms = follower.offline_seconds.saturating_mul(1_000);
+    if !(FOLLOWER_OFFLINE_MS_MIN..=FOLLOWER_OFFLINE_MS_MAX).contains(&offline_ms) {
+        return Err(invalid(
+            "a follower's offline period must be between 1 minute and 30 days".to_owned(),
+        ));
+    }
+    if follower.enforcement_points.len() > FOLLOWER_POINTS_MAX {
+        return Err(invalid(format!(
+            "a follower can have at most {FOLLOWER_POINTS_MAX} enforcement points"
+        )));
+    }
+    let wanted = Principal::EnforcementPoint { org: org.new.org.org.clone() };
+    let is_new = |id: &&CredentialId| before.is_none_or(|it| !it.enforcement_points.contains(*id));
+    for id in follower.enforcement_points.iter().filter(is_new) {
+        let known = org.after.credentials.get(id);
+        let Some(point) = known.filter(|it| !it.revoked && org.after.principal(it) == wanted)
+        else {
+            return Err(invalid(format!(
+                "`{id}` is not a valid enforcement point of this organisation: create one first"
+            )));
+        };
+        // A follower does not know which certificates with that name are revoked.
+        if CertificateName::bound_by(&point.label, &point.secret).is_some() {
+            return Err(invalid(format!(
+                "a follower cannot accept `{id}`, which is bound to a certificate name: use a key \
+                 or a registered certificate"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// A changed follower, with its settings before and after.
+fn sides(change: &Delta) -> Option<(CredentialId, Option<&Follower>, Option<&Follower>)> {
+    let (AttachmentKind::Follower, ObjectId::Credential(id)) = change.attachment_key()? else {
+        return None;
+    };
+    let [before, after] =
+        [&change.before, &change.after].map(|side| match &side.as_ref()?.attachment()?.value {
+            AttachmentValue::Follower(follower) => Some(follower),
+            _other => None,
+        });
+    Some((id, before, after))
+}
+
+fn invalid(message: String) -> Rejection {
+    Rejection::new(NewerCode::FollowerInvalid, message)
+}

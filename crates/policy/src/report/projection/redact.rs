@@ -1,0 +1,170 @@
+//! Removes from a follower's objects what no decision reads, and every mention of another place.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Part, Selection};
+use crate::model::directory::Link;
+use crate::model::name::Name;
+use crate::model::object::{Meta, Profile, SetGrant, StoreDetails};
+use crate::model::place::Place;
+use crate::model::stored::{AttachmentKind, AttachmentValue, Stored};
+
+impl Selection {
+    /// The part that is sent.
+    pub fn redact(&self) -> Part {
+        let Part { objects, extent } = &self.0;
+        let places = objects.iter().filter_map(|object| match object {
+            Stored::Zone(it) => Some(Place::Zone(it.code.clone())),
+            Stored::Concept(it) => Some(Place::Concept(it.code.clone())),
+            Stored::Store(it) => Some(Place::Store(it.code.clone())),
+            _other => None,
+        });
+        let redactor = Redactor {
+            places: places.chain([Place::Org]).collect(),
+            has_emails: extent.as_ref().is_some_and(|it| it.has_emails),
+            unnamed: "unnamed".parse().expect("this is a valid name"),
+        };
+        let objects = objects.iter().cloned().filter_map(|it| redactor.object(it)).collect();
+        Part { objects, extent: extent.clone() }
+    }
+}
+
+/// Whether an attachment accompanies its object to a follower.
+pub(super) fn is_sent(kind: AttachmentKind) -> bool {
+    match kind {
+        AttachmentKind::ExternalId
+        | AttachmentKind::ActionTable
+        | AttachmentKind::Link
+        | AttachmentKind::IssuerOptions
+        | AttachmentKind::PermissionSets
+        | AttachmentKind::TemporaryPlaces
+        | AttachmentKind::Modules => true,
+        AttachmentKind::ServiceAccount
+        | AttachmentKind::SearchRight
+        | AttachmentKind::Directory
+        | AttachmentKind::SignIn
+        | AttachmentKind::Labels
+        | AttachmentKind::Author
+        | AttachmentKind::Intent
+        | AttachmentKind::ProviderSessions
+        | AttachmentKind::Exclusions
+        | AttachmentKind::Follower => false,
+    }
+}
+
+struct Redactor {
+    places: BTreeSet<Place>,
+    has_emails: bool,
+    unnamed: Name,
+}
+
+impl Redactor {
+    fn object(&self, mut object: Stored) -> Option<Stored> {
+        /// Clears an object's name and the given fields.
+        macro_rules! blank {
+            ($object:ident $(, $field:ident)*) => {{
+                let object = Arc::make_mut($object);
+                object.name = self.unnamed.clone();
+                $(object.$field = Default::default();)*
+            }};
+        }
+        *object.meta_mut() = Meta::default();
+        match &mut object {
+            Stored::Cluster(it) => Arc::make_mut(it).retired_nodes.clear(),
+            Stored::Platform(it) => Arc::make_mut(it).issuer_hosts.clear(),
+            Stored::Settings(it) => Arc::make_mut(it).contact = None,
+            Stored::Org(it) => blank!(it),
+            Stored::Zone(it) => blank!(it),
+            Stored::Concept(it) => blank!(it),
+            Stored::Entity(it) => blank!(it),
+            Stored::Group(it) => blank!(it, description),
+            Stored::Control(it) => blank!(it, description),
+            Stored::Set(it) => blank!(it, description),
+            Stored::Role(it) => blank!(it, description),
+            Stored::Application(it) => blank!(it, source),
+            Stored::Resource(it) => Arc::make_mut(it).description = Arc::default(),
+            Stored::Scope(it) => Arc::make_mut(it).description = Arc::default(),
+            Stored::Endpoint(it) => Arc::make_mut(it).name = None,
+            Stored::Till(it) => Arc::make_mut(it).name = None,
+            // This also keeps a credential that is bound to a certificate name from matching.
+            Stored::Credential(it) => Arc::make_mut(it).label = self.unnamed.clone(),
+            Stored::Override(_) => {}
+            Stored::Store(it) => {
+                blank!(it);
+                let time_zone = it.details.as_ref().and_then(|it| it.time_zone.clone());
+                Arc::make_mut(it).details =
+                    Some(Arc::new(StoreDetails { time_zone, ..StoreDetails::default() }));
+            }
+            Stored::User(it) => {
+                blank!(it);
+                let mut more = it.more().clone();
+                (more.designation, more.profile) = (None, Profile::default());
+                more.email = more.email.filter(|_| self.has_emails);
+                more.places.retain(|place| self.places.contains(place));
+                self.sets(&mut more.sets);
+                *it = Arc::new(it.with_more(more));
+            }
+            Stored::UserGroup(it) => {
+                blank!(it, description);
+                for grant in Arc::make_mut(&mut Arc::make_mut(it).controls) {
+                    // A control that holds only elsewhere still brings the default scopes (AC-4).
+                    if !self.narrow(&mut grant.places) {
+                        grant.places.push(self.unknown_store()?);
+                    }
+                }
+            }
+            Stored::Attachment(it) => {
+                if !self.attachment(&mut Arc::make_mut(it).value) {
+                    return None;
+                }
+            }
+            // The lease carries the clock, which other organisations advance too.
+            Stored::Clock(_)
+            | Stored::Proposal(_)
+            | Stored::Tombstone(_)
+            | Stored::Record(_)
+            | Stored::Erasure(_)
+            | Stored::AuditRetention(_) => return None,
+        }
+        Some(object)
+    }
+
+    /// Returns whether anything remains.
+    fn attachment(&self, value: &mut AttachmentValue) -> bool {
+        match value {
+            AttachmentValue::Link(link) => {
+                *link = Link {
+                    external_id: link.external_id.take(),
+                    ..Link::new(link.directory.clone())
+                };
+                link.external_id.is_some()
+            }
+            AttachmentValue::PermissionSets(sets) => {
+                self.sets(sets);
+                !sets.is_empty()
+            }
+            AttachmentValue::TemporaryPlaces(all) => {
+                all.retain(|it| self.places.contains(&it.place));
+                !all.is_empty()
+            }
+            _unchanged => true,
+        }
+    }
+
+    fn sets(&self, sets: &mut Vec<SetGrant>) {
+        sets.retain_mut(|grant| self.narrow(&mut grant.places));
+    }
+
+    /// Narrows the places of a grant, where none means everywhere. Returns whether it still holds.
+    fn narrow(&self, places: &mut Vec<Place>) -> bool {
+        let is_everywhere = places.is_empty();
+        places.retain(|place| self.places.contains(place));
+        is_everywhere || !places.is_empty()
+    }
+
+    fn unknown_store(&self) -> Option<Place> {
+        let codes = (0u64..).filter_map(|number| format!("elsewhere{number}").parse().ok());
+        codes.map(Place::Store).find(|place| !self.places.contains(place))
+    }
+}

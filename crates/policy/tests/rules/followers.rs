@@ -1,0 +1,241 @@
+//! Who may manage followers, and what their copies hold.
+
+use bailiwick_policy::action_resource::ActionResource;
+use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::decide::evaluate;
+use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
+use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::follower::{self, Follower};
+use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::outcome::NewerCode;
+use bailiwick_policy::permission::Action;
+use bailiwick_policy::plan::plan;
+use bailiwick_policy::report::fleet::{self, Contact, Contacts, FollowerStatus};
+use bailiwick_policy::report::projection::{Part, Projector, assemble};
+use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta};
+use serde_json::json;
+
+use crate::conditions::apply;
+use crate::maker::{approve, checked, two_owners};
+use crate::temporary_places::{advance, hours, promote};
+use crate::world::*;
+
+fn parts(state: &State, follower: &Follower) -> [Part; 2] {
+    let projector = Projector::new(state, &state.orgs["acme"]);
+    [projector.common(|_, _| Vec::new()), projector.local(follower)].map(|it| it.redact())
+}
+
+pub fn copy_of(state: &State, follower: &Follower) -> State {
+    assemble(parts(state, follower).each_ref(), state.revision, state.clock)
+}
+
+fn at(place: &str) -> Follower {
+    Follower::new(id(place))
+}
+
+fn create(name: &str, byte: u8, settings: Follower) -> Command {
+    follower::create(&id("acme"), [(id(name), secret(byte), settings)]).into_command()
+}
+
+fn edit(name: &str, settings: Follower) -> Command {
+    settings.into_edit(id(name)).into_command(id("acme"))
+}
+
+/// Has the follower `shop` at the store `dover`. Whatever it must not get contains `zz`.
+fn shops() -> World {
+    let mut world = two_owners();
+    world.state.cluster_version = NEWEST;
+    let both = json!(["store:dover", "store:zzstore"]);
+    world.ok(apply(&world, json!({
+        "zones": {"kent": {"name": "zz Kent"}, "zzzone": {"name": "zz"}},
+        "stores": {
+            "dover": {"name": "zz Dover", "zone": "kent", "labels": {"zzkey": "zzvalue"}, "details": {"external_ids": ["zzid"]}},
+            "zzstore": {"name": "zz", "zone": "zzzone"},
+        },
+        "modules": {"Till/Refunds": "V"},
+        "permission-sets": {"till": {"name": "zz Till", "description": "zz", "grants": {"Till/Refunds": "V"}}},
+        "entities": {"pay": "zz Pay"},
+        "scopes": {"pay.small": {"description": "zz"}},
+        "action-tables": {"pay": {"rows": [{"action": "issue", "require": ["creator != subject"], "scopes": ["pay.small"]}]}},
+        "access-controls": {"pay": {"name": "zz Pay", "scopes": ["pay.small"]}},
+        "user-groups": {
+            "staff": {"name": "zz Staff", "controls": [{"id": "pay", "at": both}], "permission-sets": [{"id": "till", "at": both}]},
+            "zzgroup": {"name": "zz"},
+        },
+        "users": {
+            "kit": {"name": "zz Kit", "type": "standard", "email": "zzkit@shop.example", "external-id": "E7", "places": both,
+                "groups": [{"id": "staff"}], "permission-sets": [{"id": "till", "at": ["store:zzstore"]}]},
+            "zzuser": {"name": "zz", "type": "standard", "places": ["zone:zzzone"], "groups": [{"id": "staff"}, {"id": "zzgroup"}]},
+            "zzowner": {"name": "zz", "type": "owner"},
+            "zzoffice": {"name": "zz", "type": "standard", "places": ["org"]},
+        },
+    })));
+    world.ok(create("shop", 90, at("store:dover")));
+    world
+}
+
+#[track_caller]
+fn assert_invalid(world: &mut World, command: Command) {
+    let rejection = world.rejection(command);
+    assert!(rejection.code == NewerCode::FollowerInvalid, "{rejection}");
+}
+
+#[test]
+fn excluded_data_appears_in_no_byte_of_a_copy() {
+    let mut world = shops();
+    world.ok(crate::people::invite("kit", "zzcode", 91, 86_400_000));
+    world.proposed("acme-ann", stores(&["zzproposed"]));
+    let sent = serde_json::to_string(&parts(&world.state, &at("store:dover"))).expect("JSON");
+    for marker in ["zz", "beta", "acme-gate", "acme-ann", "north-1", "\"sam\""] {
+        assert!(!sent.contains(marker), "{:?}", sent.split(',').find(|it| it.contains(marker)));
+    }
+    assert!(["\"kit\"", "E7", "dover", "erp-key"].iter().all(|it| sent.contains(it)));
+}
+
+#[test]
+fn a_name_that_a_copy_lacks_does_not_pass_for_someone_else() {
+    let may_refund = |state: &State, creator| {
+        let asked = Asked::Action(Box::new(ActionResource::new("pay", "issue")));
+        let context =
+            Context { place: Some("store:dover"), created_by: Some(creator), ..Context::default() };
+        let target = asked.target(state, "acme", context, || None);
+        let selected =
+            target.select("acme", Subject::User("kit"), |it| evaluate::decide(state, it));
+        evaluate::decide(state, &selected.request).verdict() == Verdict::Permit
+    };
+    let (mut world, mut follower) = (shops(), at("store:dover"));
+    let creators = ["zzuser", "other@shop.example", "zzkit@shop.example", "E7"];
+    let answers = |state: &State| creators.map(|creator| may_refund(state, creator));
+    assert_eq!(answers(&copy_of(&world.state, &follower)), [true, false, false, false]);
+    follower.emails = true;
+    assert_eq!(answers(&copy_of(&world.state, &follower)), answers(&world.state));
+
+    world.ok(apply(&world, json!({"users": {"kit": {"external-id": "Twin@shop.example"}}})));
+    world.ok(apply(&world, json!({"users": {"zzuser": {"email": "twin@shop.example"}}})));
+    let copy = copy_of(&world.state, &follower);
+    assert_eq!(
+        bailiwick_policy::decide::names::users(&copy.orgs["acme"], "Twin@shop.example"),
+        [None; 3]
+    );
+    assert!(!may_refund(&copy, "user:Twin@shop.example"));
+}
+
+#[test]
+fn a_future_place_starts_and_ends_in_an_old_copy() {
+    let mut world = shops();
+    world.ok(promote("sid", "till", &["store:dover"], hours(1, 3)));
+    let mut copy = copy_of(&world.state, &at("store:dover"));
+    let check = Request {
+        org: "acme",
+        subject: Subject::User("sid"),
+        ask: Ask::Module { module: "Till/Refunds", action: Action::View },
+        context: Context { place: Some("store:dover"), ..Context::default() },
+    };
+    assert_eq!(evaluate::decide(&copy, &check).verdict(), Verdict::Deny);
+    for (hour, verdict) in [(2, Verdict::Permit), (4, Verdict::Deny)] {
+        advance(&mut world, hour);
+        let tick = envelope(
+            request(world.now, 0),
+            Actor::System,
+            world.now,
+            Command::Tick { to: Tick(world.now) },
+        );
+        copy = plan(&copy, &tick, Tick(world.now)).expect("a tick").after.expect("a change");
+        assert_eq!(
+            [&copy, &world.state].map(|it| evaluate::decide(it, &check).verdict()),
+            [verdict; 2]
+        );
+    }
+}
+
+#[test]
+fn a_followers_key_can_do_nothing_and_never_becomes_another_kind() {
+    let mut world = shops();
+    assert!(!world.viewer("shop").may_check(&world.state, "acme", Subject::User("kit"), None));
+    world.rejection_as(by("shop"), stores(&["new"]));
+    let (target, kind) = (ObjectId::Credential(id("shop")), AttachmentKind::Follower);
+    let removal = Delta { before: world.state.get(&kind.id(&id("acme"), &target)), after: None };
+    world.rejection(
+        Mutation::Apply { org: id("acme"), changes: vec![removal.clone()] }.into_command(),
+    );
+    let of = world.state.revision;
+    assert_invalid(&mut world, Mutation::Revert { of, changes: vec![removal] }.into_command());
+    assert_invalid(
+        &mut world,
+        AttachmentEdit::Clear { target: target.clone(), kind }.into_command(id("acme")),
+    );
+    world.rejection(
+        AttachmentEdit::Set { target, value: AttachmentValue::SearchRight }
+            .into_command(id("acme")),
+    );
+    assert_invalid(&mut world, edit("acme-gate", at("org")));
+}
+
+#[test]
+fn only_owners_manage_followers_and_only_a_revocation_needs_no_approval() {
+    let mut world = shops();
+    for command in [create("other", 91, at("org")), edit("shop", at("org")), revoke("shop")] {
+        world.rejection_as(by("acme-adm"), command.clone());
+        world.rejection_as(by("beta-ann"), command);
+    }
+    let mut world = checked();
+    world.state.cluster_version = NEWEST;
+    let many = (100..140).map(|byte| (id(&format!("f{byte}")), secret(byte), at("org")));
+    for command in
+        [follower::create(&id("acme"), many).into_command(), edit("f100", at("zone:North"))]
+    {
+        world.rejection_as(by("acme-ann"), command.clone());
+        let proposal = world.proposed("acme-ann", command);
+        world.ok_as(by("acme-bob"), approve(proposal));
+    }
+    world.ok_as(by("acme-ann"), revoke("f100"));
+    assert_eq!(world.state.followers(world.acme_state()).count(), 39);
+}
+
+#[test]
+fn settings_are_validated_and_an_edit_can_be_undone() {
+    let mut world = shops();
+    for point in ["beta-gate", "acme-ann", "shop", "unknown"] {
+        let mut settings = at("org");
+        settings.enforcement_points.insert(id(point));
+        assert_invalid(&mut world, edit("shop", settings));
+    }
+    for seconds in [59, 30 * 86_400 + 1, u64::MAX] {
+        let mut settings = at("org");
+        settings.offline_seconds = seconds;
+        assert_invalid(&mut world, edit("shop", settings));
+    }
+    world.rejection(edit("shop", at("store:empty")));
+    world.ok(stores(&["empty"]));
+    let moved = world.ok_row(edit("shop", at("store:empty")));
+    assert_invalid(&mut world, remove(store_id("empty")));
+    world.ok(undo(&moved));
+    world.ok(remove(store_id("empty")));
+}
+
+#[test]
+fn the_status_follows_the_age_of_the_copy_and_an_erasure_awaits_the_next_one() {
+    let mut world = shops();
+    let mut contact = Contact::default();
+    (contact.confirmed_at, contact.revision) = (Some(Tick(0)), Some(world.state.revision));
+    let contacts = Contacts::from([(id("shop"), contact)]);
+    let rows = |world: &World, seconds: u64| {
+        fleet::rows(&world.state, world.acme_state(), &contacts, Tick(seconds * 1_000))
+    };
+    assert_eq!([60, 61, 72 * 3_600].map(|age| rows(&world, age)[0].status), FollowerStatus::ALL);
+    let erase = Mutation::EraseUser { org: id("acme"), id: id("kit") }.into_command();
+    for (command, affected) in [
+        (suspend(user_id("zzuser")), 0),
+        (suspend(user_id("kit")), 1),
+        (default(None), 1),
+        (erase, 1),
+    ] {
+        let (before, late) = (world.state.clone(), rows(&world, 61));
+        assert!(!late[0].is_erasure_pending);
+        world.ok(command);
+        assert_eq!(fleet::affected(&before, &world.state, &id("acme"), &late).len(), affected);
+    }
+    assert!(rows(&world, 0)[0].is_erasure_pending);
+}

@@ -1,0 +1,120 @@
+//! The configuration of a follower.
+
+use std::path::{Path, PathBuf};
+
+use axum::http::Uri;
+use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
+use serde::{Deserialize, Serialize};
+
+use super::{ConfigError, Variables, load};
+
+/// A follower's settings. Those with a flag are described in [`FollowerFlags`].
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct FollowerConfig {
+    pub upstream: String,
+    pub ca: PathBuf,
+    pub token_file: PathBuf,
+    pub data: PathBuf,
+    pub plain_listen: Option<String>,
+    pub web_listen: Option<String>,
+    pub tls: FollowerTls,
+    /// The log filter.
+    pub log: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct FollowerTls {
+    /// The CAs that verify the certificates of clients, instead of `ca`.
+    pub ca: Option<PathBuf>,
+    /// The certificate and the key of `web_listen`.
+    pub certificate: Option<PathBuf>,
+    pub key: Option<PathBuf>,
+    /// The nodes' `tls.peer_name`, if they set one.
+    pub peer_name: Option<String>,
+}
+
+/// Flags that override the environment and the configuration file.
+#[derive(Clone, Debug, Serialize, clap::Args)]
+pub struct FollowerFlags {
+    /// URLs of the nodes' HTTP listeners or of their load balancer, separated by commas
+    #[arg(long, env = "BAILIWICK_UPSTREAM", value_name = "URL")]
+    upstream: Option<String>,
+    /// CA certificates that verify the upstream and the nodes' signatures (PEM)
+    #[arg(long, env = "BAILIWICK_CA", value_name = "FILE")]
+    ca: Option<PathBuf>,
+    /// File with the key from `bailiwick follower create`
+    #[arg(long, env = "BAILIWICK_TOKEN_FILE", value_name = "FILE")]
+    token_file: Option<PathBuf>,
+    /// Data directory for the copy of the policy
+    #[arg(long, env = "BAILIWICK_DATA", value_name = "DIR")]
+    data: Option<PathBuf>,
+    /// Address of the plain HTTP listener, for probes, metrics and a gateway on this host
+    #[arg(long, env = "BAILIWICK_PLAIN_LISTEN", value_name = "HOST:PORT")]
+    plain_listen: Option<String>,
+    /// Address of the HTTPS listener, which needs `tls.certificate` and `tls.key`
+    #[arg(long, env = "BAILIWICK_WEB_LISTEN", value_name = "HOST:PORT")]
+    web_listen: Option<String>,
+}
+
+impl FollowerConfig {
+    /// Merges the file, the environment and the flags, and validates the result.
+    pub fn resolve(
+        file: Option<&Path>,
+        variables: &Variables,
+        flags: &FollowerFlags,
+    ) -> Result<Self, ConfigError> {
+        load::resolve(file, variables, flags, |config: &mut Self, _| config.check())
+    }
+
+    /// The upstreams as `HOST:PORT`.
+    pub fn addresses(&self) -> Result<Vec<String>, String> {
+        let address = |url: &str| {
+            let uri: Uri = url.trim().parse().ok()?;
+            let (host, authority) = (uri.host()?, uri.authority()?);
+            let address = format!("{host}:{}", uri.port_u16().unwrap_or(443));
+            let is_plain =
+                (*authority == host || *authority == address) && uri.path_and_query()? == "/";
+            (uri.scheme_str()? == "https" && !host.is_empty() && is_plain).then_some(address)
+        };
+        let invalid = |url| format!("invalid `upstream` {url:?}: expected https://HOST[:PORT]");
+        self.upstream.split(',').map(|url| address(url).ok_or_else(|| invalid(url))).collect()
+    }
+
+    /// The files of `web_listen`.
+    pub fn tls_files(&self) -> Result<NodeFiles, String> {
+        let FollowerTls { ca, certificate: Some(certificate), key: Some(key), .. } =
+            self.tls.clone()
+        else {
+            return Err("`web_listen` requires `tls.certificate` and `tls.key`".to_owned());
+        };
+        Ok(NodeFiles {
+            ca: ca.unwrap_or_else(|| self.ca.clone()),
+            own: KeyFiles { certificate, key },
+        })
+    }
+
+    fn check(&self) -> Result<(), String> {
+        let required = [
+            ("upstream", Path::new(&self.upstream)),
+            ("ca", &self.ca),
+            ("token_file", &self.token_file),
+            ("data", &self.data),
+        ];
+        if let Some((key, _)) = required.iter().find(|(_, value)| value.as_os_str().is_empty()) {
+            return Err(format!(
+                "`{key}` is required: set it, or pass --{}",
+                key.replace('_', "-")
+            ));
+        }
+        self.addresses()?;
+        match (&self.plain_listen, &self.web_listen) {
+            (None, None) => {
+                Err("a follower needs a listener: set `plain_listen` or `web_listen`".to_owned())
+            }
+            (_, Some(_)) => self.tls_files().map(drop),
+            (Some(_), None) => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! A follower's data directory: the parts as they were received, and one file that names them.
+//!
+//! That file is replaced atomically after the parts are synced, so a power loss leaves either the old
+//! copy or the new one.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use bailiwick_rpc::signed::Signed;
+use bailiwick_storage::codec::{frame, strict};
+use bailiwick_storage::{make_folder, read_if_there, sync_folder, write_whole};
+use serde::{Deserialize, Serialize};
+
+use super::clock::Anchor;
+use super::source::Held;
+use crate::error::BoxError;
+use crate::lease::{Marks, Update};
+
+/// The start of every file name. Other files in the directory are never touched.
+const PREFIX: &str = "bailiwick-copy-";
+const LEASE: &str = "lease";
+const VERSION: u16 = 1;
+
+pub struct Disk {
+    directory: PathBuf,
+    _lock: File,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Record {
+    lease: Signed,
+    anchor: Anchor,
+    /// The uses that have not been reported.
+    marks: Marks,
+}
+
+impl Disk {
+    pub fn open(directory: &Path) -> Result<Self, BoxError> {
+        make_folder(directory)?;
+        let failed =
+            |cause: &dyn std::fmt::Display| format!("cannot use `data` {directory:?}: {cause}");
+        let lock = File::create(directory.join("follower.lock")).map_err(|error| failed(&error))?;
+        lock.try_lock().map_err(|_| failed(&"another follower is using it"))?;
+        Ok(Self { directory: directory.to_owned(), _lock: lock })
+    }
+
+    /// Reads what was saved last, without verifying it.
+    pub fn load(&self) -> Result<Option<(Update, Anchor, Marks)>, BoxError> {
+        let Some(bytes) = read_if_there(&self.file(LEASE))? else { return Ok(None) };
+        let record =
+            frame::unwrap(LEASE, VERSION, &bytes).and_then(|(_, it)| strict::from_slice(LEASE, it));
+        let Record { lease, anchor, marks } =
+            record.map_err(|it| format!("the lease is damaged: {}", it.cause))?;
+        let parts = self
+            .files()?
+            .iter()
+            .map(|file| Ok(fs::read(file)?.into()))
+            .collect::<io::Result<_>>()?;
+        Ok(Some((Update { lease, parts }, anchor, marks)))
+    }
+
+    /// Saves a copy, and deletes all older parts. A damaged part is written again.
+    pub fn save(&self, Held { copy, anchor }: &Held, marks: &Marks) -> Result<(), BoxError> {
+        let mut kept = vec![self.file(LEASE)];
+        for part in &copy.parts {
+            let file = self.file(&hex::encode(part.hash.as_slice()));
+            if !fs::read(&file).is_ok_and(|stored| stored == part.bytes) {
+                write_whole(&file, &part.bytes)?;
+            }
+            kept.push(file);
+        }
+        let record =
+            Record { lease: copy.signed.clone(), anchor: anchor.clone(), marks: marks.clone() };
+        write_whole(&self.file(LEASE), &frame::wrap(VERSION, &strict::to_named(&record)))?;
+        self.delete_except(&kept)
+    }
+
+    pub fn delete_except(&self, kept: &[PathBuf]) -> Result<(), BoxError> {
+        let mut files = self.files()?;
+        files.retain(|file| !kept.contains(file));
+        if !files.is_empty() {
+            files.iter().try_for_each(fs::remove_file)?;
+            sync_folder(&self.directory)?;
+        }
+        Ok(())
+    }
+
+    fn file(&self, name: &str) -> PathBuf {
+        self.directory.join(format!("{PREFIX}{name}"))
+    }
+
+    fn files(&self) -> io::Result<Vec<PathBuf>> {
+        let entries = fs::read_dir(&self.directory)?.collect::<io::Result<Vec<_>>>()?;
+        let own = entries.iter().filter(|it| it.file_name().to_string_lossy().starts_with(PREFIX));
+        Ok(own.map(fs::DirEntry::path).collect())
+    }
+}

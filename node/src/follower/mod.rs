@@ -1,0 +1,144 @@
+//! A follower: serves checks for one place from a signed copy, outside Raft.
+//!
+//! `sync` polls the `upstream`, has `verify` check each update, saves it to the `disk`, and
+//! publishes it in the `source` that the PDP reads.
+
+mod clock;
+mod disk;
+mod routes;
+mod source;
+mod sync;
+#[cfg(test)]
+mod tests;
+mod upstream;
+mod verify;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bailiwick_pdp::admission::Admission;
+use bailiwick_pdp::authn::jwks::KeySets;
+use bailiwick_pdp::consistency::Reader;
+use bailiwick_pdp::decision_log::DecisionLog;
+use bailiwick_pdp::task::BackgroundPool;
+use bailiwick_pdp::{Pdp, http};
+use bailiwick_policy::limits::{FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN};
+use bailiwick_rpc::signed::is_node_certificate;
+use bailiwick_rpc::tls::{CallerTls, read_certificates};
+use bailiwick_rpc::token::Token;
+use tokio::runtime::Handle;
+use tokio::signal::unix::SignalKind;
+use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
+
+use self::disk::Disk;
+use self::source::Source;
+use self::sync::Synchroniser;
+pub use self::upstream::Upstream;
+use self::verify::Trust;
+use crate::config::{FollowerConfig, Shares};
+use crate::error::BoxError;
+use crate::server::{Host, StopSignals, Supervisor};
+
+const REQUEST_THREADS: usize = 2;
+/// How often the listener's certificate is read again.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Runs a follower until it receives SIGTERM or SIGINT.
+pub fn serve(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
+    crate::process::raise_open_file_limit();
+    let runtime = host.runtime().worker_threads(REQUEST_THREADS).build()?;
+    let result = runtime.block_on(run(host, config));
+    runtime.shutdown_timeout(Duration::from_secs(1));
+    result
+}
+
+async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
+    let (mut signals, _ignored) = (StopSignals::default(), host.signal(SignalKind::hangup())?);
+    signals.listen(host)?;
+    let token = read_token(config)
+        .map_err(|error| format!("`token_file` {:?}: {error}", config.token_file))?;
+    let trust = Trust {
+        ca: config.ca.clone(),
+        peer_name: config.tls.peer_name.clone(),
+        key: token.hash().into(),
+    };
+    let upstream = Upstream::new(host.net(), config.addresses()?, config.ca.clone(), token)?;
+    let disk = Disk::open(&config.data)?;
+
+    let (source, runtime) = (Arc::new(Source::new(host.boot_id())), &Handle::current());
+    let reader = Reader::new(source.clone(), Duration::from_millis(FOLLOWER_OFFLINE_MS_MIN));
+    // The source applies the offline period of each copy.
+    reader.set_stale_answers(Some(Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX)));
+    let admission =
+        Admission::new(Shares::default().quotas(), BackgroundPool::new(runtime.clone()));
+    let pdp =
+        Pdp::new(reader, admission, KeySets::load(None, &config.data)?, DecisionLog::default());
+    let mut synchroniser = Synchroniser::open(pdp.clone(), source.clone(), disk, trust, upstream);
+    synchroniser.checkpoint();
+
+    let ([mut duties, mut listeners], stop) =
+        (<[Supervisor; 2]>::default(), CancellationToken::new());
+    let (server, net) = (http::Server::new(pdp.clone(), stop.clone()), host.net());
+    let bind = async |address: &str| {
+        net.bind(address).await.map_err(|error| format!("cannot listen on `{address}`: {error}"))
+    };
+    if let Some(address) = &config.web_listen {
+        let tls = Arc::new(load_tls(config)?);
+        duties.spawn("certificates", runtime, reload_tls(config.clone(), tls.clone()));
+        let serving =
+            server.clone().serve_tls(bind(address).await?, tls, routes::all(&pdp, &source));
+        listeners.spawn("HTTP listener", runtime, serving);
+    }
+    if let Some(address) = &config.plain_listen {
+        let (local, remote) = (routes::all(&pdp, &source), routes::monitoring(&pdp, &source));
+        listeners.spawn(
+            "plain HTTP listener",
+            runtime,
+            server.serve_plain(bind(address).await?, local, remote),
+        );
+    }
+    info!(web = config.web_listen, plain = config.plain_listen, "serving");
+
+    // The synchroniser blocks on the disk, so it runs on this thread, which serves no requests.
+    let result = tokio::select! {
+        _ = signals.received() => Ok(()),
+        stopped = listeners.first_stopped() => Err(stopped.into()),
+        stopped = duties.first_stopped() => Err(stopped.into()),
+        never = synchroniser.run() => match never {},
+    };
+    pdp.reader().begin_shutdown();
+    stop.cancel();
+    listeners.join().await;
+    synchroniser.checkpoint();
+    result
+}
+
+fn read_token(config: &FollowerConfig) -> Result<Token, BoxError> {
+    Ok(Token::parse(bailiwick_text::trim(&bailiwick_text::read(&config.token_file)?))?)
+}
+
+fn load_tls(config: &FollowerConfig) -> Result<CallerTls, BoxError> {
+    let files = config.tls_files()?;
+    let chain = read_certificates(&files.own.certificate)?;
+    if chain.iter().any(|it| is_node_certificate(it, config.tls.peer_name.as_deref())) {
+        return Err(
+            "`tls.certificate` is a node's certificate, with which a thief could join the \
+                    cluster: use an ordinary server certificate"
+                .into(),
+        );
+    }
+    Ok(CallerTls::load(&files)?)
+}
+
+async fn reload_tls(config: FollowerConfig, tls: Arc<CallerTls>) {
+    loop {
+        tokio::time::sleep(RELOAD_INTERVAL).await;
+        match load_tls(&config) {
+            Ok(new) => tls.replace_with(&new),
+            Err(error) => {
+                warn!(%error, "cannot reload the certificate: the previous one stays in use")
+            }
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! The copy in use, as the PDP reads it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bailiwick_pdp::StateSource;
+use bailiwick_pdp::consistency::{ReadError, ReadView};
+use bailiwick_pdp::freshness::{Freshness, Timestamp, wall_clock};
+use bailiwick_pdp::stale::{StaleAnswers, StaleRefusal};
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::decide::request::Reason;
+use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::state::State;
+use tokio::sync::watch;
+
+use super::clock::Anchor;
+use super::verify::Verified;
+
+pub struct Source {
+    pub boot_id: Option<Arc<str>>,
+    held: watch::Sender<Result<Held, Unusable>>,
+    freshness: Freshness,
+    time_limits: StaleAnswers,
+    empty: Arc<PolicyView>,
+}
+
+#[derive(Clone)]
+pub struct Held {
+    pub copy: Arc<Verified>,
+    pub anchor: Anchor,
+}
+
+/// Why a follower does not decide.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Unusable {
+    #[error("this follower has no copy of the policy: see its log")]
+    NoCopy,
+    #[error("this follower was revoked, and has deleted its copy: create a new follower")]
+    Revoked,
+    #[error("the offline period has ended: restore the connection, or correct the clock")]
+    Expired,
+    #[error("the clock is behind the time of the last run: correct it, or restore the connection")]
+    ClockBehind,
+}
+
+impl Source {
+    pub fn new(boot_id: Option<String>) -> Self {
+        Self {
+            boot_id: boot_id.map(Arc::from),
+            held: watch::Sender::new(Err(Unusable::NoCopy)),
+            freshness: Freshness::default(),
+            time_limits: StaleAnswers::default(),
+            empty: Arc::new(PolicyView::new(State::default())),
+        }
+    }
+
+    pub fn held(&self) -> Result<Held, Unusable> {
+        self.held.borrow().clone()
+    }
+
+    pub fn publish(&self, held: Result<Held, Unusable>) {
+        if held.is_err() {
+            self.time_limits.release();
+        }
+        drop(self.held.send_replace(held));
+        let now = Timestamp::now();
+        if let Ok((Held { anchor, .. }, age_max)) = self.present() {
+            let (boot, wall) =
+                (now.boot.saturating_sub(anchor.age), now.wall.saturating_sub(age_max));
+            self.freshness.record(Timestamp { boot, wall }, Duration::ZERO);
+        }
+    }
+
+    /// The copy with the anchor for this moment, and an upper bound for its age.
+    pub fn present(&self) -> Result<(Held, Duration), Unusable> {
+        let (Held { copy, anchor }, now) = (self.held()?, Timestamp::now());
+        let anchor = anchor.advanced(now, self.boot_id.clone()).ok_or(Unusable::ClockBehind)?;
+        let age = anchor.age_max(now);
+        Ok((Held { copy, anchor }, age))
+    }
+
+    /// Like [`Self::present`], within the offline period.
+    pub fn usable(&self) -> Result<(Held, Duration), Unusable> {
+        let (held, age) = self.present()?;
+        if age.as_secs() < held.copy.terms.offline_seconds {
+            Ok((held, age))
+        } else {
+            Err(Unusable::Expired)
+        }
+    }
+}
+
+#[async_trait]
+impl StateSource for Source {
+    fn view(&self) -> Arc<PolicyView> {
+        let at_present = |(held, _): (Held, _)| {
+            self.time_limits.view_at(held.copy.view.clone(), held.anchor.time()).ok()
+        };
+        self.usable().ok().and_then(at_present).unwrap_or_else(|| self.empty.clone())
+    }
+
+    fn freshness(&self) -> &Freshness {
+        &self.freshness
+    }
+
+    fn last_known_age(&self) -> Result<Duration, StaleRefusal> {
+        self.usable().map(|(_, age)| age).map_err(|_| StaleRefusal::AgeUnknown)
+    }
+
+    fn corruption(&self) -> Option<Arc<String>> {
+        self.usable().err().map(|reason| Arc::new(reason.to_string()))
+    }
+
+    fn now(&self) -> Tick {
+        self.present().map_or_else(|_| wall_clock(), |(held, _)| held.anchor.time())
+    }
+
+    async fn read_barrier(&self) -> Option<ReadView> {
+        None
+    }
+
+    async fn wait_for(&self, revision: Revision) -> bool {
+        let mut held = self.held.subscribe();
+        held.wait_for(|it| it.as_ref().is_ok_and(|it| it.copy.view.revision >= revision))
+            .await
+            .is_ok()
+    }
+
+    async fn view_at(&self, _: Revision) -> Result<Arc<PolicyView>, ReadError> {
+        Err(ReadError::Indeterminate(Reason::Compacted))
+    }
+}

@@ -1,0 +1,219 @@
+//! A follower's main loop: polls for leases, installs copies, and reports uses and denials.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up};
+use bailiwick_pdp::{Pdp, StateSource};
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::limits::FOLLOWER_OFFLINE_MS_MAX;
+use tracing::{debug, error, info, warn};
+
+use super::clock::Anchor;
+use super::disk::Disk;
+use super::source::{Held, Source, Unusable};
+use super::upstream::{Rejected, Upstream};
+use super::verify::{Refusal, Trust, Verified};
+use crate::error::BoxError;
+use crate::lease::{Marks, Poll, REPORT_ROWS_MAX, Report, retain_known};
+
+/// The first pause after a failure. It doubles up to the second.
+const RETRY_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
+/// How often uses are reported. A node has to rebuild the copy to validate them.
+const USAGE_INTERVAL: Duration = Duration::from_secs(300);
+
+pub struct Synchroniser {
+    pdp: Pdp,
+    source: Arc<Source>,
+    disk: Disk,
+    trust: Trust,
+    upstream: Upstream,
+    /// The uses that have not been reported, and when that is next due.
+    marks: Marks,
+    marks_due: Instant,
+    /// The view when uses were last collected.
+    collected: Arc<PolicyView>,
+    /// What the next poll tells the cluster.
+    problem: Option<String>,
+}
+
+impl Synchroniser {
+    /// Publishes the stored copy, if it is valid.
+    pub fn open(
+        pdp: Pdp,
+        source: Arc<Source>,
+        disk: Disk,
+        trust: Trust,
+        upstream: Upstream,
+    ) -> Self {
+        let restore = || {
+            let Some((update, anchor, marks)) = disk.load()? else { return Ok(Marks::new()) };
+            let copy = trust.verify(update, None, None)?.ok_or(Unusable::Revoked)?;
+            info!(revision = copy.view.revision.0, "loaded the stored copy");
+            source.publish(Ok(Held { copy: Arc::new(copy), anchor }));
+            Ok::<_, BoxError>(marks)
+        };
+        let marks = restore().unwrap_or_else(|error| {
+            error!(%error, "cannot use the stored copy: waiting for a new one");
+            Marks::new()
+        });
+        let (collected, marks_due) = (source.view(), Instant::now());
+        Self { pdp, source, disk, trust, upstream, marks, marks_due, collected, problem: None }
+    }
+
+    pub async fn run(&mut self) -> Infallible {
+        let (mut pause, mut is_connected) = (RETRY_PAUSES.0, false);
+        let mut logged = Vec::new();
+        loop {
+            let Err(error) = self.poll(is_connected).await else {
+                if !std::mem::replace(&mut is_connected, true) {
+                    info!(
+                        upstream = self.upstream.address(),
+                        revision = self.source.view().revision.0,
+                        "the copy is current"
+                    );
+                }
+                (pause, logged) = (RETRY_PAUSES.0, Vec::new());
+                self.report().await;
+                continue;
+            };
+            if error.is::<Refusal>() || error.is::<Rejected>() {
+                self.problem = Some(error.to_string());
+            }
+            // Several upstreams may take turns with different errors.
+            let status = (error.to_string(), self.source.usable().err());
+            if !logged.contains(&status) {
+                let consequence = status
+                    .1
+                    .map_or("the last good copy stays in use".to_owned(), |it| it.to_string());
+                warn!(upstream = self.upstream.address(), %error, consequence, "cannot update the copy");
+                logged.insert(0, status);
+                logged.truncate(8);
+            }
+            self.upstream.fail_over();
+            self.checkpoint();
+            tokio::time::sleep(rand::random_range(pause / 2..pause)).await;
+            (pause, is_connected) = ((pause * 2).min(RETRY_PAUSES.1), false);
+        }
+    }
+
+    /// Saves the uses and the time, so that a reboot with an earlier time is noticed.
+    pub fn checkpoint(&mut self) {
+        self.collect_uses();
+        let Ok(stored) = self.source.held() else { return };
+        if self
+            .source
+            .present()
+            .is_ok_and(|(it, _)| it.anchor.age > Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX))
+        {
+            warn!("deleting the copy, which is older than any offline period");
+            return self.delete(Unusable::NoCopy);
+        }
+        // A time that ends the copy's use may be wrong, and must remain correctable.
+        let held = self.source.usable().map_or(stored, |(present, _)| present);
+        self.save(&held);
+        self.source.publish(Ok(held));
+    }
+
+    async fn poll(&mut self, is_connected: bool) -> Result<(), BoxError> {
+        let old = self.source.held().ok().map(|held| held.copy);
+        let poll = Poll {
+            nonce: rand::random(),
+            waits: is_connected && self.pdp.reader().is_fresh(),
+            position: old.as_ref().map(|it| it.lease.position).unwrap_or_default(),
+            terms: old.as_ref().map(|it| it.terms),
+            age_ms: self.source.present().ok().map(|(_, age)| millis_rounded_up(age)),
+            problem: self.problem.clone(),
+        };
+        let sent = Timestamp::now();
+        let update = self.upstream.poll(&poll).await?;
+        let (received, round_trip) = (Timestamp::now(), sent.elapsed_max());
+        let Some(copy) = self.trust.verify(update, Some(poll.nonce), old.as_deref())? else {
+            self.delete(Unusable::Revoked);
+            return Err(Unusable::Revoked.into());
+        };
+        let in_transit = round_trip.saturating_sub(Duration::from_millis(copy.lease.held_ms));
+        let age = in_transit + Duration::from_millis(copy.lease.staleness_ms);
+        let anchor = Anchor::new(age, copy.lease.time, received, self.source.boot_id.clone());
+        self.install(Held { copy: Arc::new(copy), anchor }, old.as_deref());
+        Ok(())
+    }
+
+    fn install(&mut self, held: Held, old: Option<&Verified>) {
+        let terms = held.copy.terms;
+        let is_changed = old.is_none_or(|old| old.terms != terms);
+        self.collect_uses();
+        if is_changed {
+            retain_known(&mut self.marks, &held.copy.view.state);
+        }
+        if self.save(&held) {
+            self.problem = None;
+        } else if is_changed {
+            // A restart must not bring back what the new copy revokes.
+            self.delete_files();
+        }
+        self.source.publish(Ok(held));
+        self.collected = self.source.view();
+        if old.is_none_or(|old| old.terms.last_erasure != terms.last_erasure) {
+            self.pdp.deny_feed().drain();
+        }
+    }
+
+    /// Returns whether the copy is on the disk.
+    fn save(&mut self, held: &Held) -> bool {
+        let Err(error) = self.disk.save(held, &self.marks) else { return true };
+        if self.problem.replace(format!("cannot save the copy: {error}")).is_none() {
+            error!(%error, "cannot save the copy: it may not survive a restart");
+        }
+        false
+    }
+
+    fn delete(&mut self, reason: Unusable) {
+        self.delete_files();
+        self.source.publish(Err(reason));
+        (self.marks, self.collected) = (Marks::new(), self.source.view());
+        self.pdp.deny_feed().drain();
+    }
+
+    fn delete_files(&self) {
+        if let Err(error) = self.disk.delete_except(&[]) {
+            error!(%error, "cannot delete the outdated copy: empty the data directory");
+        }
+    }
+
+    fn collect_uses(&mut self) {
+        let (now, view) = (self.source.now(), self.source.view());
+        // A grant may have started or ended since the last collection.
+        let views = [std::mem::replace(&mut self.collected, view.clone()), view];
+        self.pdp.usage().reset_filter(&self.collected);
+        for (_, used) in self.pdp.usage().take() {
+            for grant in views.iter().flat_map(|view| used.grants(&view.state)) {
+                self.marks.entry(grant.key()).or_insert((now, now)).1 = now;
+            }
+        }
+    }
+
+    /// Uploads what is due. After a failure, it is sent with the next report.
+    async fn report(&mut self) {
+        let Ok(Held { copy, .. }) = self.source.held() else { return };
+        let due = if self.marks_due <= Instant::now() { REPORT_ROWS_MAX } else { 0 };
+        let report = Report {
+            marks: self.marks.iter().take(due).map(|(key, mark)| (key.clone(), *mark)).collect(),
+            denials: self.pdp.deny_feed().drain(),
+            last_erasure: copy.terms.last_erasure,
+        };
+        if report.marks.is_empty() && report.denials.is_empty() {
+            return;
+        }
+        if let Err(error) = self.upstream.report(&report).await {
+            debug!(%error, "cannot report uses and denials");
+            let orgs = copy.view.state.orgs.keys();
+            return orgs.for_each(|org| self.pdp.deny_feed().import(org.as_str(), &report.denials));
+        }
+        self.marks.retain(|key, _| !report.marks.contains_key(key));
+        if self.marks.is_empty() && !report.marks.is_empty() {
+            self.marks_due = Instant::now() + USAGE_INTERVAL;
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! What a follower refuses, and what it keeps on disk.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bailiwick_admin::policy_file::Standalone;
+use bailiwick_pdp::freshness::{Timestamp, wall_clock};
+use bailiwick_policy::follower::Follower;
+use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::report::projection::Projector;
+use bailiwick_rpc::certs::Authority;
+use bailiwick_rpc::renewal::NodeTls;
+use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
+use bailiwick_storage::codec::strict;
+use tempfile::TempDir;
+
+use super::clock::Anchor;
+use super::disk::Disk;
+use super::source::Held;
+use super::verify::{Refusal, Trust, Verified};
+use crate::config::FollowerConfig;
+use crate::lease::*;
+
+struct Node {
+    directory: TempDir,
+    tls: NodeTls,
+    trust: Trust,
+    parts: [Packed; 2],
+}
+
+impl Node {
+    fn new() -> Self {
+        let (directory, authority) =
+            (tempfile::tempdir().unwrap(), Authority::create("c1").unwrap());
+        let ca = authority.write(directory.path()).unwrap();
+        let (certificate, key) =
+            authority.issue_node(1, &[]).unwrap().write(directory.path(), "node").unwrap();
+        let tls = NodeTls::load(
+            NodeFiles { ca: ca.clone(), own: KeyFiles { certificate, key } },
+            "c1",
+            1,
+        )
+        .unwrap();
+        let Standalone { state, org, .. } =
+            Standalone::new(include_bytes!("../../../examples/refunds.yaml"), None, wall_clock())
+                .unwrap();
+        let projector = Projector::new(&state, state.orgs.get(&org).unwrap());
+        let local = projector.local(&Follower::new("store:dover".parse().unwrap()));
+        let parts = [projector.common(|_, _| Vec::new()), local]
+            .map(|it| Packed::new(&it.redact()).unwrap());
+        Self {
+            directory,
+            tls,
+            trust: Trust { ca, peer_name: None, key: Hash::new([1; 32]) },
+            parts,
+        }
+    }
+
+    fn update(&self, edit: fn(&mut Lease)) -> Update {
+        let parts = self.parts.each_ref().map(|it| it.hash);
+        let mut lease = Lease {
+            format: FORMAT,
+            cluster: "c1".to_owned(),
+            key: self.trust.key,
+            nonce: 7,
+            position: Position { incarnation: 2, revision: Revision(10) },
+            time: wall_clock(),
+            clock: Tick(0),
+            staleness_ms: 0,
+            held_ms: 0,
+            terms: Some(Terms { parts, offline_seconds: 60, last_erasure: Revision(0) }),
+        };
+        edit(&mut lease);
+        let lease = self.tls.sign(strict::to_named(&lease)).unwrap();
+        Update { lease, parts: self.parts.iter().map(|it| it.bytes.clone()).collect() }
+    }
+
+    fn copy(&self) -> Verified {
+        self.trust.verify(self.update(|_| {}), Some(7), None).unwrap().unwrap()
+    }
+}
+
+#[test]
+fn a_forged_foreign_replayed_or_older_copy_is_refused() {
+    let node = Node::new();
+    let held = node.copy();
+    let verify = |edit| node.trust.verify(node.update(edit), Some(7), Some(&held));
+    assert!(matches!(verify(|it| it.key = Hash::new([2; 32])), Err(Refusal::Foreign)));
+    assert!(matches!(verify(|it| it.cluster = "c2".to_owned()), Err(Refusal::Forged(_))));
+    assert!(matches!(verify(|it| it.nonce = 6), Err(Refusal::Replayed)));
+    assert!(matches!(verify(|it| it.position.revision.0 = 9), Err(Refusal::Older(_))));
+    assert!(matches!(verify(|it| it.position.incarnation = 1), Err(Refusal::Older(_))));
+    assert!(matches!(verify(|it| it.format += 1), Err(Refusal::Newer(_))));
+    assert!(matches!(verify(|it| it.terms = None), Ok(None)));
+    assert!(matches!(
+        verify(|it| it.position = Position { incarnation: 3, revision: Revision(1) }),
+        Ok(Some(_))
+    ));
+    let forged_notice = Node::new().update(|it| it.terms = None);
+    assert!(matches!(
+        node.trust.verify(forged_notice, Some(7), Some(&held)),
+        Err(Refusal::Forged(_))
+    ));
+}
+
+#[test]
+fn a_changed_byte_in_the_lease_or_in_a_part_is_refused() {
+    let node = Node::new();
+    let good = node.update(|_| {});
+    for at in 0..good.lease.message.len() {
+        let mut update = good.clone();
+        *update.lease.message.get_mut(at).unwrap() ^= 1;
+        assert!(node.trust.verify(update, None, None).is_err(), "byte {at}");
+    }
+    let mut update = good;
+    update.parts.last_mut().unwrap().truncate(20);
+    assert!(matches!(node.trust.verify(update, None, None), Err(Refusal::Damaged(_))));
+}
+
+#[test]
+fn a_damaged_file_is_refused_until_the_next_save() {
+    let node = Node::new();
+    let data = node.directory.path().join("data");
+    let disk = Disk::open(&data).unwrap();
+    assert!(Disk::open(&data).is_err());
+    let anchor = Anchor::new(Duration::ZERO, wall_clock(), Timestamp::now(), None);
+    let held = Held { copy: Arc::new(node.copy()), anchor };
+    let opens = || matches!(disk.load(), Ok(Some((update, ..))) if node.trust.verify(update.clone(), None, None).is_ok());
+    disk.save(&held, &Marks::new()).unwrap();
+    let files = Vec::from_iter(std::fs::read_dir(&data).unwrap().map(|it| it.unwrap().path()));
+    assert_eq!(files.len(), 4);
+    for file in files.iter().filter(|it| it.extension().is_none()) {
+        std::fs::write(file, "damaged").unwrap();
+        assert!(!opens());
+        disk.save(&held, &Marks::new()).unwrap();
+        assert!(opens());
+    }
+}
+
+#[test]
+fn a_copy_and_a_report_have_size_limits() {
+    let [mut part, _] = Node::new().parts.map(|it| it.unpack().unwrap());
+    let times = COPY_PART_BYTES_MAX / strict::to_positional(&part).len() + 2;
+    part.objects = vec![part.objects; times].concat();
+    assert!(Packed::new(&part).unwrap_err().to_string().contains("exceeds 16 MiB"));
+    for rows in [REPORT_ROWS_MAX, REPORT_ROWS_MAX + 1] {
+        let report = strict::to_named(&Report {
+            denials: vec![Default::default(); rows],
+            ..Report::default()
+        });
+        assert_eq!(rmp_serde::from_slice::<Report>(&report).is_ok(), rows == REPORT_ROWS_MAX);
+    }
+}
+
+#[test]
+fn an_upstream_is_an_https_url_without_a_path() {
+    let parse =
+        |text: &str| FollowerConfig { upstream: text.to_owned(), ..Default::default() }.addresses();
+    assert_eq!(
+        parse("https://a.example, https://[::1]:7420/").unwrap(),
+        ["a.example:443", "[::1]:7420"]
+    );
+    for text in
+        ["", "a:7420", "http://a", "https://a/v1", "https://u:p@a", "https://a:99999", "https://a,"]
+    {
+        assert!(parse(text).is_err(), "{text}");
+    }
+}

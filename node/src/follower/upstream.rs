@@ -1,0 +1,134 @@
+//! A follower's connection to the cluster. After a failure it moves on to the next address.
+
+use std::collections::VecDeque;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bailiwick_policy::limits::TEXT_CHARS_MAX;
+use bailiwick_rpc::net::Net;
+use bailiwick_rpc::tls::{caller_client_config, server_name_of};
+use bailiwick_rpc::token::Token;
+use bailiwick_storage::codec::strict;
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
+use hyper::{Request, StatusCode};
+use hyper_util::rt::TokioIo;
+use rand::seq::SliceRandom;
+use serde::Serialize;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::error::BoxError;
+use crate::lease::{COPY_PART_BYTES_MAX, POLL_PATH, POLL_WAIT, Poll, REPORT_PATH, Report, Update};
+
+/// How long connecting may take, and how much longer than the poll's wait a response may take.
+const TIMEOUT: Duration = Duration::from_secs(10);
+const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(300);
+
+pub struct Upstream {
+    net: Arc<dyn Net>,
+    /// The first one is in use.
+    addresses: VecDeque<String>,
+    ca: PathBuf,
+    token: Token,
+    connection: Option<Connection>,
+}
+
+struct Connection {
+    sender: SendRequest<Full<Bytes>>,
+    _task: AbortOnDropHandle<hyper::Result<()>>,
+}
+
+/// A node has received the request, and another node would refuse it too.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct Rejected(String);
+
+impl Upstream {
+    pub fn new(
+        net: Arc<dyn Net>,
+        mut addresses: Vec<String>,
+        ca: PathBuf,
+        token: Token,
+    ) -> Result<Self, BoxError> {
+        caller_client_config(&ca, None)?;
+        addresses.shuffle(&mut rand::rng());
+        Ok(Self { net, addresses: addresses.into(), ca, token, connection: None })
+    }
+
+    pub async fn poll(&mut self, poll: &Poll) -> Result<Update, BoxError> {
+        let body = self.post(POLL_PATH, poll).await?;
+        Ok(rmp_serde::from_slice(&body)
+            .map_err(|error| format!("the response is damaged: {error}"))?)
+    }
+
+    pub async fn report(&mut self, report: &Report) -> Result<(), BoxError> {
+        self.post(REPORT_PATH, report).await.map(drop)
+    }
+
+    pub fn address(&self) -> &str {
+        self.addresses.front().map_or("", String::as_str)
+    }
+
+    pub fn fail_over(&mut self) {
+        self.connection = None;
+        self.addresses.rotate_left(1);
+    }
+
+    async fn post(&mut self, path: &str, body: &impl Serialize) -> Result<Bytes, BoxError> {
+        let request = Request::post(path)
+            .header(HOST, self.address())
+            .header(AUTHORIZATION, format!("Bearer {}", self.token.reveal()))
+            .header(CONTENT_TYPE, "application/msgpack")
+            .body(Full::from(strict::to_named(body)))?;
+        let mut connection = match self.connection.take().filter(|it| !it.sender.is_closed()) {
+            Some(open) => open,
+            None => {
+                timeout(TIMEOUT, self.connect()).await.map_err(|_| "the connection timed out")??
+            }
+        };
+        let exchange = async {
+            connection.sender.ready().await?;
+            connection.sender.send_request(request).await
+        };
+        let (head, body) = timeout(POLL_WAIT + TIMEOUT, exchange)
+            .await
+            .map_err(|_| "the request timed out")??
+            .into_parts();
+        let download = Limited::new(body, 2 * COPY_PART_BYTES_MAX).collect();
+        let body = timeout(DOWNLOAD_TIMEOUT, download)
+            .await
+            .map_err(|_| "the download timed out")??
+            .to_bytes();
+        self.connection = Some(connection);
+        let text = || {
+            String::from_iter(
+                String::from_utf8_lossy(&body)
+                    .chars()
+                    .filter(|it| !it.is_control())
+                    .take(TEXT_CHARS_MAX),
+            )
+        };
+        match head.status {
+            StatusCode::OK => Ok(body),
+            StatusCode::BAD_REQUEST => Err(Rejected(text()).into()),
+            StatusCode::UNAUTHORIZED => {
+                Err("the upstream does not know this key: check `token_file`".into())
+            }
+            status => Err(format!("{status}: {}", text()).into()),
+        }
+    }
+
+    /// Reads the CAs each time, so that they can be replaced while the follower runs.
+    async fn connect(&self) -> Result<Connection, BoxError> {
+        let stream = self.net.connect(self.address()).await?;
+        let tls = TlsConnector::from(caller_client_config(&self.ca, None)?);
+        let stream = tls.connect(server_name_of(self.address())?, stream).await?;
+        let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+        Ok(Connection { sender, _task: AbortOnDropHandle::new(tokio::spawn(connection)) })
+    }
+}

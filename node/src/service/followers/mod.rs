@@ -1,0 +1,207 @@
+//! Answers the polls of followers with signed leases, and takes their reports.
+
+mod publisher;
+mod status;
+
+use std::time::Duration;
+
+use bailiwick_pdp::Error;
+use bailiwick_pdp::admission::ConnectionSlot;
+use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up};
+use bailiwick_policy::credential::Principal;
+use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
+use bailiwick_policy::limits::TEXT_CHARS_MAX;
+use bailiwick_policy::object::Secret;
+use bailiwick_policy::report::fleet::{Contact, Contacts, FollowerStatus};
+use bailiwick_policy::report::projection::assemble;
+use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::signed::Signed;
+use bailiwick_rpc::tls::TlsError;
+use bailiwick_storage::codec::strict;
+use parking_lot::Mutex;
+use tokio::time::timeout;
+
+use self::publisher::{Content, Offer, Publisher};
+pub(super) use self::status::{TOPIC, contacts, local_contacts, register_metrics};
+use super::Service;
+use super::access::{Access, Context};
+use super::status::Cache;
+use crate::lease::{FORMAT, Hash, Lease, POLL_WAIT, Poll, Position, Report, Update, retain_known};
+
+/// Signs a message with the node's current key.
+pub type Signer = Box<dyn Fn(Vec<u8>) -> Result<Signed, TlsError> + Send + Sync>;
+
+/// How long a node may take to catch up with a follower that has come from another one.
+const CATCH_UP_WAIT: Duration = Duration::from_secs(1);
+
+pub(super) struct Followers {
+    sign: Signer,
+    publisher: Publisher,
+    contacts: Mutex<Contacts>,
+    statuses: Cache<Vec<FollowerStatus>>,
+}
+
+impl Followers {
+    pub fn new(sign: Signer) -> Self {
+        let (publisher, contacts, statuses) = Default::default();
+        Self { sign, publisher, contacts, statuses }
+    }
+}
+
+impl Service {
+    /// Keeps the followers' copies up to date. Never returns.
+    pub async fn publish_copies(&self) {
+        self.0.followers.publisher.run(&self.0.pdp).await;
+    }
+
+    /// Returns a lease, at once or when the follower's terms change.
+    pub async fn poll(
+        &self,
+        caller: &CallerIdentity,
+        connection: &ConnectionSlot,
+        poll: Poll,
+    ) -> Result<Update, Error> {
+        let received = Timestamp::now();
+        let offer = match self.admit(caller, Access::Follow, 0).await {
+            Ok(cx) => {
+                self.0
+                    .pdp
+                    .reader()
+                    .until_shutdown(self.wait_for_offer(cx, connection, &poll))
+                    .await??
+            }
+            Err(error @ Error::Unauthenticated(_)) => self.revocation(caller).ok_or(error)?,
+            Err(error) => return Err(error),
+        };
+        let Offer { position, clock, read: (read_at, staleness), content } = offer;
+        let lease = Lease {
+            format: FORMAT,
+            cluster: self.0.cluster_name.clone(),
+            key: Hash::new(caller.token_hash.unwrap_or_default()),
+            nonce: poll.nonce,
+            position,
+            time: self.0.pdp.reader().now().max(clock),
+            clock,
+            held_ms: received.elapsed().as_millis() as u64,
+            staleness_ms: millis_rounded_up(staleness + read_at.elapsed_max()),
+            terms: content.terms(),
+        };
+        let mut parts = match content {
+            Content::Copy(_, parts) => Vec::from(parts),
+            Content::Revoked => Vec::new(),
+            Content::Failed(message) => return Err(Error::BadRequest(message)),
+        };
+        parts.retain(|part| poll.terms.is_none_or(|held| !held.parts.contains(&part.hash)));
+        let lease = (self.0.followers.sign)(strict::to_named(&lease))
+            .map_err(|error| Error::Unavailable(format!("cannot sign the lease: {error}")))?;
+        Ok(Update { lease, parts: parts.into_iter().map(|part| part.bytes).collect() })
+    }
+
+    /// Adds a follower's uses and denials to this node's own. `body` is an encoded [`Report`].
+    pub async fn report(&self, caller: &CallerIdentity, body: Vec<u8>) -> Result<(), Error> {
+        self.admit(caller, Access::Follow, body.len()).await?.query(|cx| import(cx, body)).await
+    }
+
+    async fn wait_for_offer(
+        &self,
+        cx: Context,
+        connection: &ConnectionSlot,
+        poll: &Poll,
+    ) -> Result<Offer, Error> {
+        let (org, id) = follower_of(&cx)?;
+        let (mut offers, superseded) = self.0.followers.publisher.subscribe(&org, &id)?;
+        self.0.pdp.admission().admit_connection(cx.tenant(), connection)?;
+        // A follower has only one waiting poll, which therefore needs no memory quota.
+        drop(cx);
+        self.record_contact(id, poll);
+        if offers.borrow().as_ref().is_some_and(|it| it.position < poll.position) {
+            tokio::time::sleep(CATCH_UP_WAIT).await;
+        }
+        let is_due = |it: &Offer| {
+            !poll.waits || it.content.terms() != poll.terms || it.position < poll.position
+        };
+        let due = offers.wait_for(|offer| offer.as_ref().is_some_and(is_due));
+        let unavailable = |message: &str| Error::Unavailable(message.to_owned());
+        match timeout(POLL_WAIT, superseded.run_until_cancelled(due)).await {
+            Ok(None) => {
+                return Err(Error::BadRequest(
+                    "another server uses this key: create a follower for each".to_owned(),
+                ));
+            }
+            Ok(Some(Err(_ended))) => return Err(unavailable("this node's state is stale")),
+            Ok(Some(Ok(_))) | Err(_) => {}
+        }
+        offers.borrow().clone().ok_or_else(|| unavailable("the copy is not ready yet"))
+    }
+
+    fn record_contact(&self, id: CredentialId, poll: &Poll) {
+        let (mut contact, now) = (Contact::default(), self.0.pdp.reader().now());
+        let own = Position::of(&self.0.views.policy().state);
+        let printable = |text: &String| {
+            text.chars().filter(|it| !it.is_control()).take(TEXT_CHARS_MAX).collect()
+        };
+        contact.at = now;
+        contact.confirmed_at = poll.age_ms.map(|age| Tick(now.0.saturating_sub(age)));
+        contact.revision =
+            (poll.position.incarnation == own.incarnation).then_some(poll.position.revision);
+        contact.problem = poll.problem.as_ref().map(printable);
+        self.0.followers.contacts.lock().insert(id, contact);
+    }
+
+    /// The notice for a caller that has failed to authenticate, if it was a follower. A follower
+    /// deletes its copy only on a signed notice, because any proxy can answer 401.
+    fn revocation(&self, caller: &CallerIdentity) -> Option<Offer> {
+        let state = &self.0.views.policy().state;
+        let credential = state.credential_with(&Secret::TokenHash(caller.token_hash?))?;
+        let is_valid = !credential.revoked && credential.bounds.hold(state.clock);
+        if is_valid || !matches!(state.principal(credential), Principal::Follower { .. }) {
+            return None;
+        }
+        let read = (Timestamp::now(), Duration::ZERO);
+        Some(Offer {
+            position: Position::of(state),
+            clock: state.clock,
+            read,
+            content: Content::Revoked,
+        })
+    }
+}
+
+async fn import(cx: Context, body: Vec<u8>) -> Result<(), Error> {
+    let (org, id) = follower_of(&cx)?;
+    let offer = cx.service.followers.publisher.latest(&org, &id);
+    let Some(Offer { position, clock, content: Content::Copy(_, [common, local]), .. }) = offer
+    else {
+        return Err(Error::Unavailable("poll this node before reporting to it".to_owned()));
+    };
+    let report = cx
+        .run_blocking(move || {
+            let mut report: Report = rmp_serde::from_slice(&body)
+                .map_err(|error| Error::BadRequest(format!("invalid report: {error}")))?;
+            if !report.marks.is_empty() {
+                // A follower can only have used what it has.
+                let [common, local] = [common, local]
+                    .map(|it| it.unpack().map_err(|error| Error::Unavailable(error.to_string())));
+                retain_known(
+                    &mut report.marks,
+                    &assemble([&common?, &local?], position.revision, clock),
+                );
+            }
+            Ok(report)
+        })
+        .await?;
+    if cx.latest().state.orgs.get(&org).is_none_or(|it| it.last_erasure() != report.last_erasure) {
+        return Err(Error::Unavailable(
+            "the report may name a user who has been erased".to_owned(),
+        ));
+    }
+    cx.service.pdp.deny_feed().import(org.as_str(), &report.denials);
+    cx.service.usage.import(org, report.marks).await
+}
+
+fn follower_of(cx: &Context) -> Result<(OrgCode, CredentialId), Error> {
+    Ok((
+        cx.viewer().org().cloned().ok_or_else(Error::org_required)?,
+        cx.viewer().credential.clone(),
+    ))
+}

@@ -1,0 +1,234 @@
+//! Keeps the copies up to date for the followers that poll this node.
+//!
+//! Each organisation has one task. After a change it selects every follower's objects again, and
+//! packs only those that differ, so there are no rules for invalidation.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bailiwick_pdp::freshness::Timestamp;
+use bailiwick_pdp::{Error, Pdp};
+use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
+use bailiwick_policy::report::projection::{Projector, Selection};
+use bailiwick_policy::state::{OrgState, State};
+use bailiwick_rpc::api::At;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+use tokio_util::sync::CancellationToken;
+
+use crate::lease::{Packed, Position, Terms};
+
+/// The least pause between two passes, which bounds how often a follower gets a new copy.
+const PASS_INTERVAL: Duration = Duration::from_millis(400);
+/// How often objects are selected without a change, for the issuers' keys.
+const KEYS_INTERVAL: Duration = Duration::from_secs(10);
+/// How long a copy is kept after its follower's last poll.
+const SUBSCRIPTION_TTL: Duration = Duration::from_secs(60);
+/// The followers of an organisation on one node. This leaves a quarter of its connections to others.
+pub const NODE_FOLLOWERS_MAX: usize = 1_536;
+
+#[derive(Default)]
+pub struct Publisher {
+    fleets: Mutex<BTreeMap<OrgCode, Fleet>>,
+    /// The organisations that need a task.
+    added: Mutex<Vec<OrgCode>>,
+    has_added: Notify,
+}
+
+type Fleet = BTreeMap<CredentialId, Subscription>;
+type Offers = watch::Sender<Option<Offer>>;
+
+struct Subscription {
+    /// Notifies only if the content changes.
+    offers: Offers,
+    polled: Instant,
+    /// Ends the waiting poll.
+    superseded: CancellationToken,
+}
+
+/// A follower's copy as of one revision.
+#[derive(Clone)]
+pub struct Offer {
+    pub position: Position,
+    pub clock: Tick,
+    /// A time, and the staleness of the state at that time.
+    pub read: (Timestamp, Duration),
+    pub content: Content,
+}
+
+#[derive(Clone)]
+pub enum Content {
+    Copy(Terms, [Packed; 2]),
+    Revoked,
+    Failed(String),
+}
+
+/// What an organisation's task keeps between passes.
+#[derive(Default)]
+struct Cache {
+    selected: Option<(State, Instant)>,
+    common: Option<CachedPart>,
+    local: BTreeMap<CredentialId, CachedPart>,
+    contents: BTreeMap<CredentialId, Content>,
+}
+
+struct CachedPart(Selection, Result<Packed, String>);
+
+impl Publisher {
+    /// Returns a follower's offers, and a token that its next poll cancels.
+    pub fn subscribe(
+        &self,
+        org: &OrgCode,
+        id: &CredentialId,
+    ) -> Result<(watch::Receiver<Option<Offer>>, CancellationToken), Error> {
+        let mut fleets = self.fleets.lock();
+        let fleet = fleets.entry(org.clone()).or_insert_with(|| {
+            self.added.lock().push(org.clone());
+            self.has_added.notify_one();
+            Fleet::new()
+        });
+        let previous = fleet.remove(id).inspect(|it| it.superseded.cancel());
+        if fleet.len() >= NODE_FOLLOWERS_MAX {
+            return Err(Error::Unavailable(format!(
+                "this node already serves {NODE_FOLLOWERS_MAX} followers of the organisation: add \
+                 another node to `upstream`"
+            )));
+        }
+        let (offers, superseded) =
+            (previous.map(|it| it.offers).unwrap_or_default(), CancellationToken::new());
+        let result = (offers.subscribe(), superseded.clone());
+        fleet.insert(id.clone(), Subscription { offers, polled: Instant::now(), superseded });
+        Ok(result)
+    }
+
+    pub fn latest(&self, org: &OrgCode, id: &CredentialId) -> Option<Offer> {
+        self.fleets.lock().get(org)?.get(id)?.offers.borrow().clone()
+    }
+
+    /// Runs the organisations' tasks. Never returns.
+    pub async fn run(&self, pdp: &Pdp) {
+        let mut tasks = FuturesUnordered::new();
+        loop {
+            tasks.extend(self.added.lock().drain(..).map(|org| self.serve(pdp, org)));
+            tokio::select! {
+                () = self.has_added.notified() => {}
+                Some(()) = tasks.next() => {}
+            }
+        }
+    }
+
+    /// Serves an organisation until none of its followers polls this node.
+    async fn serve(&self, pdp: &Pdp, org: OrgCode) {
+        let mut cache = Cache::default();
+        while let Some(subscribers) = self.subscribers(&org) {
+            let started = Timestamp::now();
+            let pass = async {
+                let read = pdp.reader().read(&At::Local).await?;
+                let (own, org, view) = (pdp.clone(), org.clone(), read.view.clone());
+                let (old, ids) =
+                    (std::mem::take(&mut cache), Vec::from_iter(subscribers.keys().cloned()));
+                cache = pdp
+                    .admission()
+                    .pool()
+                    .run_blocking(move || old.update(&own, &view.state, &org, ids))
+                    .await?;
+                Ok::<_, Error>(read)
+            };
+            let Ok(read) = pass.await else {
+                // This ends the polls, which then go to another node.
+                return drop(self.fleets.lock().remove(&org));
+            };
+            let (position, clock) = (Position::of(&read.view.state), read.view.state.clock);
+            for (id, offers) in subscribers {
+                let Some(content) = cache.contents.get(&id).cloned() else { continue };
+                offers.send_if_modified(|offer| {
+                    let terms = content.terms();
+                    let old = offer.replace(Offer {
+                        position,
+                        clock,
+                        read: (started, read.staleness),
+                        content,
+                    });
+                    old.is_none_or(|old| old.content.terms() != terms)
+                });
+            }
+            tokio::time::sleep(PASS_INTERVAL.max(started.elapsed())).await;
+        }
+    }
+
+    fn subscribers(&self, org: &OrgCode) -> Option<BTreeMap<CredentialId, Offers>> {
+        let mut fleets = self.fleets.lock();
+        let fleet = fleets.get_mut(org)?;
+        fleet.retain(|_, it| {
+            let is_revoked =
+                matches!(*it.offers.borrow(), Some(Offer { content: Content::Revoked, .. }));
+            it.polled.elapsed() < SUBSCRIPTION_TTL && !is_revoked
+        });
+        if fleet.is_empty() {
+            fleets.remove(org);
+            return None;
+        }
+        Some(fleet.iter().map(|(id, it)| (id.clone(), it.offers.clone())).collect())
+    }
+}
+
+impl Content {
+    pub fn terms(&self) -> Option<Terms> {
+        if let Self::Copy(terms, _) = self { Some(*terms) } else { None }
+    }
+}
+
+impl Cache {
+    fn update(mut self, pdp: &Pdp, state: &State, org: &OrgCode, ids: Vec<CredentialId>) -> Self {
+        let Some(org) = state.orgs.get(org) else { return Self::default() };
+        if self.is_current(state, org) && self.contents.keys().eq(&ids) {
+            return self;
+        }
+        let (projector, last_erasure) = (Projector::new(state, org), org.last_erasure());
+        let common = projector.common(|issuer, url| pdp.fetched_keys(issuer, url, &state.platform));
+        let common = CachedPart::new(common, self.common);
+        let valid = BTreeMap::from_iter(state.followers(org));
+        let mut new = Self { selected: Some((state.clone(), Instant::now())), ..Self::default() };
+        for id in ids {
+            let Some(follower) = valid.get(&id) else {
+                new.contents.insert(id, Content::Revoked);
+                continue;
+            };
+            let local = CachedPart::new(projector.local(follower), self.local.remove(&id));
+            let content = match (common.1.clone(), local.1.clone()) {
+                (Ok(common), Ok(local)) => {
+                    let (parts, offline_seconds) =
+                        ([common.hash, local.hash], follower.offline_seconds);
+                    Content::Copy(Terms { parts, offline_seconds, last_erasure }, [common, local])
+                }
+                (Err(error), _) | (_, Err(error)) => Content::Failed(error),
+            };
+            new.contents.insert(id.clone(), content);
+            new.local.insert(id, local);
+        }
+        Self { common: Some(common), ..new }
+    }
+
+    /// Whether only other organisations have changed.
+    fn is_current(&self, state: &State, org: &Arc<OrgState>) -> bool {
+        self.selected.as_ref().is_some_and(|(old, at)| {
+            at.elapsed() < KEYS_INTERVAL
+                && old.orgs.get(&org.org.org).is_some_and(|old| Arc::ptr_eq(old, org))
+                && old.credentials.ptr_eq(&state.credentials)
+                && Arc::ptr_eq(&old.platform, &state.platform)
+        })
+    }
+}
+
+impl CachedPart {
+    fn new(selection: Selection, old: Option<Self>) -> Self {
+        let packed = match old {
+            Some(Self(old, packed)) if old == selection => packed,
+            _changed => Packed::new(&selection.redact()).map_err(|error| error.to_string()),
+        };
+        Self(selection, packed)
+    }
+}

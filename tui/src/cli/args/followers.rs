@@ -1,0 +1,78 @@
+//! Arguments for followers.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use bailiwick_policy::place::Place;
+use bailiwick_policy::selector::Selector;
+use clap::{ArgGroup, Args, Subcommand};
+
+use crate::parse::{parse_duration, parse_place, parse_switch};
+
+/// Subcommands of `follower`.
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum FollowerVerb {
+    /// Create a follower, and print the key for `bailiwick-node follow`
+    #[command(
+        group(ArgGroup::new("at").required(true).args(["place", "selector"])),
+        after_help = "Examples:\n  bailiwick --dev follower create north-7 --place store:north-7 --token-out north-7.token\n  bailiwick --dev follower create shop --where zone:ireland --token-out tokens"
+    )]
+    Create {
+        /// Follower ID, which no credential in the cluster may have
+        id: String,
+        /// Create the follower ID-STORE for each store that matches a selector; `store list --help`
+        /// has the syntax
+        #[arg(long = "where", value_name = "SELECTOR", requires = "token_out")]
+        selector: Option<Selector>,
+        /// The follower's settings.
+        #[command(flatten)]
+        settings: FollowerFlags,
+        /// Write the key to this new file (mode 0600) instead of printing it; with --where, a
+        /// directory for the files ID-STORE.token
+        #[arg(long, value_name = "FILE")]
+        token_out: Option<PathBuf>,
+    },
+    /// List the followers, and whether each is current, late or silent
+    #[command(after_help = "Example:\n  bailiwick --dev follower list")]
+    List,
+    /// Change the settings of followers
+    #[command(after_help = "Example:\n  bailiwick --dev follower edit --all --offline-for 48h")]
+    Edit {
+        /// Follower IDs
+        #[arg(value_name = "ID", required_unless_present = "all")]
+        ids: Vec<String>,
+        /// Change all followers of the organisation
+        #[arg(long, conflicts_with_all = ["ids", "place"])]
+        all: bool,
+        /// The settings to change.
+        #[command(flatten)]
+        settings: FollowerFlags,
+    },
+    /// Revoke a follower permanently; it deletes its copy at its next contact
+    #[command(alias = "remove", after_help = "Example:\n  bailiwick --dev follower revoke north-7")]
+    Revoke {
+        /// Follower ID
+        id: String,
+    },
+}
+
+/// The settings of a follower.
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
+pub struct FollowerFlags {
+    /// Place that the copy covers: org, zone:CODE, concept:CODE or store:CODE
+    #[arg(long, value_name = "PLACE", value_parser = parse_place)]
+    pub place: Option<Place>,
+    /// Enforcement point that may call the follower (repeatable); an edit replaces the list, and ''
+    /// clears it
+    #[arg(long = "enforcement-point", value_name = "ID", value_delimiter = ',')]
+    pub enforcement_points: Option<Vec<String>>,
+    /// How long the follower decides without contact, from 1m to 30d; 72h for a new one
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    pub offline_for: Option<Duration>,
+    /// Include the owners, and the users whose place is the whole organisation
+    #[arg(long, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]
+    pub org_wide_users: Option<bool>,
+    /// Include email addresses, for tokens and requests that name users by them
+    #[arg(long, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]
+    pub emails: Option<bool>,
+}
