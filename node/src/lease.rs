@@ -34,9 +34,9 @@ pub const POLL_WAIT: Duration = Duration::from_secs(25);
 /// The size of each part of a copy, before compression.
 pub const COPY_PART_BYTES_MAX: usize = 16 * 1_024 * 1_024;
 /// The size of a report.
-pub const REPORT_BYTES_MAX: usize = 8 * 1_024 * 1_024;
-/// The marks in one report, and the denials. A deny feed holds no more.
-pub const REPORT_ROWS_MAX: usize = 4_096;
+pub const REPORT_BYTES_MAX: usize = 1_024 * 1_024;
+/// The denials in one report. A follower sends no more marks either, since no poll is open meanwhile.
+pub const REPORT_ROWS_MAX: usize = 256;
 
 /// A SHA-256 hash.
 pub type Hash = ByteArray<32>;

@@ -1,5 +1,7 @@
 //! A follower process behind nginx, from its enrolment to its revocation.
 
+use bailiwick_policy::command::Command;
+use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::nginx::Nginx;
 use bailiwick_tests::harness::script::Shell;
@@ -48,6 +50,28 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
     answers("/v2/unknown", 403).await;
     shell.output("operator --org acme allocate --group Admin s1");
     answers("/v2/tasks", 200).await;
+
+    story.phase("a user's certificate is not skipped in favour of the gateway's word");
+    let (kind, secret) = (
+        CredentialKind::User { org: code("acme"), user: code("ada") },
+        Secret::CertificateFingerprint([0x11; 32]),
+    );
+    cluster
+        .node(1)
+        .caller
+        .change(&Command::CreateCredential { id: code("card"), label: code("Card"), kind, secret })
+        .await;
+    for (digit, status) in
+        [("1", "HTTP/1.1 401"), ("2", "x-bailiwick-staleness-ms"), ("2", "HTTP/1.1 200")]
+    {
+        let certificate = digit.repeat(64);
+        let call = format!(
+            "curl -si --noproxy '*' {address}/authorize/original/trust=subject,certificate \
+             -H 'X-Bailiwick-Key: {key}' -H 'X-Original-Method: GET' -H 'X-Original-URI: /v2/tasks' \
+             -H 'X-Bailiwick-Subject: till:s1/t1' -H 'X-Bailiwick-Certificate: {certificate}'"
+        );
+        until_printed(&shell, &call, status).await;
+    }
 
     story.phase("its key does nothing else, and head office sees who is missing");
     cluster.equal().await;

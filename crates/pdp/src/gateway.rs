@@ -403,6 +403,11 @@ impl Pdp {
             match self.authenticate(&identity).map(|caller| subject_in_org(org, &caller)) {
                 Ok(Ok(subject)) => return Ok(subject),
                 Ok(Err(_)) => {}
+                Err(_) if self.is_withheld(org, fingerprint) => {
+                    return Err(Refusal::credential(
+                        "a follower does not accept this caller's certificate",
+                    ));
+                }
                 Err(error) => certificate_error = Some(error),
             }
         }
@@ -424,6 +429,15 @@ impl Pdp {
                 })
             }
         }
+    }
+
+    /// Whether this is a follower, and the cluster would identify a caller by this certificate.
+    fn is_withheld(&self, org: &OrgCode, fingerprint: [u8; 32]) -> bool {
+        let view = self.reader().latest();
+        let extent = view.state.orgs.get(org).and_then(|org| org.extent.as_ref());
+        extent.is_some_and(|it| {
+            it.certificates.contains(&Secret::CertificateFingerprint(fingerprint))
+        })
     }
 
     fn subject_of_key(&self, org: &OrgCode, key: &str) -> Result<String, Refusal> {

@@ -7,52 +7,50 @@ use bailiwick_pdp::freshness::Timestamp;
 use bailiwick_policy::ids::Tick;
 use serde::{Deserialize, Serialize};
 
-/// What a follower knew at one moment. Within one boot, only the boot clock advances it.
+/// What a follower knew at one moment. Within one boot, the boot clock advances it.
+///
+/// A forward jump of the wall clock counts as elapsed time, because it may follow the pause of a
+/// virtual machine. It is kept apart, so that correcting the clock undoes it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Anchor {
-    pub age: Duration,
+    age: Duration,
     /// The cluster's time since the Unix epoch.
     time: Duration,
-    /// What the wall clock shows, without forward jumps.
+    /// What the wall clock shows, and what it would show without jumps.
     wall: Duration,
+    steady_wall: Duration,
     since_boot: Duration,
     boot_id: Option<Arc<str>>,
 }
 
 impl Anchor {
     pub fn new(age: Duration, time: Tick, now: Timestamp, boot_id: Option<Arc<str>>) -> Self {
-        Self {
-            age,
-            time: Duration::from_millis(time.0),
-            wall: now.wall,
-            since_boot: now.boot,
-            boot_id,
-        }
+        let time = Duration::from_millis(time.0);
+        Self { age, time, wall: now.wall, steady_wall: now.wall, since_boot: now.boot, boot_id }
     }
 
     /// The anchor for a later moment. `None` if the clock has gone back across a reboot.
     pub fn advanced(&self, now: Timestamp, boot_id: Option<Arc<str>>) -> Option<Self> {
-        let elapsed = match boot_id.is_some() && boot_id == self.boot_id {
-            true => now.boot.saturating_sub(self.since_boot),
-            false => now.wall.checked_sub(self.wall)?,
+        let (elapsed, steady_wall) = if boot_id.is_some() && boot_id == self.boot_id {
+            let elapsed = now.boot.saturating_sub(self.since_boot);
+            (elapsed, self.steady_wall + elapsed)
+        } else {
+            (now.wall.checked_sub(self.wall)? + self.jump(), now.wall)
         };
-        let wall = now.wall.min(self.wall + elapsed);
-        Some(Self {
-            age: self.age + elapsed,
-            time: self.time + elapsed,
-            wall,
-            since_boot: now.boot,
-            boot_id,
-        })
+        let (age, time) = (self.age + elapsed, self.time + elapsed);
+        Some(Self { age, time, wall: now.wall, steady_wall, since_boot: now.boot, boot_id })
     }
 
-    /// An upper bound for the age at the anchor's own moment. A forward jump counts while it lasts,
-    /// because it may follow the pause of a virtual machine.
-    pub fn age_max(&self, now: Timestamp) -> Duration {
-        self.age + now.wall.saturating_sub(self.wall)
+    /// An upper bound for the age of the copy.
+    pub fn age(&self) -> Duration {
+        self.age + self.jump()
     }
 
     pub fn time(&self) -> Tick {
-        Tick(self.time.as_millis() as u64)
+        Tick((self.time + self.jump()).as_millis() as u64)
+    }
+
+    fn jump(&self) -> Duration {
+        self.wall.saturating_sub(self.steady_wall)
     }
 }

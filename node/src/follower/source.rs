@@ -17,6 +17,9 @@ use tokio::sync::watch;
 use super::clock::Anchor;
 use super::verify::Verified;
 
+/// How far the time of a concurrent request may be ahead.
+const CLOCK_TOLERANCE_MS: u64 = 1_000;
+
 pub struct Source {
     pub boot_id: Option<Arc<str>>,
     held: watch::Sender<Result<Held, Unusable>>,
@@ -65,9 +68,8 @@ impl Source {
         }
         drop(self.held.send_replace(held));
         let now = Timestamp::now();
-        if let Ok((Held { anchor, .. }, age_max)) = self.present() {
-            let (boot, wall) =
-                (now.boot.saturating_sub(anchor.age), now.wall.saturating_sub(age_max));
+        if let Ok((_, age)) = self.present() {
+            let (boot, wall) = (now.boot.saturating_sub(age), now.wall.saturating_sub(age));
             self.freshness.record(Timestamp { boot, wall }, Duration::ZERO);
         }
     }
@@ -76,7 +78,7 @@ impl Source {
     pub fn present(&self) -> Result<(Held, Duration), Unusable> {
         let (Held { copy, anchor }, now) = (self.held()?, Timestamp::now());
         let anchor = anchor.advanced(now, self.boot_id.clone()).ok_or(Unusable::ClockBehind)?;
-        let age = anchor.age_max(now);
+        let age = anchor.age();
         Ok((Held { copy, anchor }, age))
     }
 
@@ -94,10 +96,19 @@ impl Source {
 #[async_trait]
 impl StateSource for Source {
     fn view(&self) -> Arc<PolicyView> {
-        let at_present = |(held, _): (Held, _)| {
-            self.time_limits.view_at(held.copy.view.clone(), held.anchor.time()).ok()
+        let Ok((Held { copy, anchor }, _)) = self.usable() else { return self.empty.clone() };
+        let at_present = || {
+            self.time_limits
+                .view_at(copy.view.clone(), anchor.time())
+                .unwrap_or_else(|_| self.empty.clone())
         };
-        self.usable().ok().and_then(at_present).unwrap_or_else(|| self.empty.clone())
+        let view = at_present();
+        if view.state.clock.0 <= anchor.time().0 + CLOCK_TOLERANCE_MS {
+            return view;
+        }
+        // A forward jump of the clock has been corrected.
+        self.time_limits.release();
+        at_present()
     }
 
     fn freshness(&self) -> &Freshness {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up};
 use bailiwick_pdp::{Pdp, StateSource};
 use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::issuer::KeySource;
 use bailiwick_policy::limits::FOLLOWER_OFFLINE_MS_MAX;
 use tracing::{debug, error, info, warn};
 
@@ -20,6 +21,8 @@ use crate::lease::{Marks, Poll, REPORT_ROWS_MAX, Report, retain_known};
 
 /// The first pause after a failure. It doubles up to the second.
 const RETRY_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
+/// How long an obsolete copy is kept, so that a wrong clock or setting can be corrected.
+const DELETION_DELAY: Duration = Duration::from_secs(8 * 3_600);
 /// How often uses are reported. A node has to rebuild the copy to validate them.
 const USAGE_INTERVAL: Duration = Duration::from_secs(300);
 
@@ -36,6 +39,8 @@ pub struct Synchroniser {
     collected: Arc<PolicyView>,
     /// What the next poll tells the cluster.
     problem: Option<String>,
+    /// Since when the stored copy has been unusable, or older than any offline period.
+    obsolete_since: Option<Instant>,
 }
 
 impl Synchroniser {
@@ -59,7 +64,18 @@ impl Synchroniser {
             Marks::new()
         });
         let (collected, marks_due) = (source.view(), Instant::now());
-        Self { pdp, source, disk, trust, upstream, marks, marks_due, collected, problem: None }
+        Self {
+            pdp,
+            source,
+            disk,
+            trust,
+            upstream,
+            marks,
+            marks_due,
+            collected,
+            problem: None,
+            obsolete_since: None,
+        }
     }
 
     pub async fn run(&mut self) -> Infallible {
@@ -76,6 +92,9 @@ impl Synchroniser {
                 }
                 (pause, logged) = (RETRY_PAUSES.0, Vec::new());
                 self.report().await;
+                if !self.pdp.reader().is_fresh() {
+                    tokio::time::sleep(Duration::from_secs(1)).await;
+                }
                 continue;
             };
             if error.is::<Refusal>() || error.is::<Rejected>() {
@@ -101,15 +120,17 @@ impl Synchroniser {
     /// Saves the uses and the time, so that a reboot with an earlier time is noticed.
     pub fn checkpoint(&mut self) {
         self.collect_uses();
-        let Ok(stored) = self.source.held() else { return };
-        if self
+        let is_obsolete = self
             .source
             .present()
-            .is_ok_and(|(it, _)| it.anchor.age > Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX))
+            .map_or(true, |(_, age)| age > Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX));
+        if is_obsolete
+            && self.obsolete_since.get_or_insert_with(Instant::now).elapsed() > DELETION_DELAY
         {
-            warn!("deleting the copy, which is older than any offline period");
-            return self.delete(Unusable::NoCopy);
+            return self.delete(self.source.held().err().unwrap_or(Unusable::NoCopy));
         }
+        self.obsolete_since.take_if(|_| !is_obsolete);
+        let Ok(stored) = self.source.held() else { return };
         // A time that ends the copy's use may be wrong, and must remain correctable.
         let held = self.source.usable().map_or(stored, |(present, _)| present);
         self.save(&held);
@@ -126,6 +147,7 @@ impl Synchroniser {
             age_ms: self.source.present().ok().map(|(_, age)| millis_rounded_up(age)),
             problem: self.problem.clone(),
         };
+        self.upstream.not_before = old.as_ref().map(|it| it.lease.time).unwrap_or_default();
         let sent = Timestamp::now();
         let update = self.upstream.poll(&poll).await?;
         let (received, round_trip) = (Timestamp::now(), sent.elapsed_max());
@@ -155,6 +177,11 @@ impl Synchroniser {
         }
         self.source.publish(Ok(held));
         self.collected = self.source.view();
+        self.obsolete_since = None;
+        let mut issuers = self.collected.state.orgs.values().flat_map(|org| org.issuers());
+        if let Some(issuer) = issuers.find(|it| it.keys == KeySource::Fixed(Vec::new())) {
+            self.problem.get_or_insert(format!("the copy has no keys of issuer `{}`", issuer.id));
+        }
         if old.is_none_or(|old| old.terms.last_erasure != terms.last_erasure) {
             self.pdp.deny_feed().drain();
         }
@@ -198,9 +225,15 @@ impl Synchroniser {
     async fn report(&mut self) {
         let Ok(Held { copy, .. }) = self.source.held() else { return };
         let due = if self.marks_due <= Instant::now() { REPORT_ROWS_MAX } else { 0 };
+        let feed = self.pdp.deny_feed();
+        let keep = |rows: &[_]| {
+            copy.view.state.orgs.keys().for_each(|org| feed.import(org.as_str(), rows))
+        };
+        let mut denials = feed.drain();
+        keep(&denials.split_off(REPORT_ROWS_MAX.min(denials.len())));
         let report = Report {
             marks: self.marks.iter().take(due).map(|(key, mark)| (key.clone(), *mark)).collect(),
-            denials: self.pdp.deny_feed().drain(),
+            denials,
             last_erasure: copy.terms.last_erasure,
         };
         if report.marks.is_empty() && report.denials.is_empty() {
@@ -208,8 +241,7 @@ impl Synchroniser {
         }
         if let Err(error) = self.upstream.report(&report).await {
             debug!(%error, "cannot report uses and denials");
-            let orgs = copy.view.state.orgs.keys();
-            return orgs.for_each(|org| self.pdp.deny_feed().import(org.as_str(), &report.denials));
+            return keep(&report.denials);
         }
         self.marks.retain(|key, _| !report.marks.contains_key(key));
         if self.marks.is_empty() && !report.marks.is_empty() {

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
 use bailiwick_rpc::net::Net;
 use bailiwick_rpc::tls::{caller_client_config, server_name_of};
@@ -17,6 +19,8 @@ use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use rand::seq::SliceRandom;
+use rustls::pki_types::UnixTime;
+use rustls::time_provider::TimeProvider;
 use serde::Serialize;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
@@ -36,6 +40,8 @@ pub struct Upstream {
     ca: PathBuf,
     token: Token,
     connection: Option<Connection>,
+    /// A time that has passed. Certificates are verified as of then if the clock is behind it.
+    pub not_before: Tick,
 }
 
 struct Connection {
@@ -57,7 +63,14 @@ impl Upstream {
     ) -> Result<Self, BoxError> {
         caller_client_config(&ca, None)?;
         addresses.shuffle(&mut rand::rng());
-        Ok(Self { net, addresses: addresses.into(), ca, token, connection: None })
+        Ok(Self {
+            net,
+            addresses: addresses.into(),
+            ca,
+            token,
+            connection: None,
+            not_before: Tick(0),
+        })
     }
 
     pub async fn poll(&mut self, poll: &Poll) -> Result<Update, BoxError> {
@@ -126,9 +139,20 @@ impl Upstream {
     /// Reads the CAs each time, so that they can be replaced while the follower runs.
     async fn connect(&self) -> Result<Connection, BoxError> {
         let stream = self.net.connect(self.address()).await?;
-        let tls = TlsConnector::from(caller_client_config(&self.ca, None)?);
+        let mut config = Arc::unwrap_or_clone(caller_client_config(&self.ca, None)?);
+        config.time_provider = Arc::new(FixedTime(wall_clock().max(self.not_before)));
+        let tls = TlsConnector::from(Arc::new(config));
         let stream = tls.connect(server_name_of(self.address())?, stream).await?;
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         Ok(Connection { sender, _task: AbortOnDropHandle::new(tokio::spawn(connection)) })
+    }
+}
+
+#[derive(Debug)]
+struct FixedTime(Tick);
+
+impl TimeProvider for FixedTime {
+    fn current_time(&self) -> Option<UnixTime> {
+        Some(UnixTime::since_unix_epoch(Duration::from_millis(self.0.0)))
     }
 }

@@ -21,7 +21,7 @@ use bailiwick_policy::state::State;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::identity::{CallerIdentity, Source};
 
-use crate::consistency::{ReadError, ReadView};
+use crate::consistency::{NotReady, ReadError, ReadView};
 use crate::freshness::wall_clock;
 use crate::{Error, Pdp};
 
@@ -63,6 +63,10 @@ impl Pdp {
             // A lagging node may not know a credential that was just created.
             return Err(if view.state.cluster.is_some() && self.reader().is_fresh() {
                 Error::Unauthenticated(explain_failure(&view.state, identity))
+            } else if let (None, Err(NotReady::Corrupt(reason))) =
+                (&view.state.cluster, self.reader().readiness())
+            {
+                Error::Unavailable(reason.to_string())
             } else {
                 Error::Unavailable(
                     "cannot authenticate the credential because this node's state is stale: try \

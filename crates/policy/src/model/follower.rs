@@ -40,6 +40,9 @@ pub struct Extent {
     pub(crate) has_emails: bool,
     /// The names that several subjects share, of whom the copy may have only one.
     pub(crate) ambiguous_names: BTreeSet<Arc<str>>,
+    /// The certificates by which the cluster identifies callers. A copy that lacks such a credential
+    /// must not take its caller for someone else.
+    pub certificates: Arc<BTreeSet<Secret>>,
 }
 
 impl Follower {

@@ -83,8 +83,7 @@ pub fn rows(state: &State, org: &OrgState, contacts: &Contacts, now: Tick) -> Ve
         let is_erasure_pending = erasure.is_some_and(|erasure| {
             let is_newer =
                 state.credentials.get(id).is_some_and(|it| it.meta.revision > erasure.revision);
-            let has_applied = revision
-                .map_or(confirmed_at > Some(erasure.updated_at), |it| it >= erasure.revision);
+            let has_applied = revision >= Some(erasure.revision);
             !(is_newer || has_applied && problem.is_none())
         });
         let stored =

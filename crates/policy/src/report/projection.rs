@@ -18,7 +18,7 @@ use crate::decide::request::Subject;
 use crate::model::follower::{Extent, Follower};
 use crate::model::ids::{ObjectId, Revision, Tick};
 use crate::model::issuer::{Issuer, KeySource, PublicKey};
-use crate::model::object::{User, UserType};
+use crate::model::object::{Secret, User, UserType};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State, external_id_of};
 use crate::model::stored::Stored;
@@ -34,6 +34,7 @@ pub struct Projector<'a> {
     attached: BTreeMap<ObjectId, Vec<Stored>>,
     /// The names that mean several subjects.
     ambiguous: Vec<(&'a str, Vec<Subject<'a>>)>,
+    certificates: Arc<BTreeSet<Secret>>,
 }
 
 /// The objects of a part as they are stored. Equal selections give equal parts.
@@ -74,7 +75,23 @@ impl<'a> Projector<'a> {
             .map(|name| (name, names::owners(org, name)))
             .filter(|(_, subjects)| names::unique(subjects.iter().copied()).is_none())
             .collect();
-        Self { state, org, staff, attached, ambiguous }
+        let first = (Secret::CertificateFingerprint([0; 32]), false, Arc::default());
+        let certificates = (state.by_secret.range(first..))
+            .filter_map(|(_, _, id)| state.credentials.get(&**id))
+            .filter(|it| {
+                !it.revoked
+                    && it.kind.org() == Some(&org.org.org)
+                    && state.principal(it).subject().is_some()
+            })
+            .map(|it| it.secret.clone());
+        Self {
+            state,
+            org,
+            staff,
+            attached,
+            ambiguous,
+            certificates: Arc::new(certificates.collect()),
+        }
     }
 
     /// The catalogue, the bundles and the applications. A follower never contacts an issuer, so
@@ -148,6 +165,7 @@ impl<'a> Projector<'a> {
         let extent = Extent {
             place: follower.place.clone(),
             has_emails: follower.emails,
+            certificates: self.certificates.clone(),
             ambiguous_names: ambiguous.map(|(name, _)| Arc::from(*name)).collect(),
         };
         Selection(Part { objects: all, extent: Some(extent) })

@@ -7,6 +7,7 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::follower::{self, Follower};
 use bailiwick_policy::ids::{CredentialId, ObjectId};
+use bailiwick_policy::limits::ATTACHMENT_EDITS_MAX;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::fleet::FollowerRow;
 use bailiwick_policy::selector::Selector;
@@ -107,10 +108,17 @@ async fn edit<A: Api>(
         ));
         attachments.push(apply(flags, row.settings)?.into_edit(row.id));
     }
-    Ok(Plan {
-        reads,
-        ..vec![Compound { org, commands: Vec::new(), attachments }.into_command()].into()
-    })
+    let command = |edits: &[_]| {
+        Compound { org: org.clone(), commands: Vec::new(), attachments: edits.to_vec() }
+            .into_command()
+    };
+    let commands = Vec::from_iter(attachments.chunks(ATTACHMENT_EDITS_MAX).map(command));
+    match commands.len() {
+        0 => Err(CliError::Local("the organisation has no followers".to_owned())),
+        1 => Ok(Plan { reads, ..commands.into() }),
+        // The first batch would make the reads of the others outdated.
+        _ => Ok(commands.into()),
+    }
 }
 
 /// The followers with these IDs, or all if none is given.

@@ -78,15 +78,26 @@ pub async fn offline(world: &'static World, workload: &Workload) {
     network::cut(&shop.links(&[1, 2, 3]));
     clock.store(100 * HOUR_MS, SeqCst);
     assert_eq!(lent(&shop).await, None, "the machine may have been paused");
+    clock.store(HOUR_MS, SeqCst);
+    assert_eq!(lent(&shop).await, Some(1));
     clock.store(0, SeqCst);
     assert_eq!(lent(&shop).await, Some(2), "a jump that is corrected ends nothing");
-    clock.store(-HOUR_MS, SeqCst);
+    clock.store(-9_000 * HOUR_MS, SeqCst);
     sleep(Duration::from_secs(16)).await;
     assert_eq!(lent(&shop).await, Some(1), "a clock that is set back extends nothing");
+    clock.store(0, SeqCst);
+    assert_eq!(lent(&shop).await, Some(1), "and correcting it ends nothing");
+    sleep(Duration::from_secs(12)).await;
 
-    for (hours, expected) in
-        [(24, Some(1)), (12, None), (200, None), (50, Some(0)), (70, Some(0)), (73, None)]
-    {
+    for (hours, expected) in [
+        (24, Some(1)),
+        (12, None),
+        (2_000, None),
+        (50, Some(0)),
+        (70, Some(0)),
+        (73, None),
+        (-9_000, None),
+    ] {
         clock.store(hours * HOUR_MS, SeqCst);
         shop.reboot();
         assert_eq!(lent(&shop).await, expected, "after {hours} hours");
