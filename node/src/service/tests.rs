@@ -26,7 +26,7 @@ use tokio::sync::Semaphore;
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 32] = [
+const BROWSE: [&str; 33] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -47,6 +47,7 @@ const BROWSE: [&str; 32] = [
     "holders",
     "tenures",
     "summaries",
+    "followers",
     "zone_groups",
     "action_matrix",
     "revision_at",

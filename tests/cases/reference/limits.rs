@@ -26,6 +26,8 @@ const REQUESTS: &Limits = &[
     ("crates/rpc/src/api/change.rs", "COMMAND_LEVELS_MAX", "Maximum nesting depth of a command."),
     ("crates/rpc/src/api.rs", "READS_MAX", "Maximum number of objects that one change lists for conflict detection."),
     ("node/src/lease.rs", "COPY_PART_BYTES_MAX", "Maximum size of each of the two parts of a follower's copy, before compression."),
+    ("node/src/lease.rs", "REPORT_BYTES_MAX", "Maximum size of one upload of a follower's usage and denials."),
+    ("node/src/lease.rs", "REPORT_ROWS_MAX", "Maximum number of denials in one such upload. The rest follow in the next ones."),
     ("node/src/service/followers/publisher.rs", "NODE_FOLLOWERS_MAX", "Maximum number of an organisation's followers that one node serves."),
     ("node/src/api/rest/table.rs", "BODY_BYTES_MAX", "Maximum size of the JSON body of a management API request."),
     ("node/src/service/files/mod.rs", "UPLOAD_BYTES_MAX", "Maximum size of a policy file, an import or a call log in a management API request."),

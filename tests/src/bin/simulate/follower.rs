@@ -130,7 +130,7 @@ impl Shop {
     pub async fn read(&self) -> Option<Read> {
         let till = |subject: String| json!({"subject": {"type": "till", "id": subject.strip_prefix("till:")}});
         let evaluations = Vec::from_iter(subjects().into_iter().map(till));
-        let body = json!({"action": {"name": CALL.0}, "resource": {"type": "endpoint", "id": CALL.1}, "evaluations": evaluations});
+        let body = json!({"action": {"name": CALL.0}, "resource": {"type": "endpoint", "id": CALL.1}, "evaluations": evaluations, "options": {"include_reasons": true}});
         let sent = now();
         let response = eventually("the follower responds", async || {
             self.post(&body.to_string()).await.map_err(|it| it.to_string())

@@ -14,7 +14,7 @@ use crate::parse::{parse_duration, parse_place, parse_switch};
 pub enum FollowerVerb {
     /// Create a follower, and print the key for `bailiwick-node follow`
     #[command(
-        group(ArgGroup::new("at").required(true).args(["place", "selector"])),
+        group(ArgGroup::new("covered").required(true).args(["place", "selector"])),
         after_help = "Examples:\n  bailiwick --dev follower create north-7 --place store:north-7 --token-out north-7.token\n  bailiwick --dev follower create shop --where zone:ireland --token-out tokens"
     )]
     Create {

@@ -13,6 +13,7 @@ mod conditions;
 mod directories;
 mod erasure;
 mod exchange;
+mod followers;
 mod group_sets;
 mod help;
 mod histories;

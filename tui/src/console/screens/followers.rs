@@ -109,7 +109,8 @@ fn create(model: &mut Model) {
         ("--emails", ""),
     ];
     let build = |[id, rest @ ..]: [FormEntry; 6]| {
-        let (id, settings) = (id.required()?, flags(rest)?);
+        let (id, mut settings) = (id.required()?, flags(rest)?);
+        settings.enforcement_points.take_if(|ids| ids.is_empty());
         Ok(Subcommand::Follower(FollowerVerb::Create {
             id,
             selector: None,

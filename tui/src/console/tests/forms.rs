@@ -38,8 +38,8 @@ fn sample(label: &str) -> String {
         "--default" => "currency=GBP",
         "--label" => "state=TX",
         "--provider" => "none",
-        "--reactivate" => "on",
-        "--with-sets" => "off",
+        "--reactivate" | "--emails" => "on",
+        "--with-sets" | "--org-wide-users" => "off",
         "--resume" => "01HF7YAT00ABCDEFGHJKMNPQRS",
         "--role" | "--scope" => "first,second",
         // An issuer has exactly one subject claim.

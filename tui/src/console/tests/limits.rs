@@ -10,7 +10,7 @@ use super::reports::apply;
 use super::who_can::assert_shows;
 use super::world::ORG;
 
-fn shop() -> Driver {
+pub(super) fn shop() -> Driver {
     let world = Driver::settled().world.copy();
     world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let file = load(include_bytes!("../../../../examples/refunds.yaml"), Budget::LOCAL).unwrap();

@@ -8,6 +8,7 @@ mod directories;
 pub mod driver;
 mod few_rights;
 mod first_day;
+mod followers;
 mod forms;
 mod group_sets;
 mod home;

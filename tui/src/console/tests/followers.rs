@@ -1,0 +1,26 @@
+//! The fleet of followers.
+
+use bailiwick_policy::follower::{Follower, create};
+use bailiwick_policy::object::Secret;
+
+use super::driver::Driver;
+use super::limits::shop;
+use super::records::id;
+use super::reports::apply;
+use super::who_can::assert_shows;
+use super::world::ORG;
+
+#[test]
+fn a_silent_follower_is_on_home_until_it_is_revoked() {
+    let world = shop().world.copy();
+    let new = (id("dover-pc"), Secret::TokenHash([77; 32]), Follower::new(id("store:dover")));
+    world.given(create(&id(ORG), [new]).into_command());
+    let mut driver = Driver::over(world);
+    assert_shows(&driver, &["followers: 1 silent"], &[]);
+    driver.press("8 backtab");
+    assert_shows(&driver, &["dover-pc", "store dover", "never"], &[]);
+    driver.press("d");
+    apply(&mut driver);
+    driver.seconds(4);
+    assert_shows(&driver, &["No followers"], &[]);
+}
