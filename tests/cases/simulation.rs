@@ -40,8 +40,10 @@ fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
 
 #[test]
 fn fixed_seeds_keep_the_invariants() {
-    for seed in SEEDS {
-        passes(&[&format!("--seed={seed}")]);
+    let runs = SEEDS.map(|seed| passes(&[&format!("--seed={seed}")]));
+    for work in ["erasures", "approvals", "schedules"] {
+        let has_it = |run: &String| run.contains(work) && !run.contains(&format!(" 0 {work}"));
+        assert!(runs.iter().any(has_it), "the workload had no {work}: {runs:?}");
     }
 }
 

@@ -27,6 +27,9 @@ impl Totals {
             ("simulated seconds", now().as_secs() as usize),
             ("faults", history.faults.values().sum()),
             ("acknowledged changes", changes.count()),
+            ("erasures", history.erased_names.len()),
+            ("approvals", history.approvals),
+            ("schedules", history.acknowledged_schedules.len()),
             ("verified checks", history.reads.iter().map(|read| read.reasons.len()).sum()),
         ];
         let figures = figures.map(|(name, count)| (name.to_owned(), count));

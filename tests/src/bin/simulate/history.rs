@@ -33,6 +33,8 @@ pub struct History {
     pub acknowledged_schedules: Vec<String>,
     /// The names of the users whose erasure was acknowledged.
     pub erased_names: Vec<String>,
+    /// The number of acknowledged approvals.
+    pub approvals: usize,
     /// When each cluster version was first requested.
     pub upgrades: BTreeMap<ClusterVersion, Duration>,
     /// How often each kind of fault was injected.

@@ -105,7 +105,13 @@ fn check_writes(history: &History, rows: &[AuditRow]) {
     }
     let mut maybe_sent = BTreeSet::new();
     for write in &history.writes {
-        let actual = applied.get(&write.id).copied();
+        // An erasure leaves only the time in the request IDs of the entries that it rewrites.
+        let is_rewritten = |row: &&AuditRow| {
+            matches!(write.answer, Answer::Changed(revision) if revision == row.revision)
+                && row.request_id == RequestId(0).remade_at(write.id.made_at())
+        };
+        let rewritten = || rows.iter().find(is_rewritten).map(|row| row.revision);
+        let actual = applied.get(&write.id).copied().or_else(rewritten);
         let (expected, revision) = match write.answer {
             Answer::Changed(revision) => (Some(revision), Some(revision)),
             Answer::Unchanged(revision) => (None, Some(revision)),

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use bailiwick_client::{Change, Client, Credential, WriteOutcome};
-use bailiwick_policy::command::{Command, PutMode, UserRow};
+use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::UserType;
@@ -219,18 +219,22 @@ impl Workload {
             Command::Propose { org: code(ORG), command: Box::new(allocation()), lasts_ms };
         self.submit(author, Change { request_id: Some(proposal), ..Change::new(propose) }).await;
         sleep(Duration::from_millis(random_range(0..1_000))).await;
-        self.submit(approver, Change::new(Command::Approve { org: code(ORG), proposal })).await;
+        let approve = Change::new(Command::Approve { org: code(ORG), proposal });
+        if let Answer::Changed(_) = self.submit(approver, approve).await {
+            self.world.history.borrow_mut().approvals += 1;
+        }
     }
 
     /// An erasure rewrites the audit log, takes a snapshot and purges the Raft log on every node.
     async fn erase_user(&self, client: &Client) {
         let number = random::<u32>();
         let (id, name) = (format!("u{number:08x}"), format!("Person {number:08x}"));
-        let row = UserRow { name: Some(code(&name)), ..UserRow::new(code(&id)) };
+        let places = Field::To(vec![code("org")]);
+        let row = UserRow { name: Some(code(&name)), places, ..UserRow::new(code(&id)) };
         let create = Command::PutUsers { org: code(ORG), mode: PutMode::Create, rows: vec![row] };
-        let remove = Command::Remove { target: ObjectId::User(code(ORG), code(&id)), force: false };
+        let suspend = Command::Suspend { target: ObjectId::User(code(ORG), code(&id)) };
         let erase = Mutation::EraseUser { org: code(ORG), id: code(&id) }.into_command();
-        for command in [create, remove, erase] {
+        for command in [create, suspend, erase] {
             if !matches!(self.submit(client, Change::new(command)).await, Answer::Changed(_)) {
                 return;
             }
