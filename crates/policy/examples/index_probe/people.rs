@@ -101,26 +101,23 @@ pub fn measure(samples: usize) -> Fallible<Figures> {
     let (p50, p99) = percentiles(&mut what);
     figures.push(("what-can of a user p50", "us", p50 / 1e3));
     figures.push(("what-can of a user p99", "us", p99 / 1e3));
-    publishes(&mut figures, &state, index)?;
+    publishes(&mut figures, &state, &index)?;
     Ok(figures)
 }
 
 /// What advancing takes for changes that touch one person, many, and all.
-fn publishes(figures: &mut Figures, state: &State, index: Index) -> Fallible<()> {
+fn publishes(figures: &mut Figures, state: &State, index: &Index) -> Fallible<()> {
     use bailiwick_policy::stored::Delta;
     let org = state.orgs.get(ORG).ok_or("no org")?;
-    let mut published = index;
     let mut several = |name: &'static str, object: Stored| {
-        let change = [Delta { before: Some(object.clone()), after: Some(object) }];
-        let once = |published: &mut Index| {
-            let mut next = published.clone();
-            timed(|| {
-                next.apply(state, &change);
-                *published = next;
-            })
-            .1
+        let change = Delta { before: state.get(&object.id()), after: Some(object) };
+        let mut state = state.clone();
+        state.apply(&change);
+        let once = |_| {
+            let mut next = index.clone();
+            timed(|| next.apply(&state, std::slice::from_ref(&change))).1
         };
-        let mut took: Vec<_> = (0..20).map(|_| once(&mut published)).collect();
+        let mut took: Vec<_> = (0..20).map(once).collect();
         figures.push((name, "us", percentiles(&mut took).0 / 1e3));
     };
     several(

@@ -20,7 +20,8 @@ impl Index {
         self.written += changes.len() as u64;
         let mut stale: Vec<(OrgCode, Stale)> = Vec::new();
         if changes.iter().any(is_of_platform) {
-            self.names = Arc::new(SymbolTable::new(&state_after.platform, None));
+            self.names =
+                Arc::new(SymbolTable::new(&state_after.platform, None, &SymbolTable::default()));
             stale.extend(state_after.orgs.keys().map(|org| (org.clone(), Stale::Whole)));
         }
         let clock = std::mem::replace(&mut self.clock, state_after.clock);
@@ -134,14 +135,17 @@ impl Index {
                 self.written += record.written() - written;
                 continue;
             }
-            let touched: Vec<Touched> =
+            let mut touched: Vec<Touched> =
                 of_org.iter().filter_map(|(_, what)| what.people().cloned()).collect();
             let renamed = touched.contains(&Touched::Names);
             if touched.contains(&Touched::Trees) {
                 record.refresh_trees(org);
             }
             if renamed {
+                let old = record.names.clone();
                 record.refresh_names(&state.platform, org, shared);
+                touched.retain(|what| *what != Touched::Names);
+                touched.extend(Touched::by_names([&old, &record.names], state, org));
             }
             // Endpoints that narrowed cells name have cells of their own. A change to either
             // changes the numbers of these cells.
@@ -222,7 +226,7 @@ impl Index {
 
 /// Returns what decides whether a zone or a concept closes its stores: its own flag, and the place
 /// above it (AG-37).
-fn gate(object: &Option<Stored>) -> (bool, Option<Place>) {
+pub(crate) fn gate(object: &Option<Stored>) -> (bool, Option<Place>) {
     match object {
         Some(Stored::Zone(zone)) => (zone.suspended, zone.parent.clone().map(Place::Zone)),
         Some(Stored::Concept(concept)) => {

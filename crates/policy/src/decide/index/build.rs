@@ -20,7 +20,7 @@ impl Index {
         let mut subjects = Builder::new(seed);
         let mut orgs = Vec::new();
         let mut next_org = 0;
-        let names = Arc::new(SymbolTable::new(&state.platform, None));
+        let names = Arc::new(SymbolTable::new(&state.platform, None, &SymbolTable::default()));
         for (code, org) in &state.orgs {
             let mut record = OrgRecord::empty(names.clone(), seed);
             // Entries of stores are created afterwards, and use the numbers that are given here.

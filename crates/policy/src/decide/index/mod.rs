@@ -42,6 +42,7 @@ use stores::StoreTable;
 use symbols::SymbolTable;
 
 pub use crate::decide::{decide, decide_batch};
+pub(crate) use advance::gate;
 pub(crate) use check_till::Trace;
 pub(crate) use people::Touched;
 pub(crate) use usage_bits::Use;

@@ -252,8 +252,7 @@ impl OrgRecord {
         });
     }
 
-    /// Gives scopes, entities and permissions new numbers. Endpoints and people must be read again
-    /// afterwards.
+    /// Reads scopes, entities and permissions again. Endpoints and people must be read afterwards.
     pub fn refresh_names(
         &mut self,
         platform: &Platform,
@@ -262,8 +261,11 @@ impl OrgRecord {
     ) {
         let plain =
             org.scopes.is_empty() && org.entities.is_empty() && org.custom_modules().is_empty();
-        self.names =
-            if plain { shared.clone() } else { Arc::new(SymbolTable::new(platform, Some(org))) };
+        self.names = if plain {
+            shared.clone()
+        } else {
+            Arc::new(SymbolTable::new(platform, Some(org), &self.names))
+        };
     }
 
     /// Returns where a store lies; `None` if the index doesn't know yet that it lies there, or

@@ -15,8 +15,9 @@ use super::place_id::PlaceId;
 use super::principal::{self, GroupKeys, PrincipalRecord};
 use super::symbols::SymbolTable;
 use crate::model::ids::*;
-use crate::model::object::{CredentialKind, Store};
+use crate::model::object::{Audience, CredentialKind, Store};
 use crate::model::place::Place;
+use crate::model::scopes;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{AttachmentKind, Delta, Grants, Stored};
 
@@ -231,6 +232,36 @@ impl Touched {
         let after = (Tick(first.0.saturating_add(1)), ObjectId::Cluster);
         let flips = state.moments.range(after..).take_while(|(moment, _)| *moment <= last);
         flips.filter_map(|(_, id)| Self::by_object(&state.get(id)?)).collect()
+    }
+
+    /// Returns what has other keys in one symbol table than in another.
+    pub(super) fn by_names(
+        [old, new]: [&SymbolTable; 2],
+        state: &State,
+        org: &OrgState,
+    ) -> Vec<Self> {
+        let differs = |held: &dyn Fn(&SymbolTable) -> Vec<u32>| {
+            principal::keys(&held(old), old) != principal::keys(&held(new), new)
+        };
+        let has_other_defaults = |audience| differs(&|names| names.defaults_of(audience).to_vec());
+        if !old.has_modules_of(new)
+            || [Audience::Employee, Audience::Customer].into_iter().any(has_other_defaults)
+        {
+            return vec![Self::Names];
+        }
+        let controls = org.control_groups.keys().filter(|id| {
+            let held = scopes::of_control(&state.platform, org, id).unwrap_or_default();
+            differs(&|names| names.closure(held))
+        });
+        let applications = org
+            .applications
+            .values()
+            .filter(|it| differs(&|names| names.closure(it.scopes.iter())));
+        controls
+            .cloned()
+            .map(Self::Control)
+            .chain(applications.map(|it| Self::Application(it.id.clone())))
+            .collect()
     }
 
     /// Adds the affected users.

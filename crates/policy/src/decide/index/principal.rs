@@ -211,7 +211,7 @@ fn keys_of_group<'a>(
 }
 
 /// The keys of some scopes, and of their domains.
-fn keys(scopes: &[u32], names: &SymbolTable) -> Vec<u32> {
+pub fn keys(scopes: &[u32], names: &SymbolTable) -> Vec<u32> {
     let domains: BTreeSet<u32> =
         scopes.iter().filter_map(|scope| Some(names.scope(*scope)?.domain)).collect();
     scopes

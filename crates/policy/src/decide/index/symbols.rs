@@ -1,11 +1,12 @@
 //! The symbol table of an org: numbers for scopes, sub-modules, privileges and entities, and what
 //! each scope includes. Requests name these by text, and the records of people by number.
 //!
-//! All numbers are assigned again when a scope, an entity or the platform's catalogue changes; then
-//! every record of the org is created again too. Orgs without scopes or entities of their own share
-//! one table.
+//! The table is rebuilt when a scope, an entity or the platform's catalogue changes. Scopes and domains
+//! keep their numbers, so that most records stay valid. Orgs without scopes or entities of their own
+//! share one table.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use foldhash::quality::FixedState;
 use hashbrown::HashMap;
@@ -42,7 +43,7 @@ fn permission_key(module: u32, action: Action) -> u32 {
 }
 
 /// The properties of a scope that decisions read.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ScopeFacts {
     /// Whether the scope covers only its holder's own instances.
     pub own: bool,
@@ -68,7 +69,7 @@ pub struct EntityFacts {
 }
 
 /// A sub-module: its number, and what custom sets may grant on it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug)]
 struct ModuleFacts {
     number: u32,
     offered: Actions,
@@ -77,6 +78,8 @@ struct ModuleFacts {
 /// The symbol table of an org.
 #[derive(Clone, Debug, Default)]
 pub struct SymbolTable {
+    /// The numbers of scopes and domains, including removed ones.
+    numbers: HashMap<Arc<str>, u32, FixedState>,
     scopes: HashMap<ScopeId, u32, FixedState>,
     /// Other spellings of generated scopes.
     aliases: HashMap<ScopeId, u32, FixedState>,
@@ -91,9 +94,13 @@ pub struct SymbolTable {
 }
 
 impl SymbolTable {
-    /// The names of an org, or those of the platform alone.
-    pub fn new(platform: &Platform, org: Option<&OrgState>) -> Self {
+    /// The names of an org, or those of the platform alone. They keep the numbers that they have in
+    /// `old`, unless most of those are unused.
+    pub fn new(platform: &Platform, org: Option<&OrgState>, old: &Self) -> Self {
         let mut names = Self::default();
+        if old.numbers.len() <= 2 * (old.scopes.len() + old.domains.len()) {
+            names.numbers.clone_from(&old.numbers);
+        }
         let mut levels: BTreeMap<(&DomainId, &EntityId, ScopeLevel), &ScopeId> = BTreeMap::new();
         for scope in &platform.scopes {
             names.number_scope(&scope.id);
@@ -173,7 +180,9 @@ impl SymbolTable {
                 },
             );
         }
-        names.facts = facts.into_values().collect();
+        names.facts = (0..number(names.numbers.len()))
+            .map(|at| facts.remove(&at).unwrap_or_default())
+            .collect();
         for (id, spelt) in generated.iter().filter_map(|(.., id)| Some((id, alias(id)?))) {
             if let (Some(number), Ok(alias)) = (names.known_scope(id.as_str()), spelt.parse()) {
                 names.aliases.insert(alias, number);
@@ -184,14 +193,19 @@ impl SymbolTable {
         names
     }
 
+    fn intern(&mut self, name: &str) -> u32 {
+        let next = number(self.numbers.len());
+        *self.numbers.entry(name.into()).or_insert(next)
+    }
+
     fn number_scope(&mut self, id: &ScopeId) {
-        let next = number(self.scopes.len());
-        self.scopes.entry(id.clone()).or_insert(next);
+        let number = self.intern(id.as_str());
+        self.scopes.insert(id.clone(), number);
     }
 
     fn number_domain(&mut self, name: &str) -> u32 {
-        let next = number(self.domains.len());
-        *self.domains.entry(name.into()).or_insert(next)
+        let number = self.intern(name);
+        *self.domains.entry(name.into()).or_insert(number)
     }
 
     fn note(&self, facts: &mut BTreeMap<u32, ScopeFacts>, id: &ScopeId, scope: ScopeFacts) {
@@ -290,6 +304,11 @@ impl SymbolTable {
     /// Whether the catalogue has a sub-module.
     pub fn has_module(&self, id: &str) -> bool {
         self.modules.contains_key(id)
+    }
+
+    /// Whether both tables have the same sub-modules, with the same numbers.
+    pub fn has_modules_of(&self, other: &Self) -> bool {
+        self.modules == other.modules
     }
 
     /// Returns the key for holding a permission.

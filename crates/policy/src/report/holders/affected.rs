@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::Sought;
 use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::index::Touched;
+use crate::decide::evaluate::people::CUSTOMER_PII;
+use crate::decide::index::{Touched, gate};
 use crate::decide::request::Ask;
 use crate::decide::target::Asked;
 use crate::model::ids::{ApplicationId, StoreCode, TillCode, UserId};
@@ -52,10 +53,13 @@ impl Affected {
         let (mut moved, mut has_endpoints) = (Vec::new(), false);
         for change in changes {
             match change.object() {
-                Some(
-                    Stored::Platform(_) | Stored::Org(_) | Stored::Zone(_) | Stored::Concept(_),
-                ) => {
-                    return Self::everyone();
+                Some(Stored::Platform(_) | Stored::Org(_)) => return Self::everyone(),
+                Some(Stored::Zone(_) | Stored::Concept(_)) => {
+                    affected.is_everyone |= if change.before.is_some() && change.after.is_some() {
+                        gate(&change.before) != gate(&change.after)
+                    } else {
+                        request.context.place.is_some()
+                    };
                 }
                 Some(Stored::Store(store)) => {
                     affected.stores.insert(store.code.clone());
@@ -173,6 +177,24 @@ impl Affected {
         }
         all
     }
+}
+
+/// Whether a change can alter the answer for any subject of a kind.
+pub(super) fn is_relevant(change: &Delta, request: &Sought<'_>, kind: Option<SubjectKind>) -> bool {
+    let Asked::Plain(ask) = request.asked else { return true };
+    let has_people = kind.is_none_or(|kind| kind < SubjectKind::Store);
+    let is_call = matches!(ask, Ask::Endpoint { .. });
+    change.before.iter().chain(&change.after).any(|object| match (object, ask) {
+        (Stored::Set(set), Ask::Module { module, .. }) => {
+            set.grants.iter().any(|it| [module, CUSTOMER_PII].contains(&it.module.as_str()))
+        }
+        (Stored::Set(_) | Stored::Role(_), _) => has_people && is_call,
+        (Stored::Scope(_) | Stored::Entity(_) | Stored::Control(_) | Stored::UserGroup(_), _) => {
+            has_people && !matches!(ask, Ask::Module { .. })
+        }
+        (Stored::Resource(_) | Stored::Endpoint(_) | Stored::Group(_), _) => is_call,
+        _ => true,
+    })
 }
 
 /// What matters about a store to those who act there.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::affected::{Affected, SubjectKey};
+use super::affected::{Affected, SubjectKey, is_relevant};
 use super::sought::{Sought, describer};
 use super::{Holder, NamedPlace, Source};
 use crate::decide::PolicyView;
@@ -59,6 +59,7 @@ pub struct Cause {
 /// A search for one page of subjects, for a viewer who sees the whole organisation.
 pub struct PeriodSearch<'a> {
     state: State,
+    /// Valid only for the request, because it skips irrelevant changes.
     index: Index,
     request: &'a Sought<'a>,
     kind: Option<SubjectKind>,
@@ -103,12 +104,13 @@ impl<'a> PeriodSearch<'a> {
     pub fn undo(&mut self, row: &AuditRow, is_in_period: bool) {
         let is_own =
             |change: &&Delta| change.org().is_none_or(|org| org.as_str() == self.request.org);
-        let changes: Vec<Delta> =
+        let mut changes: Vec<Delta> =
             row.changes.iter().rev().filter(is_own).map(Delta::inverse).collect();
         let newer = self.state.clone();
         changes.iter().for_each(|change| self.state.apply(change));
-        self.index.apply(&self.state, &changes);
         self.work += 1 + changes.len();
+        changes.retain(|change| is_relevant(change, self.request, self.kind));
+        self.index.apply(&self.state, &changes);
 
         let user = row.actor_label.strip_prefix("user:");
         let user = user.and_then(|id| newer.orgs.get(self.request.org)?.users.get(id));
