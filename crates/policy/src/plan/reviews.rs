@@ -214,7 +214,8 @@ impl<'a> Request<'a> {
             return Err(Rejection::new(RejectionCode::OwnerOnly, message));
         }
         let scope = ReviewScope::new(self.state, self.org, review);
-        let users = if is_last { scope.users() } else { seen.keys().copied().collect() };
+        let users: Vec<&UserId> =
+            if is_last { scope.users(None).collect() } else { seen.keys().copied().collect() };
         let (mut written, mut left) = (0, 0);
         for user in users {
             let mut items = scope.items(user);
@@ -262,7 +263,7 @@ impl<'a> Request<'a> {
             let message = format!("review `{id}` is still open: close it first");
             return Err(Rejection::new(NewerCode::ReviewOpen, message));
         }
-        let mut users = self.org.records.reviewed_users(id);
+        let mut users = self.org.records.reviewed_users(id, None);
         for stored in users.by_ref().take(REVIEW_USERS_MAX) {
             self.remove(draft, &RecordId::ReviewedUser(id.clone(), stored.user.clone()));
         }

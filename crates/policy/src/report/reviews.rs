@@ -8,6 +8,7 @@ mod usage;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use itertools::Either;
 pub use progress::{Progress, Share};
 pub use query::{ItemFilter, ItemStatus, Target};
 use serde::{Deserialize, Serialize};
@@ -199,13 +200,14 @@ impl<'a> Reader<'a> {
 
     /// The visible users who may have items, in order, from an ID on.
     fn users(&self, first: Option<&UserId>) -> impl Iterator<Item = &'a UserId> + use<'a> {
-        let mut all = match &self.scope {
-            Some(scope) => scope.users(),
-            None => self.org.records.reviewed_users(&self.review.id).map(|it| &it.user).collect(),
+        let all = match &self.scope {
+            Some(scope) => Either::Left(scope.users(first)),
+            None => Either::Right(
+                self.org.records.reviewed_users(&self.review.id, first).map(|it| &it.user),
+            ),
         };
-        all.retain(|user| first.is_none_or(|first| *user >= first));
         let rights = self.rights;
-        all.into_iter().filter(move |user| rights.is_none_or(|rights| sees_items(&rights, user)))
+        all.filter(move |user| rights.is_none_or(|rights| sees_items(&rights, user)))
     }
 
     fn items(&self, id: &UserId) -> Vec<ReviewItem> {

@@ -2,7 +2,10 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;
+
+use itertools::Itertools;
 
 use serde::Serialize;
 use sha2::{Digest, Sha256};
@@ -91,14 +94,12 @@ impl<'a> ReviewScope<'a> {
         held
     }
 
-    /// The IDs of all users who may have items: the current ones, and removed ones with a record.
-    pub fn users(&self) -> Vec<&'a UserId> {
-        let org = self.org;
-        let stored = org.records.reviewed_users(&self.review.id).map(|record| &record.user);
-        let mut all: Vec<&UserId> =
-            org.users.keys().chain(stored.filter(|id| !org.users.contains_key(*id))).collect();
-        all.sort();
-        all
+    /// The users who may have items, in order from an ID on: the current ones, and removed ones with a
+    /// record.
+    pub fn users(&self, first: Option<&UserId>) -> impl Iterator<Item = &'a UserId> + use<'a> {
+        let stored = self.org.records.reviewed_users(&self.review.id, first).map(|it| &it.user);
+        let current = self.org.users.range((first.cloned().map_or(Unbounded, Included), Unbounded));
+        current.map(|(id, _)| id).merge(stored).dedup()
     }
 
     pub fn stored(&self, user: &UserId) -> Option<&'a ReviewedUser> {

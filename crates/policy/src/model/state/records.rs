@@ -52,14 +52,15 @@ impl Records {
         as_reviewed_user(self.get(&RecordId::ReviewedUser(review.clone(), user.clone()))?)
     }
 
-    /// The stored items of a review, in the order of the users' IDs.
+    /// The stored items of a review, in the order of the users' IDs from one on.
     pub fn reviewed_users<'a>(
         &'a self,
         review: &ReviewId,
+        first: Option<&UserId>,
     ) -> impl Iterator<Item = &'a ReviewedUser> + use<'a> {
         let review = review.clone();
-        let first =
-            FIRST_CODE.parse().ok().map(|user| RecordId::ReviewedUser(review.clone(), user));
+        let first = first.cloned().or_else(|| FIRST_CODE.parse().ok());
+        let first = first.map(|user| RecordId::ReviewedUser(review.clone(), user));
         let records = first.into_iter().flat_map(move |first| self.iter_from(first));
         records.map_while(|it| as_reviewed_user(it)).take_while(move |it| it.review == review)
     }
