@@ -153,7 +153,9 @@ impl Synchroniser {
         let (received, round_trip) = (Timestamp::now(), sent.elapsed_max());
         let Some(copy) = self.trust.verify(update, Some(poll.nonce), old.as_deref())? else {
             self.delete(Unusable::Revoked);
-            return Err(Unusable::Revoked.into());
+            error!("{}", Unusable::Revoked);
+            // A node that has not applied the revocation would send the copy again.
+            return std::future::pending().await;
         };
         let in_transit = round_trip.saturating_sub(Duration::from_millis(copy.lease.held_ms));
         let age = in_transit + Duration::from_millis(copy.lease.staleness_ms);

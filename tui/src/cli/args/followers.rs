@@ -7,7 +7,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::selector::Selector;
 use clap::{ArgGroup, Args, Subcommand};
 
-use crate::parse::{parse_duration, parse_place, parse_switch};
+use crate::parse::{parse_lifetime, parse_place, parse_switch};
 
 /// Subcommands of `follower`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
@@ -67,7 +67,7 @@ pub struct FollowerFlags {
     #[arg(long = "enforcement-point", value_name = "ID", value_delimiter = ',')]
     pub enforcement_points: Option<Vec<String>>,
     /// How long the follower decides without contact, from 1m to 30d; 72h for a new one
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
     pub offline_for: Option<Duration>,
     /// Include the owners, and the users whose place is the whole organisation
     #[arg(long, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]

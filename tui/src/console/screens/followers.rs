@@ -9,7 +9,7 @@ use super::prelude::*;
 use crate::cli::args::{FollowerFlags, FollowerVerb};
 use crate::console::command_line;
 use crate::console::widgets::figures::ago;
-use crate::parse::{parse_duration, parse_place, parse_switch};
+use crate::parse::{parse_lifetime, parse_place, parse_switch};
 
 const ROWS: QueryKey = QueryKey::Data(View::Followers, 0);
 /// Contacts change without a revision.
@@ -93,7 +93,7 @@ fn flags(
     Ok(FollowerFlags {
         place: Some(place.parse_required(parse_place)?),
         enforcement_points: Some(points.list()),
-        offline_for: offline_for.parse(parse_duration)?,
+        offline_for: offline_for.parse(parse_lifetime)?,
         org_wide_users: org_wide_users.parse(parse_switch)?,
         emails: emails.parse(parse_switch)?,
     })

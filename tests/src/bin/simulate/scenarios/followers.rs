@@ -176,7 +176,8 @@ pub async fn erasure(world: &'static World, workload: &Workload) {
         shop.read().await.map_or(Ok(()), |it| Err(format!("{it:?}")))
     })
     .await;
-    assert!(!shop.disk_has("planted"));
+    sleep(Duration::from_secs(5)).await;
+    assert!(!shop.disk_has("planted") && shop.read().await.is_none(), "the copy came back");
     restored.crash(Crash::Kill);
 }
 
