@@ -58,6 +58,8 @@ upgrades 0 --set maintenance.enabled=true
 
 version=$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml)
 [ "$(yq .appVersion "$chart/Chart.yaml")" = "$version" ] || fail "set the chart's appVersion to $version"
-images=$(env -u BAILIWICK_IMAGE docker-compose --file contrib/compose/compose.yaml config --images)
-[ "$(sort -u <<<"$images")" = "localhost/bailiwick:$version" ] ||
-    fail "set the Compose file's image to localhost/bailiwick:$version"
+for file in contrib/compose/{compose,follower}.yaml; do
+    images=$(env -u BAILIWICK_IMAGE BAILIWICK_UPSTREAM=https://node docker-compose --file "$file" config --images)
+    [ "$(sort -u <<<"$images")" = "localhost/bailiwick:$version" ] ||
+        fail "set the image in $file to localhost/bailiwick:$version"
+done
