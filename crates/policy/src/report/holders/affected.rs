@@ -9,7 +9,7 @@ use crate::decide::index::{Touched, gate};
 use crate::decide::request::Ask;
 use crate::decide::target::Asked;
 use crate::model::ids::{ApplicationId, StoreCode, TillCode, UserId};
-use crate::model::object::{Store, User};
+use crate::model::object::{Store, User, UserType};
 use crate::model::place::{Place, cover};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{AttachmentKind, Delta, Stored};
@@ -137,6 +137,7 @@ impl Affected {
             let acts_there = |user: &User| {
                 let own = &user.more().places;
                 own.is_empty()
+                    || user.user_type == UserType::Owner
                     || moved.iter().any(|at| cover(own, before, at) || cover(own, org, at))
             };
             affected

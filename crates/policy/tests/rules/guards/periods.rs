@@ -62,7 +62,8 @@ fn report(
 #[test]
 fn a_period_lists_what_who_can_lists_at_each_revision() {
     let ((changes, first), mut ended) = (run_length(200), 0);
-    for seed in (first..).take(changes.div_ceil(STEPS)) {
+    // In seed 55, a store changes outside the places of an owner.
+    for seed in (first..).take(changes.div_ceil(STEPS)).chain([55]) {
         let (mut world, mut dice, mut rows) = (world(), Dice::new(seed), Vec::new());
         let viewer = world.viewer("sid");
         let mut views = vec![PolicyView::new(world.state.clone())];
