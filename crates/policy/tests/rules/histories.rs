@@ -516,7 +516,7 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
     world.state.cluster_version = version;
     let (mut rows, mut judged) = (Vec::new(), 0);
     for step in 0..steps {
-        let actor = some(&mut dice, &USERS);
+        let mut actor = some(&mut dice, &USERS);
         let command = wish(&mut dice, &world, &rows, step as u64);
         // In one of eight cases the command is proposed, and approved by another person.
         let proposed = dice.one_in(8);
@@ -531,12 +531,21 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
             let proposal = world.acme_state().proposals.keys().next().copied();
             if let Some(proposal) = proposal {
                 let approval = Command::Approve { org: id("acme"), proposal };
-                executed = world.try_as(by(&format!("acme-{}", some(&mut dice, &USERS))), approval);
+                let approver = some(&mut dice, &USERS);
+                let intent = world
+                    .acme_state()
+                    .attachments
+                    .intent(&ObjectId::Proposal(id("acme"), proposal));
+                let is_request = intent.is_some_and(|intent| intent.is_request);
+                executed = world.try_as(by(&format!("acme-{approver}")), approval);
                 if matches!(executed.outcome, Outcome::Rejected(_)) {
                     world.ok_as(
                         by(&format!("acme-{actor}")),
                         Command::Withdraw { org: id("acme"), proposal },
                     );
+                } else if is_request {
+                    // A request is made with its approver's rights alone.
+                    actor = approver;
                 }
             }
         }
