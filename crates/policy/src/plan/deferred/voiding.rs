@@ -98,7 +98,9 @@ pub(in crate::plan) fn warn_of_voided(
     work.retain(|work| (affects_any || is_named(work)) && state.get(&work.id()).is_some());
     work.sort_by_cached_key(|work| !is_named(work));
     let unchecked = limit_replanning(state, &mut work);
-    work.retain(|work| !would_succeed(*work, after, now) && would_succeed(*work, state, now));
+    work.retain(|work| {
+        !would_succeed(*work, after, actor, now) && would_succeed(*work, state, actor, now)
+    });
 
     let (voided, mut warnings) = (Vec::from_iter(work.into_iter().map(Pending::id)), Vec::new());
     if !voided.is_empty() {
@@ -118,7 +120,7 @@ pub(in crate::plan) fn warn_of_voided(
 }
 
 /// A schedule is judged by the time limits that hold when it is due.
-fn would_succeed(work: Pending<'_>, state: &State, now: Tick) -> bool {
+fn would_succeed(work: Pending<'_>, state: &State, actor: &Actor, now: Tick) -> bool {
     let clock = match work {
         Pending::Proposal(_) => state.clock,
         Pending::Schedule(_, schedule) => state.clock.max(schedule.due),
@@ -126,7 +128,10 @@ fn would_succeed(work: Pending<'_>, state: &State, now: Tick) -> bool {
     let holders =
         work.credentials(state).filter_map(|id| Some(state.credentials.get(id)?.kind.holder()));
     let objects = work.intent(state).into_iter().flat_map(|intent| intent.objects.iter().cloned());
-    work.plan(&state.projected(clock, holders.chain(objects)), now).is_ok()
+    let state = state.projected(clock, holders.chain(objects));
+    // A request has no authority of its own. With the actor's, the warning reveals nothing new.
+    if work.is_request(&state) { work.plan_as(&state, actor, now) } else { work.plan(&state, now) }
+        .is_ok()
 }
 
 fn stops_user(change: &Delta) -> bool {

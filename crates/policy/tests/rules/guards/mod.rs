@@ -137,6 +137,11 @@ fn play(mut world: World, seed: u64, accepted: &mut BTreeMap<&'static str, usize
 }
 
 #[test]
+fn removing_the_group_of_a_request_warns_of_it() {
+    play(world(), 19, &mut BTreeMap::new());
+}
+
+#[test]
 fn no_history_gets_past_a_guard() {
     let ((wanted, first), world) = (run_length(500), world());
     let mut accepted = BTreeMap::new();
