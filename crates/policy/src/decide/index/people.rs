@@ -234,7 +234,7 @@ impl Touched {
         flips.filter_map(|(_, id)| Self::by_object(&state.get(id)?)).collect()
     }
 
-    /// Returns what has other keys in one symbol table than in another.
+    /// Returns the holders whose records must be rebuilt when `new` replaces the symbol table `old`.
     pub(super) fn by_names(
         [old, new]: [&SymbolTable; 2],
         state: &State,

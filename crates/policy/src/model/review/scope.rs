@@ -6,7 +6,6 @@ use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;
 
 use itertools::Itertools;
-
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
@@ -94,8 +93,8 @@ impl<'a> ReviewScope<'a> {
         held
     }
 
-    /// The users who may have items, in order from an ID on: the current ones, and removed ones with a
-    /// record.
+    /// The users who may have items, sorted by ID and starting at `first`: the current ones, and
+    /// removed ones with a record.
     pub fn users(&self, first: Option<&UserId>) -> impl Iterator<Item = &'a UserId> + use<'a> {
         let stored = self.org.records.reviewed_users(&self.review.id, first).map(|it| &it.user);
         let current = self.org.users.range((first.cloned().map_or(Unbounded, Included), Unbounded));

@@ -52,7 +52,7 @@ impl Records {
         as_reviewed_user(self.get(&RecordId::ReviewedUser(review.clone(), user.clone()))?)
     }
 
-    /// The stored items of a review, in the order of the users' IDs from one on.
+    /// The stored items of a review, sorted by user ID and starting at `first`.
     pub fn reviewed_users<'a>(
         &'a self,
         review: &ReviewId,

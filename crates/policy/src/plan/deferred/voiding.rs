@@ -129,7 +129,8 @@ fn would_succeed(work: Pending<'_>, state: &State, actor: &Actor, now: Tick) -> 
         work.credentials(state).filter_map(|id| Some(state.credentials.get(id)?.kind.holder()));
     let objects = work.intent(state).into_iter().flat_map(|intent| intent.objects.iter().cloned());
     let state = state.projected(clock, holders.chain(objects));
-    // A request has no authority of its own. With the actor's, the warning reveals nothing new.
+    // A request's author may not make the change. Planning it with the actor's rights tells the
+    // actor nothing that a preview would not.
     if work.is_request(&state) { work.plan_as(&state, actor, now) } else { work.plan(&state, now) }
         .is_ok()
 }
