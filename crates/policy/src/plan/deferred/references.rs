@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::Pending;
 use crate::model::command::{Assign, Command, GroupRef, Reference};
 use crate::model::intent::{BundleKind, Intent, ResolvedReference};
 use crate::model::mutation::Mutation;
@@ -40,6 +41,18 @@ pub(super) fn check_unchanged(
         abbreviate(&moved.text)
     );
     Err(Rejection::new(RejectionCode::Conflict, message))
+}
+
+/// Whether a reference of pending work matches its object before a change, but not after it.
+pub(super) fn is_any_lost(work: Pending<'_>, before: &State, after: &State) -> bool {
+    let id = work.id();
+    let matches = |state: &State, reference: &ResolvedReference| {
+        let org = id.org().and_then(|org| state.orgs.get(org));
+        let found = org.and_then(|org| find(state, org, reference.kind, &reference.text));
+        found.as_ref() == Some(&reference.id)
+    };
+    let mut references = work.intent(before).into_iter().flat_map(|intent| &intent.references);
+    references.any(|reference| matches(before, reference) && !matches(after, reference))
 }
 
 fn find(state: &State, org: &OrgState, kind: BundleKind, text: &Arc<str>) -> Option<Arc<str>> {

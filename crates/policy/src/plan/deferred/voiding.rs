@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Pending, limit_replanning};
+use super::{Pending, limit_replanning, references};
 use crate::authority::visibility::{Viewer, visible};
 use crate::model::command::{Actor, Command};
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
@@ -99,7 +99,9 @@ pub(in crate::plan) fn warn_of_voided(
     work.sort_by_cached_key(|work| !is_named(work));
     let unchecked = limit_replanning(state, &mut work);
     work.retain(|work| {
-        !would_succeed(*work, after, actor, now) && would_succeed(*work, state, actor, now)
+        (!would_succeed(*work, after, actor, now) && would_succeed(*work, state, actor, now))
+            // The actor may be unable to grant a request, and still rename what it asks for.
+            || (work.is_request(state) && references::is_any_lost(*work, state, after))
     });
 
     let (voided, mut warnings) = (Vec::from_iter(work.into_iter().map(Pending::id)), Vec::new());

@@ -137,8 +137,10 @@ fn play(mut world: World, seed: u64, accepted: &mut BTreeMap<&'static str, usize
 }
 
 #[test]
-fn removing_the_group_of_a_request_warns_of_it() {
-    play(world(), 19, &mut BTreeMap::new());
+fn removing_or_renaming_the_group_of_a_request_warns_of_it() {
+    for seed in [19, 50] {
+        play(world(), seed, &mut BTreeMap::new());
+    }
 }
 
 #[test]
