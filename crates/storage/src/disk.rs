@@ -18,6 +18,8 @@ const NEAR_FULL_PERCENT: u64 = 5;
 const NEAR_FULL_BYTES: u64 = 256 << 20;
 /// The same for new files, which a flush and a compaction make.
 const NEAR_FULL_FILES: u64 = 256;
+/// With this many bytes free, logs may grow although the alarm is raised.
+const SPARE_BYTES: u64 = 1 << 30;
 
 /// How much room the device of a data folder has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -79,6 +81,12 @@ impl DiskSpace {
     /// state room to go on.
     pub fn spares(&self, bytes: u64) -> bool {
         self.free_bytes >= bytes.saturating_add(least(self.total_bytes, NEAR_FULL_BYTES) / 2)
+    }
+
+    /// Whether data that matters less than the policy, such as a log, may grow. It stops before
+    /// changes are refused, but not merely because a large device has raised its alarm.
+    pub fn has_spare_room(&self) -> bool {
+        !self.near_full() || (self.free_bytes >= SPARE_BYTES && !self.refuses_growth())
     }
 
     /// Whether it is time to raise an alarm: at the latest before growth is refused.
@@ -228,6 +236,9 @@ mod tests {
             space(4 << 20, 100 << 20).refuses_growth()
                 && !space(6 << 20, 100 << 20).refuses_growth()
         );
+        let spare = [(12 << 30, 250 << 30), (900 << 20, 250 << 30), (40 << 20, 100 << 20)];
+        let spare = spare.map(|(free, total)| space(free, total).has_spare_room());
+        assert_eq!(spare, [true, false, true]);
         let rooms = [250u64, 60, 30].map(|free| space(free << 20, 100 << 30).room());
         assert_eq!(rooms, [Room::Small, Room::Urgent, Room::Nothing]);
         for (free, total) in

@@ -133,7 +133,7 @@ impl AuditTransfer {
             if end <= floor.max(view.state.oldest_retained()) {
                 return Ok(());
             }
-            if self.storage.disk_free()?.near_full() {
+            if !self.storage.disk_free()?.has_spare_room() {
                 return Err("the disk is nearly full".into());
             }
             let (as_of, mut encoded) = (view.revision, Vec::new());

@@ -44,7 +44,7 @@ pub(super) async fn run(
 
         let needed =
             retention.oldest_needed(covered, consensus.peers.oldest_snapshot_in_transfer());
-        let has_space = storage.disk_free().is_ok_and(|space| !space.near_full());
+        let has_space = storage.disk_free().is_ok_and(|space| space.has_spare_room());
         let purgeable = if has_space { needed.or(covered) } else { covered };
         let surplus = purgeable.and_then(|index| {
             storage.log_surplus(index, timing.log_keep_entries, timing.snapshot_log_bytes)

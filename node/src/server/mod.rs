@@ -351,7 +351,7 @@ fn record_first_operator(pdp: &Pdp, file: &Path) {
 /// Whether a log file may grow. It may share its disk with the data, and changes are rejected once
 /// that is full. If the free space is unknown, the file may grow.
 fn has_free_space(file: &Path) -> bool {
-    disk_free(file).ok().is_none_or(|space| !space.near_full())
+    disk_free(file).ok().is_none_or(|space| space.has_spare_room())
 }
 
 fn spawn_service_tasks(tasks: &mut Supervisor, runtime: &Handle, service: &Service, pdp: &Pdp) {
