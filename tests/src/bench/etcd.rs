@@ -12,6 +12,7 @@ use bailiwick_pdp::http::grpc::frame;
 use prost::Message;
 
 use super::Row;
+use super::failover::{self, Failover};
 use super::load::{Load, Writer};
 use crate::harness::web::Web;
 use crate::harness::{BOUND, ports, process, until};
@@ -48,8 +49,8 @@ struct ResponseHeader {
 pub struct Etcd {
     processes: Vec<Child>,
     ca: PathBuf,
-    /// Where the leader takes calls.
-    leader: String,
+    /// The client address of each node.
+    clients: Vec<String>,
 }
 
 impl Etcd {
@@ -61,7 +62,7 @@ impl Etcd {
         let (clients, peers) = addresses.split_at(NODES);
         let members: Vec<String> =
             (1..).zip(peers).map(|(id, peer)| format!("n{id}=https://{peer}")).collect();
-        let mut etcd = Self { processes: Vec::new(), ca: ca.to_owned(), leader: String::new() };
+        let mut etcd = Self { processes: Vec::new(), ca: ca.to_owned(), clients: clients.to_vec() };
         for (id, (client, peer)) in (1..).zip(clients.iter().zip(peers)) {
             let name = format!("n{id}");
             let [certificate, key] =
@@ -103,24 +104,39 @@ impl Etcd {
                 format!("`etcd`, of Debian's etcd-server, can't be started: {why}")
             })?);
         }
-        etcd.leader = until("a leader of etcd", BOUND, async || {
-            for client in clients {
+        etcd.leader().await;
+        Ok(etcd)
+    }
+
+    fn connect(&self, node: usize) -> Web {
+        Web::new(&self.clients[node], Some(&self.ca))
+    }
+
+    async fn leader(&self) -> usize {
+        until("a leader of etcd", BOUND, async || {
+            for node in 0..NODES {
                 let status: StatusResponse =
-                    call(&Web::new(client, Some(ca)), "Maintenance/Status", &()).await?;
+                    call(&self.connect(node), "Maintenance/Status", &()).await?;
                 if status.leader == status.header.member_id {
-                    return Ok(client.clone());
+                    return Ok(node);
                 }
             }
             Err("none leads".to_owned())
         })
-        .await;
-        Ok(etcd)
+        .await
+    }
+
+    /// Kills the leader.
+    pub async fn fail_over(mut self) -> Result<Failover, String> {
+        let leader = self.leader().await;
+        let survivor = self.connect((leader + 1) % NODES);
+        failover::measure("etcd", &survivor, || drop(self.processes[leader].kill())).await
     }
 
     /// Loads the leader. An allocation is the name of a group under the name of a store.
     pub async fn run(&self, load: Load) -> Row {
-        let connections: Vec<Web> =
-            (0..load.connections()).map(|_| Web::new(&self.leader, Some(&self.ca))).collect();
+        let leader = self.leader().await;
+        let connections: Vec<Web> = (0..load.connections()).map(|_| self.connect(leader)).collect();
         load.run("etcd", &connections, || {
             self.processes.iter().map(|node| process::processor_time(node.id())).sum()
         })

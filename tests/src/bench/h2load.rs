@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 /// The numbers of connections at which servers are compared.
-pub const CONNECTIONS: [usize; 2] = [1, 64];
+pub const CONNECTIONS: [usize; 3] = [1, 8, 64];
 /// The cipher suite of TLS 1.3 that every server must use.
 const CIPHER: &str = "TLS_AES_128_GCM_SHA256";
 

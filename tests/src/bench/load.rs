@@ -61,15 +61,22 @@ impl Writer for Allocator {
     }
 }
 
+/// Connects to a node, for allocations of the stores of an org.
+pub async fn connect(
+    cluster: &Cluster,
+    node: u64,
+    org: &str,
+) -> Result<impl Writer + use<>, CallFailed> {
+    let connected = cluster.node(node).caller.connect("admin").await?;
+    let connection = AdminClient::new(connected.client_config(), connected.transport()).spawn();
+    Ok(Allocator { connection, org: org.to_owned() })
+}
+
 /// Loads the leader of a cluster with allocations of the stores of an org.
 pub async fn run(cluster: &Cluster, leader: u64, org: &str, load: Load) -> Result<Row, CallFailed> {
     let mut connections = Vec::new();
     for _ in 0..load.connections() {
-        let connected = cluster.node(leader).caller.connect("admin").await?;
-        connections.push(Allocator {
-            connection: AdminClient::new(connected.client_config(), connected.transport()).spawn(),
-            org: org.to_owned(),
-        });
+        connections.push(connect(cluster, leader, org).await?);
     }
     Ok(load
         .run("bailiwick", &connections, || {

@@ -7,6 +7,7 @@ pub mod authzen;
 pub mod cerbos;
 pub mod disk;
 pub mod etcd;
+pub mod failover;
 pub mod h2load;
 pub mod idle;
 pub mod load;
@@ -52,6 +53,8 @@ pub struct Report {
     pub visible: visible::Visible,
     /// The time from the start of all nodes, after all were killed, to the next change.
     pub recovery: recovery::Recovery,
+    /// One failover of each system.
+    pub failovers: Vec<failover::Failover>,
 }
 
 impl Report {
@@ -89,6 +92,9 @@ impl Report {
         }));
         lines.extend(self.visible.lines());
         lines.push(self.recovery.line());
+        lines.extend(self.failovers.iter().map(|failover::Failover { system, ms }| {
+            format!("{system}: leader killed, to the next change: {ms} ms")
+        }));
         lines
     }
 }

@@ -146,7 +146,7 @@ async fn compare_logging(options: &Options, cluster: &Cluster, key: &Token) -> R
             std::fs::write(&file, "").map_err(text)?;
             cluster.start_node(1).await;
             cluster.fresh().await;
-            rates.push(load.rate(CONNECTIONS[1], options.seconds)?);
+            rates.push(load.rate(CONNECTIONS[2], options.seconds)?);
         }
         let bearer = format!("Bearer {}", key.reveal());
         let web = Web::new(node, Some(&cluster.ca()));

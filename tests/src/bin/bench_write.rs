@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bailiwick_tests::bench::etcd::Etcd;
 use bailiwick_tests::bench::load::Load;
-use bailiwick_tests::bench::{Report, disk, load, recovery, visible};
+use bailiwick_tests::bench::{Report, disk, failover, load, recovery, visible};
 use bailiwick_tests::harness::{CallFailed, Cluster, Settings, seed};
 use clap::Parser;
 
@@ -95,14 +95,20 @@ async fn run(options: Options) -> Result<(), String> {
 
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     let recovery = recovery::run(&cluster, ORG, options.stores).await.map_err(failed)?;
+    cluster.fresh().await;
+    let leader = cluster.leader().await;
+    let survivor = load::connect(&cluster, leader % 3 + 1, ORG).await.map_err(failed)?;
+    let kill_leader = || cluster.node(leader).process.kill();
+    let mut failovers = vec![failover::measure("bailiwick", &survivor, kill_leader).await?];
     if options.etcd {
         cluster.nodes().iter().for_each(|node| node.process.kill());
         let etcd = Etcd::start(cluster.folder(), &cluster.ca()).await?;
         for load in loads {
             rows.push(etcd.run(load).await);
         }
+        failovers.push(etcd.fail_over().await?);
     }
-    let report = Report { processors, fsync, rows, visible, recovery };
+    let report = Report { processors, fsync, rows, visible, recovery, failovers };
     let text = if options.json {
         serde_json::to_string(&report).map_err(|why| why.to_string())?
     } else {
