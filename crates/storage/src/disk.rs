@@ -236,9 +236,9 @@ mod tests {
             space(4 << 20, 100 << 20).refuses_growth()
                 && !space(6 << 20, 100 << 20).refuses_growth()
         );
-        let spare = [(12 << 30, 250 << 30), (900 << 20, 250 << 30), (40 << 20, 100 << 20)];
-        let spare = spare.map(|(free, total)| space(free, total).has_spare_room());
-        assert_eq!(spare, [true, false, true]);
+        let disks = [(12 << 30, 250 << 30), (900 << 20, 250 << 30), (40 << 20, 100 << 20)];
+        let has_spare = disks.map(|(free, total)| space(free, total).has_spare_room());
+        assert_eq!(has_spare, [true, false, true]);
         let rooms = [250u64, 60, 30].map(|free| space(free << 20, 100 << 30).room());
         assert_eq!(rooms, [Room::Small, Room::Urgent, Room::Nothing]);
         for (free, total) in
