@@ -391,14 +391,34 @@ impl<'a> Held<'a> {
         )
     }
 
+    /// Whether a role opens an endpoint at some places only. No fact stands for such calls.
+    pub(super) fn has_local_privilege(&self, called: &MatchedEndpoint<'_>) -> bool {
+        !self.own_places.contains(&Place::Org) && self.has_privilege(called)
+    }
+
+    fn has_privilege(&self, called: &MatchedEndpoint<'_>) -> bool {
+        let has = |right: &PrivilegeId| self.privileges.contains(right);
+        called.endpoint_privilege().is_some_and(has) || called.privileges().iter().any(has)
+    }
+
+    /// Returns what the permitted calls of one endpoint come to at a place.
+    pub(super) fn call_at(&self, calls: &[Entitlement], place: &Place) -> Option<Entitlement> {
+        let covering = calls.iter().filter(|call| {
+            !call.open && call.place.covers(self.org, place) && self.is_open(&call.what, place)
+        });
+        let at_place = |call: &Entitlement| Entitlement {
+            place: place.clone(),
+            obligations: call.obligations - Obligations::PLACES,
+            ..call.clone()
+        };
+        covering.map(at_place).min_by_key(|call| call.obligations)
+    }
+
     /// Returns the permitted calls of an endpoint, reported under the given id.
     pub fn endpoint(&self, id: &EndpointId, called: &MatchedEndpoint<'_>) -> Vec<Entitlement> {
-        let has = |right: &PrivilegeId| self.privileges.contains(right);
         let by_group = self.group.is_some_and(|group| {
             called.mapped(self.org).is_some_and(|endpoint| group_grants(group, endpoint))
         });
-        let by_privilege =
-            called.endpoint_privilege().is_some_and(has) || called.privileges().iter().any(has);
         let is_open = called.routes().is_some_and(|routes| routes.open);
         let always = || {
             let omits = self.is_application && called.leaves_out_card_data(&self.state.platform);
@@ -409,7 +429,7 @@ impl<'a> Held<'a> {
             let all = Entitlement::new(What::Endpoint(id.clone()), Place::Org, always());
             return vec![Entitlement { open: true, ..all.clone() }, all];
         }
-        if by_privilege {
+        if self.has_privilege(called) {
             extents.extend(
                 self.own_places
                     .iter()

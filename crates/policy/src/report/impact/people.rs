@@ -387,13 +387,16 @@ impl Touched {
         let mut lost = BTreeSet::from_iter(self.missing(&facts_before, &facts_after, after.org));
         let mut gained = BTreeSet::from_iter(self.missing(&facts_after, &facts_before, before.org));
         for call in calls {
-            let opens = |held: &Option<Held<'_>>, called: &Option<MatchedEndpoint<'_>>| {
-                held.as_ref()
-                    .zip(called.as_ref())
-                    .map(|(held, called)| BTreeSet::from_iter(held.endpoint(call.id, called)))
-                    .unwrap_or_default()
-            };
-            let (could, can) = (opens(&was, &call.before), opens(&is, &call.after));
+            let sides = [was.as_ref().zip(call.before), is.as_ref().zip(call.after)];
+            let is_local = sides.iter().flatten().any(|(held, it)| held.has_local_privilege(it));
+            let [could, can] = sides.map(|side| {
+                let Some((held, called)) = side else { return BTreeSet::new() };
+                let calls = held.endpoint(call.id, &called);
+                let moved = self.moved.iter().take_while(|_| is_local);
+                let mut all = BTreeSet::from_iter(moved.filter_map(|it| held.call_at(&calls, it)));
+                all.extend(calls);
+                all
+            });
             lost.extend(self.missing(&could, &can, after.org));
             gained.extend(self.missing(&can, &could, before.org));
         }
