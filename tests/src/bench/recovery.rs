@@ -13,7 +13,7 @@ use crate::harness::{CallFailed, Cluster, Route};
 const CLIENTS: usize = 64;
 const LOADED: Duration = Duration::from_secs(3);
 /// How often the nodes are killed.
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 5;
 
 /// The duration of each recovery in milliseconds, in ascending order.
 #[derive(Clone, Debug, Serialize)]
