@@ -30,8 +30,8 @@ const RESUME_WITHIN: Duration = Duration::from_secs(5);
 pub fn settings() -> Settings {
     let mut config = format!(
         "raft = {{ snapshot_log_bytes = {}, log_keep_entries = {} }}\n",
-        [2_000, 20_000, 1_000_000][random_range(0..3)],
-        [0, 10, 1_000][random_range(0..3)],
+        [2_000, 2_000, 20_000, 1_000_000][random_range(0..4)],
+        [0, 0, 10, 1_000][random_range(0..4)],
     );
     if random_ratio(1, 3) {
         config += "serve_stale_ms = 60000\n";
@@ -92,9 +92,15 @@ async fn round(world: &'static World, workload: &Workload) {
             _ => 300,
         };
         let fault = Fault::draw(world, wrong_clock);
-        // A purge follows its snapshot by a second or more.
-        let shortest =
-            if matches!(fault, Fault::HungDatabase(_, Database::State)) { 2_000 } else { 0 };
+        let shortest = match &fault {
+            // A purge follows its snapshot by a second or more.
+            Fault::HungDatabase(_, Database::State) => 2_000,
+            // The other nodes need this long to elect a second leader and commit a change.
+            Fault::Partition(side) if side == world.leader().as_slice() && random_ratio(2, 3) => {
+                6_000
+            }
+            _other => 0,
+        };
         fault.inject(world, Duration::from_millis(shortest + random_range(0..longest))).await;
     });
     join_all(faults).await;
