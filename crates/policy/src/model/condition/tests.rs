@@ -140,7 +140,8 @@ fn every_request() -> Vec<Given> {
     let options = |name: &'static str, texts: &[&str]| -> Vec<Option<(&'static str, Value)>> {
         texts.iter().map(|it| Some((name, Value::parse(it)))).chain([None]).collect()
     };
-    let times = [None, london(0), london(2), london(3), london(4), london(167)];
+    // The last is Thursday 23:00, after the clocks have gone forward.
+    let times = [None, london(0), london(2), london(3), london(4), london(166)];
     let mut all = Vec::new();
     for n in options("n", &["0", "1", "1.5", "2", "3"]) {
         for t in options("t", &["a", "b", "c"]) {
