@@ -391,7 +391,7 @@ impl<'a> Held<'a> {
         )
     }
 
-    /// Whether a role opens an endpoint at some places only. No fact stands for such calls.
+    /// Whether a role permits an endpoint at some places only. `facts_at` omits such calls.
     pub(super) fn has_local_privilege(&self, called: &MatchedEndpoint<'_>) -> bool {
         !self.own_places.contains(&Place::Org) && self.has_privilege(called)
     }
@@ -401,7 +401,7 @@ impl<'a> Held<'a> {
         called.endpoint_privilege().is_some_and(has) || called.privileges().iter().any(has)
     }
 
-    /// Returns what the permitted calls of one endpoint come to at a place.
+    /// Narrows the permitted calls of one endpoint to a place, with the fewest obligations.
     pub(super) fn call_at(&self, calls: &[Entitlement], place: &Place) -> Option<Entitlement> {
         let covering = calls.iter().filter(|call| {
             !call.open && call.place.covers(self.org, place) && self.is_open(&call.what, place)
