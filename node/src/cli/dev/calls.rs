@@ -27,6 +27,9 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// How often such a call is repeated.
 const RETRIES_MAX: usize = 60;
+/// The errors that a busy machine or a slow disk causes.
+const TEMPORARY: [&str; 3] =
+    [ApiError::OVERLOADED, ApiError::UNAVAILABLE, ApiError::OUTCOME_UNKNOWN];
 
 /// A client that calls whichever node is reachable.
 pub struct Calls {
@@ -85,7 +88,7 @@ impl Calls {
     async fn status_of(&self, addr: &str) -> Result<NodeStatus, BoxError> {
         let connected = self.connect_to(addr, "cluster", None).await?;
         let client = ClusterClient::new(connected.client_config(), connected.transport()).spawn();
-        Ok(retry_overloaded(|| client.node(context_within(CALL_TIMEOUT), false)).await??)
+        Ok(retry(|| client.node(context_within(CALL_TIMEOUT), false)).await??)
     }
 
     async fn ensure_all_fresh(&self) -> Result<(), String> {
@@ -151,7 +154,7 @@ impl Calls {
         let client = BrowseClient::new(connected.client_config(), connected.transport()).spawn();
         let id = ObjectId::Org(org.clone());
         let get = || client.get(context_within(CALL_TIMEOUT), id.clone(), At::Linearizable);
-        match retry_overloaded(get).await? {
+        match retry(get).await? {
             Ok(GetReply { item: Item::Org { org, .. }, .. }) => Ok(Some(org.name.to_string())),
             Ok(_) => Err("unexpected reply from the node: expected an organisation".into()),
             Err(error) if error.code == ApiError::NOT_FOUND => Ok(None),
@@ -174,24 +177,28 @@ pub(super) async fn submit(
         reason: Some(reason.to_owned()),
         job: None,
     };
-    let send = || client.submit(context_within(CALL_TIMEOUT), request.clone());
-    match retry_overloaded(send).await?? {
-        SubmitReply::Committed { .. } => Ok(None),
-        SubmitReply::Rejected(rejection) => Ok(Some(rejection)),
-        SubmitReply::Unknown { message } => {
-            Err(format!("{}: outcome unknown: {message}", command.name()).into())
-        }
-    }
+    let send = || async {
+        let reply = client.submit(context_within(CALL_TIMEOUT), request.clone()).await?;
+        Ok(reply.and_then(|reply| match reply {
+            SubmitReply::Committed { .. } => Ok(None),
+            SubmitReply::Rejected(rejection) => Ok(Some(rejection)),
+            SubmitReply::Unknown { message } => Err(ApiError::new(
+                ApiError::OUTCOME_UNKNOWN,
+                format!("{}: outcome unknown: {message}", command.name()),
+            )),
+        }))
+    };
+    Ok(retry(send).await??)
 }
 
-/// Repeats a call while the node is overloaded. Such a call was not executed, so this is safe.
-async fn retry_overloaded<T, F>(call: impl Fn() -> F) -> F::Output
+/// Repeats a call while its error is temporary. A change keeps its request ID, so it applies once.
+async fn retry<T, F>(call: impl Fn() -> F) -> F::Output
 where
     F: Future<Output = Result<Result<T, ApiError>, RpcError>>,
 {
     for _ in 0..RETRIES_MAX {
         match call().await {
-            Ok(Err(error)) if error.code == ApiError::OVERLOADED => {}
+            Ok(Err(error)) if TEMPORARY.iter().any(|code| error.code == *code) => {}
             result => return result,
         }
         sleep(RETRY_PAUSE).await;
@@ -212,13 +219,15 @@ mod tests {
             attempts.set(attempts.get() + 1);
             Ok(if attempts.get() > failures { Ok(()) } else { Err(ApiError::new(code, "failed")) })
         };
-        let error = retry_overloaded(call).await.unwrap().err();
+        let error = retry(call).await.unwrap().err();
         (error.map(|error| error.code), attempts.get())
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_an_overloaded_call_is_repeated_and_not_indefinitely() {
-        assert_eq!(attempt(ApiError::OVERLOADED, 2).await, (None, 3));
+    async fn only_a_temporary_failure_is_retried_and_not_indefinitely() {
+        for code in ["overloaded", "unavailable", "outcome_unknown"] {
+            assert_eq!(attempt(code, 2).await, (None, 3), "{code}");
+        }
         assert_eq!(attempt(ApiError::FORBIDDEN, 2).await, (Some("forbidden".to_owned()), 1));
         let given_up = (Some("overloaded".to_owned()), RETRIES_MAX + 1);
         assert_eq!(attempt(ApiError::OVERLOADED, usize::MAX).await, given_up);
