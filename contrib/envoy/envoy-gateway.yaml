@@ -6,7 +6,7 @@
 # disable authorization.
 #
 # The gateway authenticates with a client certificate from the cluster's CA:
-#   bailiwick-node certs --dir certs --operator envoy-gateway
+#   bailiwick-node certs --dir certs --client envoy-gateway
 #   bailiwick credential create enforcement-point envoy-gateway --with-name CN:envoy-gateway
 #   kubectl create secret tls bailiwick-client \
 #     --cert=certs/envoy-gateway.pem --key=certs/envoy-gateway.key
