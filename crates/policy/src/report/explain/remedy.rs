@@ -92,13 +92,15 @@ fn named_bundles(command: &Command) -> &'static [AdminModule] {
 struct Size {
     /// The rights that are lost, counted for each store, user and application.
     lost: u64,
+    /// Whether the subject ends up in a group that also grants every future endpoint.
+    is_wildcard: bool,
     /// The rights that are gained, counted in the same way.
     gained: u64,
     commands: usize,
 }
 
 impl Size {
-    fn new(commands: usize, impact: &Impact) -> Self {
+    fn new(commands: usize, is_wildcard: bool, impact: &Impact) -> Self {
         let stores =
             impact.rows.iter().map(|row| (row.stores, row.endpoints_lost, row.endpoints_gained));
         let all =
@@ -106,8 +108,17 @@ impl Size {
         let (lost, gained) = all.fold((0, 0), |sums, (count, lost, gained)| {
             (sums.0 + count * lost, sums.1 + count * gained)
         });
-        Self { lost, gained, commands }
+        Self { lost, is_wildcard, gained, commands }
     }
+}
+
+/// The access group of a request's subject.
+fn group_of<'a>(state: &'a State, request: &Request<'_>) -> Option<&'a Arc<Group>> {
+    let org = state.orgs.get(request.org)?;
+    if let Subject::Application(id) = request.subject {
+        return org.groups.get(org.applications.get(id)?.group.as_ref()?);
+    }
+    Some(org.effective_group(store_of(org, request)?)?.0)
 }
 
 /// Says what a remedy grants besides the requested access, if anything.
@@ -135,7 +146,11 @@ fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Rem
             let changes: Vec<Delta> =
                 steps.iter().filter_map(|fix| step(&mut after, fix)).flatten().collect();
             let impact = impact::impact(&start, &after, &changes);
-            let size = Size::new(steps.len(), &impact);
+            let size = Size::new(
+                steps.len(),
+                group_of(&after, request).is_some_and(|group| group.wildcard),
+                &impact,
+            );
             // Whatever is resumed only gets back what it had.
             let restores = steps.iter().all(|fix| matches!(fix.command, Command::Resume { .. }));
             let text = texts.join(", then ")
