@@ -551,3 +551,25 @@ fn who_calls_with_a_certificate_that_ends_soon_is_told() {
         "{over}"
     );
 }
+
+#[test]
+fn the_preview_of_a_rollback_warns_of_the_users_that_it_removes() {
+    let fake = Fake::acme();
+    let past = super::file(&fake, "past.yaml", &super::done(&fake, "export org").stdout);
+    super::done(&fake, "user create hire --name Hire --place org");
+    let warns = |line: &str| super::done(&fake, line).stdout.contains("cannot be restored");
+    assert!(warns(&format!("preview apply {past} --prune")));
+    assert!(!warns("preview suspend user hire"));
+}
+
+#[test]
+fn explain_suggests_the_admin_group_after_narrower_fixes() {
+    let fake = Fake::acme();
+    super::done(&fake, "access-group create Tills --grant Customer=RW");
+    super::done(&fake, "default set Tills");
+    super::done(&fake, "resource create Loans");
+    super::done(&fake, "endpoint create GET /loans --resource Loans");
+    let seen = bailiwick(&fake, "explain --subject store:north-7 --action GET --resource /loans");
+    let position = |text: &str| seen.stdout.find(text).expect(&seen.stdout);
+    assert!(position("(affects") < position("allocate group `Admin`"), "{}", seen.stdout);
+}

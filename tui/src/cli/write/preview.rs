@@ -3,6 +3,8 @@
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::object::Object;
+use bailiwick_policy::outcome::Change;
 use bailiwick_rpc::api::PreviewReply;
 use serde::{Serialize, Serializer};
 
@@ -106,8 +108,15 @@ impl Render for PreviewResult {
     }
 }
 
-/// Formats the impact of a preview as text.
+/// Formats the impact of a preview as text. The warning comes first, because a prompt cuts the end.
 pub fn impact_lines(reply: &PreviewReply) -> Vec<String> {
     let lines = reply.impact.lines().into_iter().map(|line| format!("  {line}"));
-    std::iter::once("impact:".to_owned()).chain(lines).collect()
+    let removes_user =
+        |change: &Change| matches!((&change.before, &change.after), (Some(Object::User(_)), None));
+    let warning = reply
+        .changes
+        .iter()
+        .any(removes_user)
+        .then_some("warning: a removed user cannot be restored, and their ID cannot be reused");
+    warning.into_iter().chain(["impact:"]).map(str::to_owned).chain(lines).collect()
 }
