@@ -32,15 +32,16 @@ pub struct Options {
     #[arg(long, value_name = "HOSTS", num_args = 0..=1, default_missing_value = "")]
     #[arg(value_parser = parse_shared)]
     shared: Option<SharedSpec>,
-    /// Issue a certificate for this platform operator [default: `operator`, when creating the CA]
-    #[arg(long, value_name = "NAME")]
+    /// Issue a client certificate, for an operator or a gateway; it has no rights until it is
+    /// registered [default: `operator`, when creating the CA]
+    #[arg(long, visible_alias = "client", value_name = "NAME")]
     operator: Option<String>,
     /// Replace the certificates given by --node or --shared, keeping their hosts unless new ones
     /// are given
     #[arg(long, conflicts_with = "operator")]
     renew: bool,
     /// Renew the CA certificate. Certificates that it signed remain valid; copy the new ca.pem to
-    /// all nodes and clients
+    /// all nodes, followers and clients
     #[arg(long = "renew-ca", alias = "renew-authority")]
     #[arg(conflicts_with_all = ["operator", "cluster"])]
     renew_authority: bool,

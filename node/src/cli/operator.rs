@@ -42,7 +42,7 @@ pub struct Options {
     #[arg(long, value_name = "FILE")]
     token_out: Option<PathBuf>,
     /// Time until the credential expires, such as 8h [default: no expiry]
-    #[arg(long, visible_alias = "ttl", value_name = "DURATION", value_parser = parse_lifetime_ms)]
+    #[arg(long = "ttl", alias = "lasts", value_name = "DURATION", value_parser = parse_lifetime_ms)]
     lasts: Option<u64>,
     #[command(flatten)]
     overrides: Overrides,
@@ -99,7 +99,7 @@ async fn request_token(config: &Config, options: &Options) -> Result<String, Box
     // An older node would ignore the lifetime, and create a credential that never expires.
     if options.lasts.is_some() && connected.hello.versions.is_none() {
         return Err(
-            "--lasts requires cluster version 2, but the running node is older: omit it".into()
+            "--ttl requires cluster version 2, but the running node is older: omit it".into()
         );
     }
     let client = PeerClient::new(connected.client_config(), connected.transport()).spawn();

@@ -137,7 +137,7 @@ async fn create_operator(service: &Inner, request: OperatorRequest) -> Result<Su
     if let Some(lasts_ms) = request.lasts_ms {
         if view.state.cluster_version < ClusterVersion::V2 {
             let message =
-                "--lasts requires cluster version 2: omit it, and revoke the credential later";
+                "--ttl requires cluster version 2: omit it, and revoke the credential later";
             return Err(Error::BadRequest(message.to_owned()));
         }
         command =

@@ -94,7 +94,7 @@ fn parse_help(help: &str) -> BTreeSet<String> {
             let list = rest.split([']', '=']).next().unwrap_or_default();
             list.split(", ").filter(|item| !item.is_empty()).map(str::to_owned).collect::<Vec<_>>()
         };
-        let names: Vec<String> = if section == "Commands:" {
+        let names: Vec<String> = if section.to_lowercase().ends_with("commands:") {
             if head != "help" {
                 facts.insert(format!("command {head}"));
                 let aliases = [note("alias"), note("aliases")].concat();

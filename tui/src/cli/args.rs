@@ -27,6 +27,7 @@ mod schedules;
 mod scopes;
 mod users;
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
@@ -34,6 +35,7 @@ use bailiwick_help::completion::Shell;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::Build;
 use clap::Parser;
+use clap::error::ErrorKind;
 
 pub use self::applications::*;
 pub use self::assign::*;
@@ -101,8 +103,18 @@ impl Cli {
     pub(crate) fn from_words<'a>(
         words: impl IntoIterator<Item = &'a String>,
     ) -> Result<Self, clap::Error> {
-        let words = words.into_iter().map(String::as_str);
-        Self::try_parse_from(std::iter::once("bailiwick").chain(words))
+        let words = std::iter::once("bailiwick").chain(words.into_iter().map(String::as_str));
+        Self::from_args(&words.map(OsString::from).collect::<Vec<_>>())
+    }
+
+    /// Parses a whole command line. The help is arranged only if it may be shown.
+    pub(crate) fn from_args(args: &[OsString]) -> Result<Self, clap::Error> {
+        Self::try_parse_from(args).map_err(|error| match error.kind() {
+            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+                super::help::grouped().try_get_matches_from(args).err().unwrap_or(error)
+            }
+            _ => error,
+        })
     }
 }
 

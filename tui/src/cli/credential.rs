@@ -148,7 +148,7 @@ async fn create<A: Api>(
     };
     let mut expiries = Vec::from_iter(certificate_expiry);
     if let Some(lasts) = lasts {
-        require_version_2(context, "--lasts").await?;
+        require_version_2(context, "--ttl").await?;
         expiries.push(expiry_after(context, *lasts).await?);
     }
     let command = match expiries.into_iter().min() {

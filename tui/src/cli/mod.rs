@@ -13,6 +13,7 @@ mod build;
 mod context;
 mod escape;
 pub(crate) mod exit;
+mod help;
 mod http;
 mod mail;
 mod narrow;

@@ -13,8 +13,8 @@ use bailiwick_client::{Client, Credential};
 use bailiwick_help::{completion, man};
 use bailiwick_rpc::renewal::Expiry;
 use bailiwick_rpc::token::Token;
+use clap::CommandFactory;
 use clap::error::ErrorKind;
-use clap::{CommandFactory, Parser};
 use tokio::runtime::{Builder, Runtime};
 
 use super::args::{Cli, ClusterVerb, Common, Lint, Login, Subcommand, Verb};
@@ -25,7 +25,7 @@ use super::login::{self, LoginResult, Place};
 use super::out::Out;
 use super::settings::{self, Settings};
 use super::sso::{self, Refresher};
-use super::{lint, offline, open_console, run, scheduling};
+use super::{help, lint, offline, open_console, run, scheduling};
 use crate::remote::{Remote, call_error};
 use crate::show;
 
@@ -37,10 +37,11 @@ const COLUMNS: usize = 80;
 
 /// Parses the arguments, runs the command, and reports errors.
 pub fn main() -> ExitCode {
-    completion::serve_request(Cli::command);
+    completion::serve_request(help::filtered);
     // Arguments that can't be parsed end the program here, with code 2; `--help` and `--version`
     // with 0.
-    let cli = Cli::try_parse().unwrap_or_else(|error| refuse(&error));
+    let cli =
+        Cli::from_args(&Vec::from_iter(std::env::args_os())).unwrap_or_else(|error| refuse(&error));
     let (mut stdout, mut stderr) = (std::io::stdout().lock(), std::io::stderr());
     let bars = stderr.is_terminal();
     let columns = stdout.is_terminal().then(|| width(crossterm::terminal::size()));
@@ -65,11 +66,9 @@ pub fn main() -> ExitCode {
             .map_err(CliError::from)
             .and_then(|script| out.raw(&script))
             .map(|()| Exit::Done),
-        Some(Verb::Man { dir }) => {
-            man::write_pages(Cli::command(), &["preview", "propose", "schedule"], dir)
-                .map(|()| Exit::Done)
-                .map_err(|error| CliError::Local(error.to_string()))
-        }
+        Some(Verb::Man { dir }) => man::write_pages(Cli::command(), &help::WRAPPERS, dir)
+            .map(|()| Exit::Done)
+            .map_err(|error| CliError::Local(error.to_string())),
         // Looks through a file: no cluster is needed.
         Some(Verb::Subcommand(Subcommand::Lint(Lint { what: Some(verb), all }))) => {
             lint::file(verb, *all).and_then(|report| out.report(&report))

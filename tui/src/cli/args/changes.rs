@@ -366,8 +366,9 @@ pub enum CredentialOf {
     Operator(NewCredential),
     /// Create a credential for a user of the organisation (owner, admin or standard)
     #[command(
-        visible_alias = "user",
-        after_help = "Example:\n  bailiwick --dev credential create owner ada-laptop --user ada"
+        name = "user",
+        visible_alias = "owner",
+        after_help = "Example:\n  bailiwick --dev credential create user ada-laptop --user ada"
     )]
     Owner {
         /// The arguments common to all kinds of credential.
@@ -392,7 +393,7 @@ pub enum CredentialOf {
     },
     /// Create a credential that can only take backups
     #[command(
-        after_help = "Example:\n  bailiwick --dev credential create backup nightly --lasts 365d --token-out backup.token"
+        after_help = "Example:\n  bailiwick --dev credential create backup nightly --ttl 365d --token-out backup.token"
     )]
     Backup(NewCredential),
     /// Create a credential that can only read the audit log, of every organisation
@@ -428,6 +429,6 @@ pub struct NewCredential {
     pub with_name: Option<CertificateName>,
     /// Time until the credential expires, such as 8h or 90d [default: until the certificate given
     /// by --with-certificate expires, otherwise no expiry]
-    #[arg(long, visible_alias = "ttl", value_name = "DURATION", value_parser = parse_lifetime)]
+    #[arg(long = "ttl", alias = "lasts", value_name = "DURATION", value_parser = parse_lifetime)]
     pub lasts: Option<Duration>,
 }

@@ -86,7 +86,7 @@ pub struct Login {
     #[arg(long)]
     pub label: Option<String>,
     /// Time until the credential expires, such as 8h or 90d [default: no expiry]
-    #[arg(long, visible_alias = "ttl", value_name = "DURATION", value_parser = parse_lifetime)]
+    #[arg(long = "ttl", alias = "lasts", value_name = "DURATION", value_parser = parse_lifetime)]
     pub lasts: Option<Duration>,
     #[command(flatten)]
     pub options: Sso,

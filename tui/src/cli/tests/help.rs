@@ -1,15 +1,95 @@
 //! Tests of the `--help` text, its examples, and the aliases of renamed flags.
 
-use clap::{Command, CommandFactory};
+use clap::{Command, CommandFactory, FromArgMatches};
 
-use crate::cli::args::Cli;
+use crate::cli::action::Action;
+use crate::cli::args::{Cli, Verb};
+use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::start::wrong_for_json;
+use crate::cli::{dispatch, help, run};
+use crate::testing::Fake;
+
+/// The commands that the help of a command lists.
+fn listed(path: &str) -> Vec<String> {
+    let help = Cli::from_words(&shell(&format!("{path} --help"))).expect_err("help").to_string();
+    let (commands, _) = help.split_once("\nOptions:").expect("options");
+    let names = commands.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    names.filter(|name| !name.is_empty()).map(str::to_owned).collect()
+}
 
 #[test]
 fn the_help_of_the_top_level() {
-    let help = Cli::command().term_width(100).render_help().to_string();
-    insta::assert_snapshot!("help", help);
+    let help = help::grouped().render_help().to_string();
+    // Descriptions are wrapped to the terminal in which the test runs, so their lines are joined.
+    let lines = help.lines().map(|line| match line.strip_prefix("       ") {
+        Some(continued) => format!(" {}", continued.trim()),
+        None => format!("\n{line}"),
+    });
+    insta::assert_snapshot!("help", lines.collect::<String>().trim());
+}
+
+#[test]
+fn every_command_is_in_one_group() {
+    let program = help::filtered();
+    for path in ["", "preview", "propose", "schedule"] {
+        let children = program.find_subcommand(path).unwrap_or(&program).get_subcommands();
+        let mut visible: Vec<_> =
+            children.filter(|child| !child.is_hide_set()).map(Command::get_name).collect();
+        let mut listed = listed(path);
+        visible.sort_unstable();
+        listed.sort_unstable();
+        assert_eq!(listed, visible, "bailiwick {path}");
+    }
+    assert_eq!(listed("schedule")[..3], ["list", "show", "cancel"]);
+    assert_eq!(listed("propose store"), ["create", "remove", "edit", "help"]);
+}
+
+#[test]
+fn wrappers_list_a_command_if_they_accept_one_of_its_examples() {
+    let (program, fake, mut found) = (help::filtered(), Fake::empty(), Vec::new());
+    leaves(program.find_subcommand("preview").expect("a command"), "", &mut found);
+    assert!(found.len() > 120, "{}", found.len());
+    let (mut parser, mut wrong) = (Cli::command(), Vec::new());
+    for (path, examples) in found {
+        let (mut is_change, mut can_wait) = (false, false);
+        for line in examples.lines().map(str::trim).filter(|line| line.starts_with("bailiwick ")) {
+            let words = shell(line.split(" > ").next().unwrap_or(line));
+            let matches = parser.try_get_matches_from_mut(words).expect("an example");
+            let cli = Cli::from_arg_matches(&matches).expect("an example");
+            let subcommand = match cli.verb {
+                Some(Verb::Subcommand(subcommand)) => subcommand,
+                Some(Verb::Preview { subcommand }) => *subcommand,
+                _ => continue,
+            };
+            let context = Context {
+                api: &fake,
+                common: &cli.common,
+                org: None,
+                read_only: true,
+                jobs: None,
+                terminal: None,
+                proposing: None,
+                scheduling: None,
+            };
+            let changes = !matches!(
+                dispatch::action(&context, &subcommand),
+                Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login
+            );
+            is_change |= changes;
+            can_wait |= changes && run::can_be_proposed(&subcommand);
+        }
+        for (wrapper, accepts) in help::WRAPPERS.into_iter().zip([is_change, can_wait, can_wait]) {
+            let path = format!("{wrapper}{path}");
+            let shown = path.split(' ').try_fold(&program, |command, name| {
+                command.find_subcommand(name).filter(|child| !child.is_hide_set())
+            });
+            if shown.is_some() != accepts {
+                wrong.push(path);
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "wrongly shown or hidden: {wrong:?}");
 }
 
 #[test]
@@ -25,6 +105,8 @@ fn released_flag_names_are_hidden_aliases() {
         ("application rotate-key erp", "--key-ttl", "--key-lasts", "90d"),
         ("application rotate-key erp", "--key-no-expiry", "--key-for-ever", ""),
         ("user invite bob", "--ttl", "--lasts", "3d"),
+        ("credential create owner laptop --user ada", "--ttl", "--lasts", "3d"),
+        ("login bw_1", "--ttl", "--lasts", "3d"),
     ] {
         let verb =
             |flags: &str| parse(&format!("bailiwick {command} {flags}")).expect("valid").verb;

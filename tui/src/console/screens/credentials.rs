@@ -145,7 +145,7 @@ fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
 fn new_enforcement_point(model: &mut Model) {
     let note = "A gateway (enforcement point) uses this credential to check requests.";
     let words = ["credential", "create", "enforcement-point"];
-    let lines = [("id", ""), ("--label", ""), ("--lasts", ""), ("--allow-search", "")];
+    let lines = [("id", ""), ("--label", ""), ("--ttl", ""), ("--allow-search", "")];
     let build = |[id, label, lasts, search]: [FormEntry; 4]| {
         let (new, allow_search) = (new_credential(id, label, lasts)?, search.parse(parse_switch)?);
         Ok(create_command(CredentialOf::EnforcementPoint { new, allow_search }))
@@ -176,7 +176,7 @@ fn can_edit(model: &Model) -> Result<(), &'static str> {
 fn new_user_credential(model: &mut Model) {
     let note = "To issue a one-time sign-in code instead, press K in Users.";
     let words = ["credential", "create", "user"];
-    let lines = [("id", ""), ("--user", ""), ("--label", ""), ("--lasts", "")];
+    let lines = [("id", ""), ("--user", ""), ("--label", ""), ("--ttl", "")];
     let build = |[id, user, label, lasts]: [FormEntry; 4]| {
         let new = new_credential(id, label, lasts)?;
         Ok(create_command(CredentialOf::Owner { new, user: user.required()? }))
@@ -190,7 +190,7 @@ fn new_operator(model: &mut Model) {
     let build = |[id, label, lasts]: [FormEntry; 3]| {
         Ok(create_command(CredentialOf::Operator(new_credential(id, label, lasts)?)))
     };
-    let lines = [("id", ""), ("--label", ""), ("--lasts", "")];
+    let lines = [("id", ""), ("--label", ""), ("--ttl", "")];
     Form::command("New platform operator", note, &words, lines, build).open(model);
 }
 

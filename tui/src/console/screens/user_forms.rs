@@ -18,7 +18,7 @@ use crate::console::widgets::form::fields::REVOKE_NOW;
 use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_switch, parse_user_type};
 use crate::time::{parse_ahead, parse_until};
 
-/// The default of `user invite --lasts`.
+/// The default of `user invite --ttl`.
 const INVITATION_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// The lines of the forms that give a user a role or a membership.

@@ -28,7 +28,7 @@ fn sample(label: &str) -> String {
         "--due" => "14d",
         "--overlap" => "Revoke now",
         "--key-ttl" => "90d",
-        "--lasts" => "8h",
+        "--ttl" => "8h",
         "--approval" => "required",
         "--least-privilege-registration" => "off",
         "--service-account" | "--allow-search" | "--overlapping-places-only" => "on",

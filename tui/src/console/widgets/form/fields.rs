@@ -410,7 +410,7 @@ fn time(name: &str) -> Option<Field> {
         "as of" => field("As of", PAST, Kind::Day(Direction::Past)),
         "since" => field("Since", PAST, Kind::Day(Direction::Past)),
         "for" => duration("Duration", "How long it lasts, such as 30m or 2h. At most a week."),
-        "lasts" => duration("Lifetime", "Such as 8h or 90d. Empty means no expiry."),
+        "ttl" => duration("Lifetime", "Such as 8h or 90d. Empty means no expiry."),
         "offline for" => {
             duration("Offline period", "How long it decides without contact, such as 72h.")
         }

@@ -1,0 +1,90 @@
+//! Arranges the commands for `--help`: grouped by task, and without those that `preview`, `propose`
+//! or `schedule` would reject.
+
+use clap::{Command, CommandFactory};
+
+use super::args::Cli;
+
+/// The commands that take another command as their argument.
+pub(super) const WRAPPERS: [&str; 3] = ["preview", "propose", "schedule"];
+
+/// The headings, each with its commands in the order in which they are listed.
+const GROUPS: [(&str, &str); 12] = [
+    ("Schedule", "list show cancel"),
+    ("Access query", "check explain who-can what-can compare matrix"),
+    ("Organisation and store", "org zone concept store till suspend resume"),
+    ("Till access", "access-group allocate default break-glass resource endpoint suggest"),
+    ("User access", "user user-group permission-set module access-control scope entity exclusion"),
+    ("Application", "application role endpoint-privilege"),
+    ("Authentication", "login logout whoami credential issuer directory"),
+    ("Change control", "preview schedule undo propose proposals proposal approve decline withdraw"),
+    ("File", "import jobs export apply test lint"),
+    ("Audit", "audit diff review denies usage watch notify"),
+    ("Cluster", "cluster follower catalogue"),
+    ("Other", "tour completions man"),
+];
+
+/// The commands that change nothing in the cluster, at any depth.
+const QUERIES: &str = "check compare denies diff explain export jobs lint list login logout matrix \
+    modules notify privileges proposal proposals report scopes show status stores test usage \
+    verify watch what-can who-can whoami zones";
+
+/// The changes that cannot be proposed or scheduled.
+const IMMEDIATE: &str = "approve audit cluster decline withdraw";
+
+/// The definition in which the wrappers show only changes.
+pub(super) fn filtered() -> Command {
+    WRAPPERS.into_iter().fold(Cli::command(), |program, name| {
+        program.mut_subcommand(name, |wrapper| {
+            wrapper.mut_subcommands(|child| match (name, child.get_name()) {
+                ("schedule", "list" | "show") => child,
+                ("propose" | "schedule", change) if has(IMMEDIATE, change) => child.hide(true),
+                (_, "cluster") => hide_queries(child.mut_subcommand("backup", |c| c.hide(true))),
+                _ => hide_queries(child),
+            })
+        })
+    })
+}
+
+/// Like [`filtered`], with headings in the long lists of commands.
+pub(super) fn grouped() -> Command {
+    let program = WRAPPERS.into_iter().fold(filtered(), |program, name| {
+        let usage = format!("bailiwick {name} [OPTIONS] <COMMAND>");
+        program.mut_subcommand(name, |wrapper| group(wrapper.override_usage(usage)))
+    });
+    group(program.override_usage("bailiwick [OPTIONS] [COMMAND]"))
+}
+
+fn hide_queries(command: Command) -> Command {
+    if has(QUERIES, command.get_name()) {
+        command.hide(true)
+    } else {
+        command.mut_subcommands(hide_queries)
+    }
+}
+
+/// clap has one heading for all subcommands, so each group is rendered as a command of its own.
+fn group(command: Command) -> Command {
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n".to_owned();
+    let style = *command.get_styles().get_header();
+    for (heading, names) in GROUPS {
+        let members = names.split(' ').filter_map(|name| {
+            let member = command.find_subcommand(name).filter(|member| !member.is_hide_set())?;
+            Some(Command::new(name).about(member.get_about()?.clone()))
+        });
+        let mut list = Command::new("")
+            .subcommands(members)
+            .disable_help_subcommand(true)
+            .max_term_width(110)
+            .help_template("{subcommands}");
+        if list.has_subcommands() {
+            let list = list.render_help();
+            template += &format!("{style}{heading} commands:{style:#}\n{}\n", list.ansi());
+        }
+    }
+    command.help_template(template + "{all-args}{after-help}").mut_subcommands(|c| c.hide(true))
+}
+
+fn has(names: &str, name: &str) -> bool {
+    names.split(' ').any(|listed| listed == name)
+}
