@@ -24,6 +24,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::attachment::AttachmentKind;
 use bailiwick_policy::ids::Revision;
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_tests::compat::{
     FIRST_RELEASE, NEWEST_RELEASE, Programs, Release, Sandbox, commands, data, formats, http,
@@ -31,6 +32,8 @@ use bailiwick_tests::compat::{
 };
 use bailiwick_tests::harness::Cluster;
 use clap::CommandFactory;
+
+use crate::reference::source;
 
 fn programs() -> Programs {
     Programs {
@@ -181,8 +184,40 @@ async fn every_cluster_version_has_data_that_opens() {
     let released = ClusterVersion::V2;
     assert_eq!(report.cluster_version(), Some(released));
     for version in (released.0..=VersionRange::SUPPORTED.max.0).skip(1) {
-        formats::check(ClusterVersion(version), &programs()).await;
+        let objects = formats::check(ClusterVersion(version), &programs()).await;
+        if version == VersionRange::SUPPORTED.max.0 {
+            assert_every_kind(&objects);
+        }
     }
+}
+
+/// Asserts that the objects include every variant of the stored enums, as the source lists them.
+fn assert_every_kind(objects: &[Stored]) {
+    let variant = |text: &str| text.trim().split(['(', ',']).next().unwrap_or_default().to_owned();
+    let mut found = BTreeSet::new();
+    for object in objects {
+        found.insert(("Stored", variant(&format!("{object:?}"))));
+        found.extend(match object {
+            Stored::Attachment(it) => {
+                Some(("AttachmentValue", variant(&format!("{:?}", it.value))))
+            }
+            Stored::Record(it) => Some(("RecordValue", variant(&format!("{:?}", it.value)))),
+            _ => None,
+        });
+    }
+    let mut defined = BTreeSet::new();
+    for (file, name) in [
+        ("stored", "Stored"),
+        ("stored/attachment", "AttachmentValue"),
+        ("stored/record", "RecordValue"),
+    ] {
+        let text = source::read(&format!("crates/policy/src/model/{file}.rs"));
+        let body = source::body(&text, &format!("pub enum {name}"));
+        let lines = body.lines().filter(|line| line.trim().starts_with(char::is_uppercase));
+        defined.extend(lines.map(|line| (name, variant(line))));
+    }
+    let missing = &defined ^ &found;
+    assert!(missing.is_empty(), "add {missing:?} to tests/formats/additions, and record again");
 }
 
 #[tokio::test]

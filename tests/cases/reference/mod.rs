@@ -11,4 +11,4 @@ mod metrics;
 mod page;
 mod policy_file;
 mod settings;
-mod source;
+pub mod source;

@@ -4,6 +4,7 @@
 use std::cell::{Cell, RefCell};
 
 use bailiwick_client::{Change, Client, WriteOutcome};
+use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{At, NodeStatus};
 use bailiwick_storage::{FaultKind, IdentityExpectation, Storage};
 use futures::future::join_all;
@@ -31,10 +32,10 @@ pub(super) const RESOLVE: &str = "resolve.txt";
 const FAR_FUTURE: u64 = 3_786_912_000;
 
 /// The transcript of reads that have the same answers on all three.
-const QUERIES: &str = "queries.txt";
+pub(super) const QUERIES: &str = "queries.txt";
 const EXPECTED: &str = "data.json";
 /// The files that the checks of this module read.
-pub const FILES: [&str; 5] = [STOPPED, KILLED, BACKUP, QUERIES, EXPECTED];
+pub const FILES: [&str; 6] = [STOPPED, KILLED, BACKUP, QUERIES, RESOLVE, EXPECTED];
 const DATA: &str = "data-1";
 const BACKUP_FILE: &str = "cluster.backup";
 
@@ -238,12 +239,25 @@ fn expected(release: &Release) -> Expected {
     serde_json::from_str(&read(&release.directory.join(EXPECTED))).expect("the expected state")
 }
 
+/// Returns the objects in the cleanly stopped directory.
+pub(super) async fn objects(release: &Release, programs: &Programs) -> Vec<Stored> {
+    let copy = Sandbox::new(release, programs, 1).await;
+    copy.unpack(STOPPED).await;
+    let opened = Storage::open(&copy.path(DATA), &identity()).expect("the directory opens");
+    let objects = opened.views.load().state.objects().collect();
+    opened.storage.close();
+    objects
+}
+
+fn identity() -> IdentityExpectation {
+    IdentityExpectation { cluster: "compat".to_owned(), node: 1 }
+}
+
 /// Returns whether an archived directory has log entries that its state lacks.
 async fn has_unapplied_entries(release: &Release, programs: &Programs, archive: &str) -> bool {
     let copy = Sandbox::new(release, programs, 1).await;
     copy.unpack(archive).await;
-    let identity = IdentityExpectation { cluster: "compat".to_owned(), node: 1 };
-    match Storage::open(&copy.path(DATA), &identity) {
+    match Storage::open(&copy.path(DATA), &identity()) {
         Ok(opened) => {
             let unapplied = opened.storage.log_ends().1 > opened.views.load().applied;
             opened.storage.close();

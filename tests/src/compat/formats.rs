@@ -1,13 +1,16 @@
 //! Data fixtures of the cluster versions that no release has yet, in `tests/formats/`. They hold
-//! what the commands of the newest release leave in a new cluster of that version.
+//! what the commands of the newest release, and then those in `tests/formats/additions/`, leave in a
+//! new cluster of that version.
 
+use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 
-use super::{NEWEST_RELEASE, Programs, Release, copy_directory, data};
+use super::{NEWEST_RELEASE, Programs, Release, Transcript, copy_directory, data};
 
-/// Asserts that a stopped directory, a killed one and a backup of this version open whole. With
-/// `GOLDEN_ADD=1`, records the fixtures of the newest version if they are missing.
-pub async fn check(version: ClusterVersion, programs: &Programs) {
+/// Asserts that a stopped directory, a killed one and a backup of this version open whole, and
+/// returns their objects. With `GOLDEN_ADD=1`, records the fixtures of the newest version if they
+/// are missing.
+pub async fn check(version: ClusterVersion, programs: &Programs) -> Vec<Stored> {
     let scratch = tempfile::tempdir().expect("a temporary directory");
     let base = Release::new(NEWEST_RELEASE);
     copy_directory(&base.directory, scratch.path());
@@ -20,7 +23,7 @@ pub async fn check(version: ClusterVersion, programs: &Programs) {
             "`{}` is missing: run with GOLDEN_ADD=1 to record it",
             fixtures.display()
         );
-        data::record(&release, programs).await;
+        record(&release, programs).await;
         std::fs::create_dir_all(&fixtures).expect("the directory is created");
         for name in data::FILES {
             std::fs::copy(release.directory.join(name), fixtures.join(name)).expect("a copy");
@@ -30,4 +33,23 @@ pub async fn check(version: ClusterVersion, programs: &Programs) {
     data::check_stopped(&release, programs).await;
     data::check_killed(&release, programs).await;
     data::check_backup(&release, programs).await;
+    data::objects(&release, programs).await
+}
+
+/// Appends the additions to the release's transcripts, and records them. Each must succeed.
+async fn record(release: &Release, programs: &Programs) {
+    let directory = crate::tidy::root().join("tests/formats/additions");
+    let released = [data::PENDING, data::QUERIES, data::RESOLVE].map(|name| {
+        let mut transcript = release.transcript(name);
+        let released = transcript.steps.len();
+        transcript.steps.extend(Transcript::read(&directory.join(name)).steps);
+        transcript.write(&release.directory);
+        (name, released)
+    });
+    data::record(release, programs).await;
+    for (name, released) in released {
+        for step in &release.transcript(name).steps[released..] {
+            assert_eq!(step.result["exit"], 0, "{name}: {}: {}", step.input, step.result);
+        }
+    }
 }

@@ -1,4 +1,4 @@
-//! Compares today's programs with recordings of released ones. `docs/reference/compatibility.md`
+//! Compares today's programs with recordings of released ones. `CONTRIBUTING.md`
 //! describes the promises and the fixtures.
 //!
 //! Every check runs the steps of a [`Transcript`] and returns a transcript of what it observed.
@@ -96,7 +96,7 @@ impl Release {
         differences.retain(|line| !exceptions.iter().any(|exception| line.contains(exception)));
         assert!(
             differences.is_empty(),
-            "incompatible with release {} (see docs/reference/compatibility.md):\n{}",
+            "incompatible with release {} (see CONTRIBUTING.md):\n{}",
             self.commit,
             differences.join("\n")
         );
