@@ -8,6 +8,9 @@ use super::source::{self, Item};
 const POLICY_LIMITS: &str = "crates/policy/src/limits.rs";
 const PROTOCOL_LIMITS: &str = "crates/rpc/src/limits.rs";
 
+/// Constants of those files that no user can observe.
+const INTERNAL: [&str; 2] = ["REFUSALS_PENDING_MAX", "SNAPSHOT_CHUNK_BYTES_MAX"];
+
 /// The limits that are defined next to the code that enforces them, as file, constant and
 /// description.
 type Limits = [(&'static str, &'static str, &'static str)];
@@ -112,7 +115,7 @@ const NODE: &Limits = &[
     ("node/src/process.rs", "OPEN_FILES_NEEDED", "Open file limit that a node needs. A lower limit raises an alarm."),
     ("crates/storage/src/disk.rs", "NEAR_FULL_BYTES", "Free disk space below which the cluster refuses changes that add data. On a disk of up to 1 GiB, the threshold is 5%."),
     ("crates/storage/src/views.rs", "VIEWS_KEPT_MAX", "Maximum number of past revisions that a node keeps in memory. Older ones are rebuilt from the audit log."),
-    ("crates/storage/src/snapshot/build.rs", "AUDIT_BYTES_MAX", "Maximum size of the audit log in a snapshot. A node that starts from a snapshot lacks older entries, and answers requests for them with `compacted`."),
+    ("crates/storage/src/snapshot/build.rs", "AUDIT_BYTES_MAX", "Maximum size of the audit log in a snapshot. A node that starts from a snapshot fetches older entries afterwards."),
     ("node/src/cluster/backup/downloads.rs", "OPEN_BACKUPS_MAX", "Maximum number of concurrent backup downloads per node. Further ones fail with `overloaded`."),
     ("node/src/cluster/backup/downloads.rs", "CREDENTIAL_DOWNLOADS_MAX", "Maximum number of concurrent backup downloads per credential and node. A further one cancels the least recently read."),
     ("node/src/cluster/membership/plan.rs", "LAG_MAX", "Maximum number of log entries that a node can lag and still be promoted or made the leader."),
@@ -168,7 +171,9 @@ fn values_are_read_as_the_compiler_reads_them() {
 /// Lists the public constants of a file, with their doc comments.
 fn table_of_file(path: &str) -> String {
     let constants = source::constants(&source::read(path));
-    let public = constants.iter().filter(|constant| constant.is_public);
+    let public = constants
+        .iter()
+        .filter(|constant| constant.is_public && !INTERNAL.contains(&constant.name.as_str()));
     to_table(public.map(|constant| row(constant, &constant.summary, &constants)))
 }
 
@@ -182,11 +187,11 @@ fn table_of_list(limits: &Limits) -> String {
     }))
 }
 
-fn to_table(rows: impl Iterator<Item = [String; 3]>) -> String {
-    table(["Limit", "Value", "Constant"], rows)
+fn to_table(rows: impl Iterator<Item = [String; 2]>) -> String {
+    table(["Limit", "Value"], rows)
 }
 
-fn row(constant: &Item, description: &str, constants: &[Item]) -> [String; 3] {
+fn row(constant: &Item, description: &str, constants: &[Item]) -> [String; 2] {
     const TIME: [(u64, &str); 5] =
         [(86_400_000, "days"), (3_600_000, "h"), (60_000, "min"), (1_000, "s"), (1, "ms")];
     const SIZE: [(u64, &str); 4] =
@@ -207,7 +212,7 @@ fn row(constant: &Item, description: &str, constants: &[Item]) -> [String; 3] {
     } else {
         with_separators(value)
     };
-    [description.to_owned(), value, format!("`{name}`")]
+    [description.to_owned(), value]
 }
 
 /// Formats a value in the largest unit that divides it.

@@ -1,4 +1,4 @@
-//! Sites far apart, with the timing that docs/operations/reliability.md advises for them.
+//! Sites far apart, with the timing that docs/operations/tuning.md advises for them.
 
 use std::time::{Duration, Instant};
 

@@ -11,7 +11,7 @@ use bailiwick_tests::harness::{Settings, Story};
 use clap::Parser;
 
 /// Inject faults into a cluster under load, and fail on the first decision, change or pause that
-/// violates the guarantees in docs/operations/reliability.md
+/// violates the guarantees in docs/operations/failures.md
 #[derive(Parser)]
 #[command(
     name = "chaos",
