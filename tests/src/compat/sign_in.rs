@@ -64,7 +64,8 @@ impl Provider {
 
     fn request(&mut self, org: &str, user: &str, seconds: &str) -> SignInRequest {
         self.issued += 1;
-        let claims = json!({"aud": CLIENT_ID, "sub": user, "iat": self.issued});
+        let session = format!("{:?}", self.secret.hash());
+        let claims = json!({"aud": CLIENT_ID, "sub": user, "iat": self.issued, "sid": session});
         let bearer = self.identity.bearer(seconds.parse().expect("a lifetime"), claims);
         SignInRequest {
             org: org.parse().expect("a code"),
