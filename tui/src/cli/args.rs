@@ -336,6 +336,8 @@ Examples:
     )]
     Apply(Apply),
     /// Run the access checks in test files, and fail if any decision is unexpected
+    ///
+    /// The checks are linearizable, unless --at gives another level.
     #[command(after_help = "\
 Test file format:
   tests:

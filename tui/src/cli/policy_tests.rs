@@ -54,11 +54,12 @@ pub(crate) async fn run<A: Api>(
     assumed: Option<Assumed>,
 ) -> Result<TestResult, CliError> {
     let org = context.org.as_ref();
+    // Tests usually follow a change, which the node that answers may not have applied yet.
+    let at = context.at_for_change();
     let outcome = match &assumed {
-        None => policy_tests::run(context, files, org, &context.at()).await.map(Outcome::Finished),
+        None => policy_tests::run(context, files, org, &at).await.map(Outcome::Finished),
         Some(Assumed { commands, .. }) => {
-            policy_tests::run_assuming(context, files, org, &context.at_for_change(), commands)
-                .await
+            policy_tests::run_assuming(context, files, org, &at, commands).await
         }
     };
     Ok(match outcome {

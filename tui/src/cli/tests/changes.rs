@@ -573,3 +573,16 @@ fn explain_suggests_the_admin_group_after_narrower_fixes() {
     let position = |text: &str| seen.stdout.find(text).expect(&seen.stdout);
     assert!(position("(affects") < position("allocate group `Admin`"), "{}", seen.stdout);
 }
+
+#[test]
+fn tests_see_a_change_that_the_answering_node_still_lacks() {
+    let fake = Fake::acme();
+    let before = fake.state.borrow().clone();
+    super::done(&fake, "suspend store north-7");
+    *fake.behind.borrow_mut() = Some(before);
+    let case = "subject: 'store:north-7', action: POST, resource: /v2/customers, expect: deny";
+    let text = format!("tests: [{{ {case}, reason: store_inactive }}]");
+    let tests = super::file(&fake, "tests.yaml", &text);
+    super::done(&fake, &format!("test {tests}"));
+    assert_ne!(bailiwick(&fake, &format!("test {tests} --at local")).exit, Exit::Done);
+}

@@ -20,7 +20,7 @@ fn listed(path: &str) -> Vec<String> {
 
 #[test]
 fn the_help_of_the_top_level() {
-    let help = help::grouped().render_help().to_string();
+    let help = help::grouped().term_width(100).render_help().to_string();
     // Descriptions are wrapped to the terminal in which the test runs, so their lines are joined.
     let lines = help.lines().map(|line| match line.strip_prefix("       ") {
         Some(continued) => format!(" {}", continued.trim()),
