@@ -1,5 +1,5 @@
-//! Arranges the commands for `--help`: grouped by task, and without those that `preview`, `propose`
-//! or `schedule` would reject.
+//! Arranges the commands for `--help`: grouped by task, and with only changes under `preview`,
+//! `propose` and `schedule`.
 
 use clap::{Command, CommandFactory};
 
@@ -24,7 +24,7 @@ const GROUPS: [(&str, &str); 12] = [
     ("Other", "tour completions man"),
 ];
 
-/// The commands that change nothing in the cluster, at any depth.
+/// The queries and the sign-in commands, by their name at any depth.
 const QUERIES: &str = "check compare denies diff explain export jobs lint list login logout matrix \
     modules notify privileges proposal proposals report scopes show status stores test usage \
     verify watch what-can who-can whoami zones";
