@@ -29,21 +29,34 @@ const QUERIES: &str = "check compare denies diff explain export jobs lint list l
     modules notify privileges proposal proposals report scopes show status stores test usage \
     verify watch what-can who-can whoami zones";
 
-/// The changes that cannot be proposed or scheduled.
-const IMMEDIATE: &str = "approve audit cluster decline withdraw";
+/// The changes that cannot be proposed or scheduled, by their path.
+const IMMEDIATE: &str = "approve audit catalogue cluster decline org/create withdraw";
 
-/// The definition in which the wrappers show only changes.
+/// The other changes that cannot be scheduled.
+const UNSCHEDULABLE: &str = "application/rotate-key break-glass credential/create \
+    directory/create directory/rotate-key follower/create review undo user/erase user/invite";
+
+/// The definition in which the wrappers show only the changes that they accept.
 pub(super) fn filtered() -> Command {
-    WRAPPERS.into_iter().fold(Cli::command(), |program, name| {
+    let refused: [&[&str]; 3] = [&["cluster/backup"], &[IMMEDIATE], &[IMMEDIATE, UNSCHEDULABLE]];
+    WRAPPERS.into_iter().zip(refused).fold(Cli::command(), |program, (name, refused)| {
         program.mut_subcommand(name, |wrapper| {
-            wrapper.mut_subcommands(|child| match (name, child.get_name()) {
-                ("schedule", "list" | "show") => child,
-                ("propose" | "schedule", change) if has(IMMEDIATE, change) => child.hide(true),
-                (_, "cluster") => hide_queries(child.mut_subcommand("backup", |c| c.hide(true))),
+            let wrapper = wrapper.mut_subcommands(|child| match child.get_name() {
+                "list" | "show" => child,
+                // Its only change always fails.
+                "endpoint-privilege" => child.hide(true),
                 _ => hide_queries(child),
-            })
+            });
+            refused.iter().flat_map(|paths| paths.split(' ')).fold(wrapper, hide)
         })
     })
+}
+
+fn hide(command: Command, path: &str) -> Command {
+    match path.split_once('/') {
+        Some((name, rest)) => command.mut_subcommand(name, |child| hide(child, rest)),
+        None => command.mut_subcommand(path, |child| child.hide(true)),
+    }
 }
 
 /// Like [`filtered`], with headings in the long lists of commands.
@@ -56,7 +69,7 @@ pub(super) fn grouped() -> Command {
 }
 
 fn hide_queries(command: Command) -> Command {
-    if has(QUERIES, command.get_name()) {
+    if QUERIES.split(' ').any(|name| name == command.get_name()) {
         command.hide(true)
     } else {
         command.mut_subcommands(hide_queries)
@@ -83,8 +96,4 @@ fn group(command: Command) -> Command {
         }
     }
     command.help_template(template + "{all-args}{after-help}").mut_subcommands(|c| c.hide(true))
-}
-
-fn has(names: &str, name: &str) -> bool {
-    names.split(' ').any(|listed| listed == name)
 }

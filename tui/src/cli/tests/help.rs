@@ -2,7 +2,7 @@
 
 use clap::{Command, CommandFactory, FromArgMatches};
 
-use crate::cli::action::Action;
+use crate::cli::action::{Action, Change};
 use crate::cli::args::{Cli, Verb};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
@@ -52,7 +52,7 @@ fn wrappers_list_a_command_if_they_accept_one_of_its_examples() {
     assert!(found.len() > 120, "{}", found.len());
     let (mut parser, mut wrong) = (Cli::command(), Vec::new());
     for (path, examples) in found {
-        let (mut is_change, mut can_wait) = (false, false);
+        let mut accepted = [false; 3];
         for line in examples.lines().map(str::trim).filter(|line| line.starts_with("bailiwick ")) {
             let words = shell(line.split(" > ").next().unwrap_or(line));
             let matches = parser.try_get_matches_from_mut(words).expect("an example");
@@ -72,14 +72,28 @@ fn wrappers_list_a_command_if_they_accept_one_of_its_examples() {
                 proposing: None,
                 scheduling: None,
             };
+            let action = dispatch::action(&context, &subcommand);
             let changes = !matches!(
-                dispatch::action(&context, &subcommand),
+                action,
                 Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login
             );
-            is_change |= changes;
-            can_wait |= changes && run::can_be_proposed(&subcommand);
+            let can_wait = changes && run::can_be_proposed(&subcommand);
+            accepted[0] |= changes;
+            accepted[1] |= can_wait;
+            accepted[2] |= can_wait && !matches!(action, Action::Change(Change::Secret(_)));
         }
-        for (wrapper, accepts) in help::WRAPPERS.into_iter().zip([is_change, can_wait, can_wait]) {
+        match path.split_whitespace().collect::<Vec<_>>()[..] {
+            // With `--without-key`, it creates no secret.
+            ["application", "register"] => accepted[2] = true,
+            // These are rejected only once the command is built.
+            ["endpoint-privilege", _] => accepted.fill(false),
+            ["catalogue", _] | ["org", "create"] => accepted[1..].fill(false),
+            ["break-glass" | "review" | "undo", ..]
+            | ["user", "erase"]
+            | ["credential", "create", ..] => accepted[2] = false,
+            _ => {}
+        }
+        for (wrapper, accepts) in help::WRAPPERS.into_iter().zip(accepted) {
             let path = format!("{wrapper}{path}");
             let shown = path.split(' ').try_fold(&program, |command, name| {
                 command.find_subcommand(name).filter(|child| !child.is_hide_set())
