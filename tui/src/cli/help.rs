@@ -30,7 +30,9 @@ const QUERIES: &str = "check compare denies diff explain export jobs lint list l
     verify watch what-can who-can whoami zones";
 
 /// The changes that cannot be proposed or scheduled, by their path.
-const IMMEDIATE: &str = "approve audit catalogue cluster decline org/create withdraw";
+const IMMEDIATE: &str = "approve audit catalogue cluster credential/create/audit \
+    credential/create/backup credential/create/metrics credential/create/operator \
+    credential/revoke decline follower/revoke org/create withdraw";
 
 /// The other changes that cannot be scheduled.
 const UNSCHEDULABLE: &str = "application/rotate-key break-glass credential/create \

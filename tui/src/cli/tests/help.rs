@@ -87,7 +87,12 @@ fn wrappers_list_a_command_if_they_accept_one_of_its_examples() {
             ["application", "register"] => accepted[2] = true,
             // These are rejected only once the command is built.
             ["endpoint-privilege", _] => accepted.fill(false),
-            ["catalogue", _] | ["org", "create"] => accepted[1..].fill(false),
+            ["catalogue", _]
+            | ["org", "create"]
+            | ["credential" | "follower", "revoke"]
+            | ["credential", "create", "audit" | "backup" | "metrics" | "operator"] => {
+                accepted[1..].fill(false);
+            }
             ["break-glass" | "review" | "undo", ..]
             | ["user", "erase"]
             | ["credential", "create", ..] => accepted[2] = false,
