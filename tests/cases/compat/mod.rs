@@ -20,20 +20,24 @@ mod api_e555e51f;
 #[path = "../../compat/e555e51f/codes.rs"]
 mod codes_e555e51f;
 
+#[rustfmt::skip]
+#[path = "../../compat/f7ab172e/api.rs"]
+mod api_f7ab172e;
+#[path = "../../compat/f7ab172e/codes.rs"]
+mod codes_f7ab172e;
+
 use std::collections::BTreeSet;
 
 use bailiwick_policy::attachment::AttachmentKind;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::stored::{AttachmentValue, RecordValue, Stored};
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_tests::compat::{
-    FIRST_RELEASE, NEWEST_RELEASE, Programs, Release, Sandbox, commands, data, formats, http,
-    options, requests,
+    FIRST_RELEASE, NEWEST_RELEASE, Programs, Release, Sandbox, commands, data, follower, formats,
+    http, options, requests,
 };
 use bailiwick_tests::harness::Cluster;
 use clap::CommandFactory;
-
-use crate::reference::source;
 
 fn programs() -> Programs {
     Programs {
@@ -87,13 +91,19 @@ const METHODS_SINCE_E555E51F: &str = "\
     Abilities Overview AuditFeed ObjectHistory VerifyAudit Attachments Directories Select \
     Schedules Report Upgrade Member Issuers SignIn Refresh SignOut";
 
-/// Returns the methods that have a successful call in a release's recorded requests.
+/// The reads that the client sends to the service `Calls`. It sends the others to older services.
+const READS_SINCE_F7AB172E: &str = "\
+    action_matrix actions audit_retention diagnostics followers list notices skipped summaries \
+    tenures zone_groups";
+
+/// Returns the methods and reads that have a successful call in a release's recorded requests.
 fn recorded_methods(commit: &str) -> BTreeSet<String> {
     let steps = Release::new(commit).transcript(requests::REQUESTS).steps;
     let calls = steps.iter().flat_map(|step| step.result.as_array().expect("calls"));
     let succeeded = calls.filter_map(|call| {
         let method = call["method"].as_str().expect("a method");
-        (!call["reply"]["message"]["Ok"][method]["Ok"].is_null()).then(|| method.to_owned())
+        let name = call["read"].as_str().unwrap_or(method);
+        (!call["reply"]["message"]["Ok"][method]["Ok"].is_null()).then(|| name.to_owned())
     });
     succeeded.collect()
 }
@@ -104,6 +114,8 @@ fn the_recorded_requests_call_every_method() {
     assert_eq!(recorded_methods("4a0de200"), all);
     all.extend(METHODS_SINCE_E555E51F.split(' ').map(str::to_owned));
     assert_eq!(recorded_methods("e555e51f"), all);
+    all.extend(READS_SINCE_F7AB172E.split(' ').map(str::to_owned));
+    assert_eq!(recorded_methods("f7ab172e"), all);
 }
 
 #[tokio::test]
@@ -151,6 +163,18 @@ async fn a_backup_is_restored() {
 }
 
 #[tokio::test]
+async fn a_follower_decides_from_the_stored_copy() {
+    let _turn = Cluster::turn().await;
+    follower::check_copy(&Release::new("f7ab172e"), &programs()).await;
+}
+
+#[tokio::test]
+async fn recorded_polls_and_their_replies_are_understood() {
+    let _turn = Cluster::turn().await;
+    follower::check_protocol(&Release::new("f7ab172e"), &programs()).await;
+}
+
+#[tokio::test]
 async fn the_data_of_e555e51f_has_every_kind_of_attachment_and_record() {
     let _turn = Cluster::turn().await;
     let sandbox = Sandbox::new(&Release::new("e555e51f"), &programs(), 1).await;
@@ -181,43 +205,52 @@ async fn every_cluster_version_has_data_that_opens() {
     let node = data::start_from(&sandbox, data::STOPPED).await;
     let report = sandbox.client().version_report().await.expect("a report");
     node.stop().await;
-    let released = ClusterVersion::V2;
+    let released = ClusterVersion::V3;
     assert_eq!(report.cluster_version(), Some(released));
+
+    let mut newest = data::objects(&sandbox.release, &programs()).await;
     for version in (released.0..=VersionRange::SUPPORTED.max.0).skip(1) {
-        let objects = formats::check(ClusterVersion(version), &programs()).await;
-        if version == VersionRange::SUPPORTED.max.0 {
-            assert_every_kind(&objects);
-        }
+        newest = formats::check(ClusterVersion(version), &programs()).await;
     }
+    assert_every_kind(&newest);
 }
 
-/// Asserts that the objects include every variant of the stored enums, as the source lists them.
+/// Asserts that the values include every variant. It compiles only if all variants are listed.
+macro_rules! assert_every_variant {
+    ($values:expr, $name:ident: $($variant:ident)+) => {
+        let mut missing = BTreeSet::from([$(stringify!($variant)),+]);
+        for value in $values {
+            missing.remove(match value {
+                $($name::$variant { .. } => stringify!($variant),)+
+            });
+        }
+        assert!(missing.is_empty(), "add {missing:?} to tests/formats/additions, and record again");
+    };
+}
+
+/// Asserts that the objects include every variant of the stored enums.
 fn assert_every_kind(objects: &[Stored]) {
-    let variant = |text: &str| text.trim().split(['(', ',']).next().unwrap_or_default().to_owned();
-    let mut found = BTreeSet::new();
+    let mut attachments = Vec::new();
+    let mut records = Vec::new();
     for object in objects {
-        found.insert(("Stored", variant(&format!("{object:?}"))));
-        found.extend(match object {
-            Stored::Attachment(it) => {
-                Some(("AttachmentValue", variant(&format!("{:?}", it.value))))
-            }
-            Stored::Record(it) => Some(("RecordValue", variant(&format!("{:?}", it.value)))),
-            _ => None,
-        });
+        match object {
+            Stored::Attachment(attachment) => attachments.push(&attachment.value),
+            Stored::Record(record) => records.push(&record.value),
+            _ => {}
+        }
     }
-    let mut defined = BTreeSet::new();
-    for (file, name) in [
-        ("stored", "Stored"),
-        ("stored/attachment", "AttachmentValue"),
-        ("stored/record", "RecordValue"),
-    ] {
-        let text = source::read(&format!("crates/policy/src/model/{file}.rs"));
-        let body = source::body(&text, &format!("pub enum {name}"));
-        let lines = body.lines().filter(|line| line.trim().starts_with(char::is_uppercase));
-        defined.extend(lines.map(|line| (name, variant(line))));
-    }
-    let missing = &defined ^ &found;
-    assert!(missing.is_empty(), "add {missing:?} to tests/formats/additions, and record again");
+
+    assert_every_variant!(objects, Stored:
+        Cluster Org Zone Concept Store Till Resource Endpoint Group User Credential Scope Entity
+        Control UserGroup Set Role Application Override Settings Platform Clock Proposal Tombstone
+        Attachment Record Erasure AuditRetention
+    );
+    assert_every_variant!(attachments, AttachmentValue:
+        ExternalId ServiceAccount ActionTable SearchRight Directory Link IssuerOptions SignIn
+        PermissionSets Labels TemporaryPlaces Author Intent ProviderSessions Exclusions Modules
+        Follower
+    );
+    assert_every_variant!(records, RecordValue: Schedule Review ReviewedUser);
 }
 
 #[tokio::test]

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 
 use bailiwick_tests::compat::rolling::{self, Shutdown};
 use bailiwick_tests::compat::{
-    Programs, Release, Sandbox, commands, copy_directory, data, http, mixed, options, requests,
+    Programs, Release, Sandbox, commands, copy_directory, data, follower, http, mixed, options,
+    requests,
 };
 use clap::Parser;
 
@@ -45,6 +46,9 @@ async fn record(release: &Release, programs: &Programs) {
     if !release.is_first() {
         http::observe(release, programs).await.write(directory);
     }
+    if release.has(follower::FOLLOWER) {
+        follower::record(release, programs).await;
+    }
 }
 
 async fn test(release: &Release, old: &Programs, new: &Programs) {
@@ -70,6 +74,14 @@ async fn test(release: &Release, old: &Programs, new: &Programs) {
     }
     data::check_killed(&fresh, new).await;
     data::check_backup(&fresh, new).await;
+
+    if release.has(follower::FOLLOWER) {
+        stage("an old follower of a new node");
+        follower::check_live(release, new, old).await;
+
+        stage("a new follower of an old node");
+        follower::check_live(release, old, new).await;
+    }
 
     stage("every command on a cluster of old and new nodes");
     mixed::check_commands(release, old, new).await;

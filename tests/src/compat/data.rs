@@ -240,7 +240,7 @@ fn expected(release: &Release) -> Expected {
 }
 
 /// Returns the objects in the cleanly stopped directory.
-pub(super) async fn objects(release: &Release, programs: &Programs) -> Vec<Stored> {
+pub async fn objects(release: &Release, programs: &Programs) -> Vec<Stored> {
     let copy = Sandbox::new(release, programs, 1).await;
     copy.unpack(STOPPED).await;
     let opened = Storage::open(&copy.path(DATA), &identity()).expect("the directory opens");

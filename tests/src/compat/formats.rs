@@ -5,7 +5,7 @@
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 
-use super::{NEWEST_RELEASE, Programs, Release, Transcript, copy_directory, data};
+use super::{NEWEST_RELEASE, Programs, Release, Transcript, copy_directory, data, read};
 
 /// Asserts that a stopped directory, a killed one and a backup of this version open whole, and
 /// returns their objects. With `GOLDEN_ADD=1`, records the fixtures of the newest version if they
@@ -42,7 +42,10 @@ async fn record(release: &Release, programs: &Programs) {
     let released = [data::PENDING, data::QUERIES, data::RESOLVE].map(|name| {
         let mut transcript = release.transcript(name);
         let released = transcript.steps.len();
-        transcript.steps.extend(Transcript::read(&directory.join(name)).steps);
+        let additions = directory.join(name);
+        if read(&additions).lines().any(|line| line.starts_with("$ ")) {
+            transcript.steps.extend(Transcript::read(&additions).steps);
+        }
         transcript.write(&release.directory);
         (name, released)
     });

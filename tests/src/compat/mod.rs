@@ -7,7 +7,7 @@
 //! - `transcript` is the file format, and `shape` masks and compares values.
 //! - `shell` runs steps, and `sign_in` is the identity provider of those for single sign-on.
 //! - `sandbox` is a temporary directory with certificates, configuration files and nodes.
-//! - `commands`, `options`, `requests`, `http` and `data` check one interface each.
+//! - `commands`, `options`, `requests`, `http`, `data` and `follower` check one interface each.
 //! - `formats` opens the data of each unreleased cluster version.
 //! - `proxy` records the RPC traffic between a client and a node.
 //! - `mixed` runs every command on a cluster of old and new nodes.
@@ -15,6 +15,7 @@
 
 pub mod commands;
 pub mod data;
+pub mod follower;
 pub mod formats;
 pub mod http;
 pub mod mixed;
@@ -36,7 +37,7 @@ pub use transcript::{Step, Transcript};
 /// The first release. Its nodes apply log entries by other rules than all later ones.
 pub const FIRST_RELEASE: &str = "a176cde";
 /// The newest release. Its fixtures use every feature of its cluster version.
-pub const NEWEST_RELEASE: &str = "e555e51f";
+pub const NEWEST_RELEASE: &str = "f7ab172e";
 
 /// The fixtures of one release.
 #[derive(Clone, Debug)]

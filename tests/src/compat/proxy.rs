@@ -39,9 +39,7 @@ pub struct Proxy {
 
 impl Proxy {
     pub async fn start(sandbox: &Sandbox, writes: Writes) -> Self {
-        let files = NodeFiles { ca: sandbox.path("certs/ca.pem"), own: sandbox.key_files("n1") };
-        let tls = CallerTls::load(&files).expect("the node's certificate");
-        let acceptor = TlsAcceptor::from(tls.server_config());
+        let acceptor = acceptor(sandbox);
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("an address").to_string();
         let upstream = Upstream::new(sandbox);
@@ -74,6 +72,12 @@ impl Drop for Proxy {
     fn drop(&mut self) {
         self.task.abort();
     }
+}
+
+/// Returns a TLS acceptor with the certificate of node 1.
+pub fn acceptor(sandbox: &Sandbox) -> TlsAcceptor {
+    let files = NodeFiles { ca: sandbox.path("certs/ca.pem"), own: sandbox.key_files("n1") };
+    TlsAcceptor::from(CallerTls::load(&files).expect("the node's certificate").server_config())
 }
 
 /// The client listener of node 1.

@@ -2,16 +2,18 @@
 //! Both start from the release's stopped data directory.
 
 use std::collections::BTreeSet;
-use std::io::Read;
 
 use bailiwick_client::new_request_id;
+use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::api::{
     AbilitiesRequest, AuditQuery, CheckManyRequest, DeniesRequest, MemberRef, OverviewPart,
     OverviewRequest, RightsRequest, WhoCanRequest,
 };
+use bailiwick_rpc::call::SummariesRequest;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use flate2::read::DeflateDecoder;
+use serde::Deserialize;
+use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -27,6 +29,8 @@ pub const REQUESTS: &str = "requests.txt";
 const LIBRARY: &str = "library";
 /// The same for the reports, from release e555e51f on.
 const LIBRARY_REPORTS: &str = "library reports";
+/// The step for the reads of the service `Calls` that only the console sends.
+const LIBRARY_CALLS: &str = "library calls";
 
 /// The first byte of a compressed reply.
 const COMPRESSED: u8 = 0xc1;
@@ -49,6 +53,7 @@ pub async fn record(release: &Release, programs: &Programs) -> Transcript {
         match step.input.as_str() {
             LIBRARY => call_library(&sandbox, &proxy.address).await,
             LIBRARY_REPORTS => call_library_reports(&sandbox, &proxy.address).await,
+            LIBRARY_CALLS => call_library_reads(&sandbox, &proxy.address).await,
             input => _ = shell.run(input).await,
         }
         let mut calls: Vec<Value> = proxy.take().iter().flat_map(calls).collect();
@@ -119,15 +124,22 @@ async fn call_library_reports(sandbox: &Sandbox, address: &str) {
     client.who_can(request).await.expect("subjects");
 }
 
+async fn call_library_reads(sandbox: &Sandbox, address: &str) {
+    let client = sandbox.client_of(vec![address.to_owned()]);
+    let org = Some("harbour".parse().expect("a code"));
+    client.call(SummariesRequest::new(org, vec![Revision(60)])).await.expect("summaries");
+}
+
 /// Pairs the requests of a connection with their replies.
 fn calls(frames: &Frames) -> Vec<Value> {
     let replies: Vec<Value> = frames.received.iter().map(|frame| decode_reply(frame)).collect();
     let call = |request: &Vec<u8>| {
         let method = method(request)?;
-        let id = &shape::decode(request)["Request"]["id"];
-        let reply = replies.iter().find(|reply| reply["request_id"] == *id)?;
+        let decoded = &shape::decode(request)["Request"];
+        let reply = replies.iter().find(|reply| reply["request_id"] == decoded["id"])?;
         Some(json!({
             "method": method,
+            "read": decoded["message"]["Call"]["name"],
             "preface": BASE64_STANDARD.encode(&frames.sent[0]),
             "accepted": shape::of(&replies[0]),
             "request": BASE64_STANDARD.encode(request),
@@ -137,11 +149,23 @@ fn calls(frames: &Frames) -> Vec<Value> {
     frames.sent.iter().filter_map(call).collect()
 }
 
+/// Decodes a reply, including the body that the service `Calls` encodes separately.
 fn decode_reply(frame: &[u8]) -> Value {
-    let Some(compressed) = frame.strip_prefix(&[COMPRESSED]) else { return shape::decode(frame) };
-    let mut message = Vec::new();
-    DeflateDecoder::new(compressed).read_to_end(&mut message).expect("a DEFLATE stream");
-    shape::decode(&message)
+    #[derive(Deserialize)]
+    struct Response {
+        message: Result<Method, ()>,
+    }
+    #[derive(Deserialize)]
+    enum Method {
+        Call(Result<ByteBuf, ()>),
+    }
+
+    let bytes = frame.strip_prefix(&[COMPRESSED]).map_or_else(|| frame.to_vec(), shape::inflate);
+    let mut reply = shape::decode(&bytes);
+    if let Ok(Response { message: Ok(Method::Call(Ok(body))) }) = rmp_serde::from_slice(&bytes) {
+        reply["body"] = shape::decode(&body);
+    }
+    reply
 }
 
 /// Gives the request id in a frame the time of the ULID `now`, because ids expire after a day.

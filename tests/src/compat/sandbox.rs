@@ -179,9 +179,15 @@ impl Sandbox {
 
     /// Starts a node, without waiting for it.
     pub fn spawn(&self, program: &Path, id: usize, flags: &[&str]) -> Node {
+        let config = format!("node-{id}.toml");
+        self.spawn_with(program, id, &[&["serve", "--config", &config], flags].concat())
+    }
+
+    /// Starts the node program with these arguments, and with the log file of node `id`.
+    pub(super) fn spawn_with(&self, program: &Path, id: usize, args: &[&str]) -> Node {
         let log = self.path(format!("node-{id}.log"));
         let mut command = self.command(program);
-        command.args(["serve", "--config", &format!("node-{id}.toml")]).args(flags);
+        command.args(args);
         command.stderr(File::create(&log).expect("a log file"));
         let child = command.spawn().unwrap_or_else(|e| panic!("`{}`: {e}", program.display()));
         Node { id, child, log }

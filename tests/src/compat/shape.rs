@@ -1,7 +1,9 @@
 //! Reduces values to the parts that programs rely on, and compares them.
 
 use std::fmt;
+use std::io::Read;
 
+use flate2::read::DeflateDecoder;
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
@@ -100,6 +102,13 @@ fn differences_at(path: &str, recorded: &Value, observed: &Value) -> Vec<String>
 /// placeholder.
 pub fn decode(bytes: &[u8]) -> Value {
     rmp_serde::from_slice::<Untyped>(bytes).expect("a MessagePack message").0
+}
+
+/// Decompresses a DEFLATE stream.
+pub fn inflate(compressed: &[u8]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    DeflateDecoder::new(compressed).read_to_end(&mut bytes).expect("a DEFLATE stream");
+    bytes
 }
 
 struct Untyped(Value);

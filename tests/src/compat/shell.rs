@@ -17,7 +17,7 @@
 //! | `$REVISION`, `$RECEIPT` | The revision and receipt of the last committed change |
 //! | `$PROPOSAL` | The id of the last proposal |
 //! | `$DIGEST` | The digest of the last preview |
-//! | `$CLIENT` | The address of the first node |
+//! | `$CLIENT`, `$WEB` | The addresses of the first node |
 //! | `$MUTE` | The address of a node that never answers a write |
 //! | `save:NAME=POINTER` | Sets `$NAME` to the value at a JSON pointer of the output |
 //! | `until:POINTER=VALUE` | Repeats the step until its output has that value |
@@ -80,6 +80,7 @@ impl<'a> Shell<'a> {
         let mut shell =
             Self { sandbox, detail, variables: BTreeMap::new(), provider: Provider::new() };
         shell.set("CLIENT", &sandbox.addresses[0].client);
+        shell.set("WEB", &sandbox.addresses[0].web);
         shell
     }
 
