@@ -36,7 +36,6 @@ use bailiwick_tests::compat::{
     FIRST_RELEASE, NEWEST_RELEASE, Programs, Release, Sandbox, commands, data, follower, formats,
     http, options, requests,
 };
-use bailiwick_tests::harness::Cluster;
 use clap::CommandFactory;
 
 fn programs() -> Programs {
@@ -46,36 +45,103 @@ fn programs() -> Programs {
     }
 }
 
-/// Returns the releases that have backups, an HTTP listener, and today's rules for log entries.
-fn later_releases() -> Vec<Release> {
-    let mut releases = Release::all();
-    releases.retain(|release| !release.is_first());
-    assert!(!releases.is_empty());
-    releases
+/// Defines a group of tests of the release that `release()` returns.
+macro_rules! checks {
+    (basic) => {
+        #[test]
+        fn subcommands_flags_and_environment_variables_still_exist() {
+            let cli = bailiwick_tui::cli::args::Cli::command();
+            let node = bailiwick_node::cli::Cli::command();
+            release().assert_compatible(&options::observe(&release(), cli, node));
+        }
+
+        #[tokio::test]
+        async fn commands_keep_their_exit_codes_json_fields_and_request_ids() {
+            release().assert_compatible(&commands::observe(&release(), &programs()).await);
+        }
+
+        #[tokio::test]
+        async fn recorded_requests_get_replies_with_every_recorded_field() {
+            release().assert_compatible(&requests::replay(&release(), &programs()).await);
+        }
+
+        #[tokio::test]
+        async fn a_cleanly_stopped_directory_opens() {
+            data::check_stopped(&release(), &programs()).await;
+        }
+    };
+    // The release has backups, an HTTP listener, and today's rules for log entries.
+    (later) => {
+        #[tokio::test]
+        async fn http_routes_and_metrics_answer_as_recorded() {
+            release().assert_compatible(&http::observe(&release(), &programs()).await);
+        }
+
+        #[tokio::test]
+        async fn a_directory_killed_under_load_opens_with_every_acknowledged_change() {
+            data::check_killed(&release(), &programs()).await;
+        }
+
+        #[tokio::test]
+        async fn a_backup_is_restored() {
+            data::check_backup(&release(), &programs()).await;
+        }
+    };
+    (follower) => {
+        #[tokio::test]
+        async fn a_follower_decides_from_the_stored_copy() {
+            follower::check_copy(&release(), &programs()).await;
+        }
+
+        #[tokio::test]
+        async fn recorded_polls_and_their_replies_are_understood() {
+            follower::check_protocol(&release(), &programs()).await;
+        }
+    };
+}
+
+/// Defines a module for each release, with these groups of tests.
+macro_rules! releases {
+    ($($module:ident: $($group:ident),+;)+) => {
+        const RELEASES: &[(&str, &[&str])] =
+            &[$((stringify!($module), &[$(stringify!($group)),+])),+];
+
+        $(mod $module {
+            use super::*;
+
+            fn release() -> Release {
+                Release::new(stringify!($module).trim_start_matches("release_"))
+            }
+
+            $(checks!($group);)+
+        })+
+    };
+}
+
+releases! {
+    release_a176cde: basic;
+    release_4a0de200: basic, later;
+    release_e555e51f: basic, later;
+    release_f7ab172e: basic, later, follower;
 }
 
 #[test]
-fn subcommands_flags_and_environment_variables_still_exist() {
+fn every_release_has_all_the_tests_that_apply_to_it() {
     for release in Release::all() {
-        let cli = bailiwick_tui::cli::args::Cli::command();
-        let node = bailiwick_node::cli::Cli::command();
-        release.assert_compatible(&options::observe(&release, cli, node));
-    }
-}
+        let mut groups = vec!["basic"];
+        if !release.is_first() {
+            groups.push("later");
+        }
+        if release.has(follower::FOLLOWER) {
+            groups.push("follower");
+        }
 
-#[tokio::test]
-async fn commands_keep_their_exit_codes_json_fields_and_request_ids() {
-    let _turn = Cluster::turn().await;
-    for release in Release::all() {
-        release.assert_compatible(&commands::observe(&release, &programs()).await);
-    }
-}
-
-#[tokio::test]
-async fn recorded_requests_get_replies_with_every_recorded_field() {
-    let _turn = Cluster::turn().await;
-    for release in Release::all() {
-        release.assert_compatible(&requests::replay(&release, &programs()).await);
+        let module = format!("release_{}", release.commit);
+        assert!(
+            RELEASES.contains(&(&module, &groups)),
+            "add `{module}: {};` to `releases!`",
+            groups.join(", ")
+        );
     }
 }
 
@@ -119,64 +185,17 @@ fn the_recorded_requests_call_every_method() {
 }
 
 #[tokio::test]
-async fn http_routes_and_metrics_answer_as_recorded() {
-    let _turn = Cluster::turn().await;
-    for release in later_releases() {
-        release.assert_compatible(&http::observe(&release, &programs()).await);
-    }
-}
-
-#[tokio::test]
-async fn a_cleanly_stopped_directory_opens() {
-    let _turn = Cluster::turn().await;
-    for release in Release::all() {
-        data::check_stopped(&release, &programs()).await;
-    }
-}
-
-#[tokio::test]
-async fn a_directory_killed_under_load_opens_with_every_acknowledged_change() {
-    let _turn = Cluster::turn().await;
-    for release in later_releases() {
-        data::check_killed(&release, &programs()).await;
-    }
-}
-
-#[tokio::test]
 async fn a_killed_directory_of_the_first_release_is_refused_with_the_migration_steps() {
-    let _turn = Cluster::turn().await;
     data::check_killed_is_refused(&Release::new(FIRST_RELEASE), &programs()).await;
 }
 
 #[tokio::test]
 async fn users_are_erased_from_the_data_of_4a0de200() {
-    let _turn = Cluster::turn().await;
     data::check_erasure(&Release::new("4a0de200"), &programs()).await;
 }
 
 #[tokio::test]
-async fn a_backup_is_restored() {
-    let _turn = Cluster::turn().await;
-    for release in later_releases() {
-        data::check_backup(&release, &programs()).await;
-    }
-}
-
-#[tokio::test]
-async fn a_follower_decides_from_the_stored_copy() {
-    let _turn = Cluster::turn().await;
-    follower::check_copy(&Release::new("f7ab172e"), &programs()).await;
-}
-
-#[tokio::test]
-async fn recorded_polls_and_their_replies_are_understood() {
-    let _turn = Cluster::turn().await;
-    follower::check_protocol(&Release::new("f7ab172e"), &programs()).await;
-}
-
-#[tokio::test]
 async fn the_data_of_e555e51f_has_every_kind_of_attachment_and_record() {
-    let _turn = Cluster::turn().await;
     let sandbox = Sandbox::new(&Release::new("e555e51f"), &programs(), 1).await;
     let _node = data::start_from(&sandbox, data::STOPPED).await;
     let client = sandbox.client();
@@ -200,7 +219,6 @@ async fn the_data_of_e555e51f_has_every_kind_of_attachment_and_record() {
 
 #[tokio::test]
 async fn every_cluster_version_has_data_that_opens() {
-    let _turn = Cluster::turn().await;
     let sandbox = Sandbox::new(&Release::new(NEWEST_RELEASE), &programs(), 1).await;
     let node = data::start_from(&sandbox, data::STOPPED).await;
     let report = sandbox.client().version_report().await.expect("a report");
@@ -255,7 +273,6 @@ fn assert_every_kind(objects: &[Stored]) {
 
 #[tokio::test]
 async fn a_program_written_against_4a0de200_runs() {
-    let _turn = Cluster::turn().await;
     let sandbox = Sandbox::new(&Release::new("4a0de200"), &programs(), 1).await;
     let _node = data::start_from(&sandbox, data::STOPPED).await;
     program_4a0de200::run(&sandbox.path("")).await.expect("the program succeeds");
