@@ -240,6 +240,11 @@ build() {
     cargo build --profile "$profile" --quiet --workspace "$@" 9>&-
 }
 
+# Builds bailiwick-tools and the two programs that it runs.
+build_with_tools() {
+    build --bin bailiwick-node --bin bailiwick --bin bailiwick-tools
+}
+
 release_cache="$CARGO_TARGET_DIR/compat"
 
 # need_release COMMIT: provides the two binaries of a release in $release_cache/COMMIT.

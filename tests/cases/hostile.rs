@@ -104,7 +104,7 @@ async fn an_org_at_full_speed_stops_no_other() {
     let attacked: Vec<String> =
         cluster.others(spared).into_iter().map(|node| node.client_addr.clone()).collect();
     let flood = Flood::start(
-        Path::new(env!("CARGO_BIN_EXE_bench_hostile")),
+        Path::new(env!("CARGO_BIN_EXE_flood")),
         &cluster,
         &attacked,
         &hostile,

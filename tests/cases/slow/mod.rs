@@ -2,5 +2,4 @@
 //! build.
 
 mod apart;
-mod chaos;
 mod tcp;
