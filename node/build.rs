@@ -1,6 +1,6 @@
 //! The build script of both binaries. It sets `BUILD_COMMIT` to the abbreviated git commit, or to
-//! an empty string if that is unknown. The libraries do not use it, so a commit does not rebuild
-//! them.
+//! an empty string if that is unknown. A debug build gets `dev` instead, because watching git would
+//! recompile both packages after every commit.
 
 use std::path::Path;
 use std::process::Command;
@@ -22,6 +22,7 @@ fn main() {
                  without spaces, such as `4a0de200`"
             );
         }
+        None if std::env::var("PROFILE").as_deref() == Ok("debug") => "dev".to_owned(),
         None => commit_of_checkout().unwrap_or_default(),
     };
     println!("cargo::rustc-env=BUILD_COMMIT={commit}");
