@@ -237,7 +237,7 @@ compile_rocksdb() {
 # Builds `--bin NAME …` or `--example NAME`. Selecting the whole workspace keeps the dependencies'
 # features the same for all scripts and tests, which avoids rebuilds.
 build() {
-    cargo build --profile "$profile" --quiet --workspace "$@" 9>&-
+    cargo build --profile "$profile" --workspace "$@" 9>&-
 }
 
 # Builds bailiwick-tools and the two programs that it runs.
