@@ -18,21 +18,26 @@ need_lint_tools() {
     command -v shellcheck >/dev/null || install_packages shellcheck
 
     # Pinned, because releases differ in their configuration format and in what they report.
-    local version=0.19.0
-    local prefix="$CARGO_TARGET_DIR/tools/cargo-deny-$version"
-    export PATH="$prefix/bin:$PATH"
-    with_lock "$prefix.lock" install_cargo_deny "$prefix" "$version"
+    need_cargo_tool cargo-deny 0.19.0
 }
 
-# install_cargo_deny PREFIX VERSION: does nothing if that version is on the PATH already.
-install_cargo_deny() {
-    local prefix=$1 version=$2
-    [ "$(cargo-deny --version 2>/dev/null)" != "cargo-deny $version" ] || return 0
-    if conda_install "$prefix" "cargo-deny=$version" && "$prefix/bin/cargo-deny" --version >&2; then return 0; fi
-    say "compiling cargo-deny $version, once"
+# need_cargo_tool NAME VERSION: puts that version of a Cargo subcommand on the PATH.
+need_cargo_tool() {
+    local prefix="$CARGO_TARGET_DIR/tools/$1-$2"
+    export PATH="$prefix/bin:$PATH"
+    with_lock "$prefix.lock" install_cargo_tool "$prefix" "$@"
+}
+
+# install_cargo_tool PREFIX NAME VERSION: does nothing if that version is on the PATH already.
+install_cargo_tool() {
+    local prefix=$1 name=$2 version=$3
+    [[ "$("$name" --version 2>/dev/null) " != "$name $version"[[:space:]]* ]] || return 0
+    if conda_install "$prefix" "$name=$version" && "$prefix/bin/$name" --version >&2; then return 0; fi
+
+    say "compiling $name $version, once"
     rm -rf "$prefix"
     env -u CARGO_TARGET_DIR -u CARGO_ENCODED_RUSTFLAGS \
-        cargo install --quiet --locked --root "$prefix" --version "$version" cargo-deny 9>&-
+        cargo install --locked --root "$prefix" --version "$version" "$name" 9>&-
 }
 
 # Reports a gateway that could not be installed. Its tests are skipped, which CI must not do.

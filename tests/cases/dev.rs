@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use bailiwick_tests::harness::process::signal;
-use bailiwick_tests::harness::{BOUND, Cluster, Story, until};
+use bailiwick_tests::harness::{BOUND, Story, ports, until};
 use serde_json::Value;
 
 use crate::support::settings;
@@ -26,7 +26,7 @@ impl Dev {
             // The settings of a real node on the same host must not reach the dev nodes.
             .env("BAILIWICK_DATA", state.join("production"))
             .env("BAILIWICK_WEB_LISTEN", "127.0.0.1:17420")
-            .args(["dev", "--no-demo", "--base-port", "17400"])
+            .args(["dev", "--no-demo", "--base-port", &ports::block().to_string()])
             .stdout(Stdio::piped())
             .stderr(Stdio::null());
         let mut child = command.spawn().expect("started");
@@ -59,9 +59,6 @@ fn pid(node: &Value) -> u32 {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_missing_of_a_dev_cluster_comes_back() {
     let story = Story::begin("dev::what_is_missing_of_a_dev_cluster_comes_back");
-    // Beside the cluster of another test, both would miss deadlines, and one could take the other's
-    // ports.
-    let _turn = Cluster::turn().await;
     let folder = tempfile::tempdir().expect("a folder");
     let dev = Dev::start(folder.path());
     let before = nodes(folder.path());

@@ -1,5 +1,5 @@
-//! The test cases, one file per subject. A case that needs a cluster starts its own; clusters run
-//! one at a time.
+//! The test cases, one file per subject. A case that needs a cluster starts its own, and
+//! `.config/nextest.toml` says which cases may run together.
 
 mod denials;
 mod holders;

@@ -27,15 +27,21 @@ fn a_fatal_error_is_json_whatever_the_filter() {
     assert!(ran.stderr.contains("text, json"), "{}", ran.stderr);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn the_nodes_of_a_dev_cluster_log_json() {
+#[test]
+fn the_nodes_of_a_dev_cluster_log_json() {
     let _story = Story::begin("monitoring::logs::the_nodes_of_a_dev_cluster_log_json");
-    let _turn = Cluster::turn().await;
     let state = tempfile::tempdir().expect("a directory");
     let mut command = Command::new(settings().node_program);
     command
         .env("BAILIWICK_DEV_STATE", state.path())
-        .args(["dev", "--no-demo", "--base-port", "17500", "--log-format", "json"])
+        .args([
+            "dev",
+            "--no-demo",
+            "--base-port",
+            &ports::block().to_string(),
+            "--log-format",
+            "json",
+        ])
         .stdout(Stdio::piped())
         .stderr(fs::File::create(state.path().join("dev.log")).expect("a log file"));
     prepare(&mut command);

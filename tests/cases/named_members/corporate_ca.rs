@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bailiwick_rpc::tls::KeyFiles;
 use bailiwick_tests::harness::process::NodeProcess;
-use bailiwick_tests::harness::{BOUND, Cli, Cluster, Story, ports, until};
+use bailiwick_tests::harness::{BOUND, Cli, Story, ports, until};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 
 use crate::support::settings;
@@ -42,7 +42,6 @@ impl Ca {
 async fn only_the_peer_ca_can_issue_a_node_certificate() {
     let _story =
         Story::begin("named_members::corporate_ca::only_the_peer_ca_can_issue_a_node_certificate");
-    let _turn = Cluster::turn().await;
     let directory = tempfile::tempdir().expect("a directory");
     let (home, settings) = (directory.path(), settings());
     let root = Ca::new("root", None);

@@ -5,10 +5,9 @@ use std::path::PathBuf;
 
 use bailiwick_tests::harness::process::NodeProcess;
 use bailiwick_tests::harness::web::Web;
-use bailiwick_tests::harness::{BOUND, Cli, Cluster, Ran, ports, until};
+use bailiwick_tests::harness::{BOUND, Cli, Ran, ports, until};
 use serde_json::Value;
 use tempfile::TempDir;
-use tokio::sync::MutexGuard;
 
 use crate::support::settings;
 
@@ -22,7 +21,6 @@ pub struct Pods {
     /// How many organisations have been acknowledged.
     orgs: usize,
     directory: TempDir,
-    _turn: MutexGuard<'static, ()>,
 }
 
 pub struct Pod {
@@ -37,8 +35,7 @@ pub struct Pod {
 
 impl Pods {
     /// Writes the certificates and a configuration that lists three pods. Starts nothing.
-    pub async fn prepare(extra_settings: &'static str) -> Self {
-        let turn = Cluster::turn().await;
+    pub fn prepare(extra_settings: &'static str) -> Self {
         let directory = tempfile::tempdir().expect("a directory");
         let path = |name: &str| directory.path().join(name);
         let pod = |(index, ports): (usize, &[u16])| {
@@ -60,7 +57,7 @@ impl Pods {
             Pod { name, process, data, peer, client, https, plain }
         };
         let pods = ports::free(4 * PODS).chunks(4).enumerate().map(pod).collect();
-        let pods = Self { pods, settings: extra_settings, orgs: 0, directory, _turn: turn };
+        let pods = Self { pods, settings: extra_settings, orgs: 0, directory };
         let certs =
             ["certs", "--dir", &pods.path(""), "--cluster", "shop", "--shared", "127.0.0.1"];
         Cli::bare(&settings().node_program, pods.directory.path()).expect(0, &certs);

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use bailiwick_tests::harness::process::signal;
-use bailiwick_tests::harness::{Cli, Cluster, Story};
+use bailiwick_tests::harness::{Cli, Story, ports};
 use bailiwick_tests::tidy;
 use serde_json::Value;
 
@@ -47,10 +47,9 @@ fn every_field_of_a_result_is_mentioned() {
     assert!(missing.is_empty(), "{PAGE} does not mention these fields: {missing:#?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn examples_have_the_shape_of_real_output() {
+#[test]
+fn examples_have_the_shape_of_real_output() {
     let _story = Story::begin("reference::json_output::examples_have_the_shape_of_real_output");
-    let _turn = Cluster::turn().await;
     let home = tempfile::tempdir().expect("a directory");
     let _demo = Demo::start(home.path());
     let cli = Cli::bare(&settings().console_program, home.path());
@@ -104,7 +103,7 @@ impl Demo {
         let child = Command::new(settings().node_program)
             .env_remove("BAILIWICK_DEV_STATE")
             .env("XDG_STATE_HOME", home.join("state"))
-            .args(["dev", "--base-port", "17500"])
+            .args(["dev", "--base-port", &ports::block().to_string()])
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn();

@@ -13,7 +13,6 @@ use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::tls::KeyFiles;
 use bailiwick_storage::Planted;
 use tempfile::TempDir;
-use tokio::sync::{Mutex, MutexGuard};
 
 use super::caller::{Caller, Credential};
 use super::cli::Cli;
@@ -24,10 +23,6 @@ use super::ports;
 use super::process::NodeProcess;
 use super::slow_sync::SlowSync;
 use super::wait::{BOUND, until};
-
-/// Clusters take turns: three processes and their load are all that two cores can bear without
-/// missing deadlines.
-static TURN: Mutex<()> = Mutex::const_new(());
 
 /// How long a node may take to stop after SIGTERM.
 const STOP_WITHIN: Duration = Duration::from_secs(15);
@@ -135,7 +130,6 @@ pub struct Cluster {
     /// The nodes' own disks, if they have any. Dropped after the nodes.
     disks: BTreeMap<u64, Disk>,
     folder: TempDir,
-    _turn: MutexGuard<'static, ()>,
 }
 
 /// A node of a [`Cluster`].
@@ -158,18 +152,12 @@ pub struct Node {
 impl Cluster {
     /// Starts the nodes and waits until all of them are fresh.
     pub async fn start(settings: Settings) -> Self {
-        Self::started(Self::prepare(settings, None).await).await
+        Self::started(Self::prepare(settings, None)).await
     }
 
     /// Like [`start`](Self::start), with a network namespace for each node.
     pub async fn start_in(namespaces: Namespaces, settings: Settings) -> Self {
-        Self::started(Self::prepare(settings, Some(namespaces)).await).await
-    }
-
-    /// Waits for the turn of a test that starts nodes by other means. The turn ends when the guard
-    /// is dropped.
-    pub async fn turn() -> MutexGuard<'static, ()> {
-        TURN.lock().await
+        Self::started(Self::prepare(settings, Some(namespaces))).await
     }
 
     async fn started(cluster: Self) -> Self {
@@ -179,8 +167,7 @@ impl Cluster {
     }
 
     /// Writes certificates and configurations. Starts nothing yet.
-    async fn prepare(settings: Settings, mut namespaces: Option<Namespaces>) -> Self {
-        let turn = TURN.lock().await;
+    fn prepare(settings: Settings, mut namespaces: Option<Namespaces>) -> Self {
         let folder = match &settings.under {
             Some(under) => tempfile::Builder::new().prefix("bailiwick-").tempdir_in(under),
             None => tempfile::Builder::new().prefix("bailiwick-").tempdir(),
@@ -210,7 +197,6 @@ impl Cluster {
             namespaces,
             disks: BTreeMap::new(),
             folder,
-            _turn: turn,
         };
         for id in 1..=last_id {
             cluster.add_disk(id);

@@ -13,15 +13,22 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 /// Ports per claim. Each claim keeps one file descriptor open.
 const BLOCK_SIZE: u16 = 64;
 
+static ALLOCATOR: LazyLock<Mutex<Allocator>> =
+    LazyLock::new(|| Mutex::new(Allocator::new("bailiwick-test-ports", range())));
+
 /// Returns `count` unused loopback ports that no other test, in any process, will be given.
 pub fn free(count: usize) -> Vec<u16> {
-    static ALLOCATOR: LazyLock<Mutex<Allocator>> =
-        LazyLock::new(|| Mutex::new(Allocator::new("bailiwick-test-ports", range())));
     let mut allocator = ALLOCATOR.lock().unwrap_or_else(PoisonError::into_inner);
     let is_unused = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
     let ports: Vec<u16> = allocator.by_ref().filter(is_unused).take(count).collect();
     assert_eq!(ports.len(), count, "too few free ports in {:?} of 127.0.0.1", range());
     ports
+}
+
+/// Reserves a whole block, as `bailiwick-node dev --base-port` needs, and returns its first port.
+pub fn block() -> u16 {
+    let mut allocator = ALLOCATOR.lock().unwrap_or_else(PoisonError::into_inner);
+    allocator.claim_block().expect("a free block of ports").start
 }
 
 /// Returns ports outside the ephemeral range. Otherwise an outgoing connection could take the port
@@ -52,6 +59,19 @@ impl Allocator {
         Self { name: name.to_owned(), untried: ports, block: 0..0, claims: Vec::new() }
     }
 
+    fn claim_block(&mut self) -> Option<Range<u16>> {
+        while !self.untried.is_empty() {
+            let start = self.untried.start;
+            let end = start.saturating_add(BLOCK_SIZE).min(self.untried.end);
+            self.untried.start = end;
+            if let Some(claim) = self.claim(start) {
+                self.claims.push(claim);
+                return Some(start..end);
+            }
+        }
+        None
+    }
+
     fn claim(&self, first_port: u16) -> Option<UnixDatagram> {
         let address = SocketAddr::from_abstract_name(format!("{}-{first_port}", self.name))
             .expect("a short name");
@@ -67,14 +87,8 @@ impl Iterator for Allocator {
     type Item = u16;
 
     fn next(&mut self) -> Option<u16> {
-        while self.block.is_empty() && !self.untried.is_empty() {
-            let start = self.untried.start;
-            let end = start.saturating_add(BLOCK_SIZE).min(self.untried.end);
-            self.untried.start = end;
-            if let Some(claim) = self.claim(start) {
-                self.claims.push(claim);
-                self.block = start..end;
-            }
+        if self.block.is_empty() {
+            self.block = self.claim_block()?;
         }
         self.block.next()
     }
