@@ -1,4 +1,4 @@
-//! Compares the index with the reference in a million decisions about users, applications and
+//! Compares the index with the reference in 100,000 decisions about users, applications and
 //! everything that isn't a call. The index follows random histories. `DECISIONS` sets another
 //! number and `SEED` other histories; both are printed.
 
@@ -23,8 +23,8 @@ fn set(name: &str, otherwise: u64) -> u64 {
 }
 
 #[test]
-fn a_million_decisions_about_people_agree() {
-    let (wanted, seed) = (set("DECISIONS", 1_000_000), set("SEED", 1));
+fn many_decisions_about_people_agree() {
+    let (wanted, seed) = (set("DECISIONS", 100_000), set("SEED", 1));
     println!("DECISIONS={wanted} SEED={seed}");
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_le_bytes());

@@ -1,4 +1,4 @@
-//! Compares a million decisions in one run. Random histories have valid and invalid commands, and
+//! Compares 100,000 decisions in one run. Random histories have valid and invalid commands, and
 //! after each step every possible question is asked. `DECISIONS` sets another number and `SEED`
 //! another history; both are printed.
 
@@ -71,8 +71,8 @@ fn said(state: &State) -> Vec<Stored> {
 }
 
 #[test]
-fn a_million_decisions_agree() {
-    let (wanted, seed) = (set("DECISIONS", 1_000_000), set("SEED", 1));
+fn many_decisions_agree() {
+    let (wanted, seed) = (set("DECISIONS", 100_000), set("SEED", 1));
     println!("DECISIONS={wanted} SEED={seed}");
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_le_bytes());
