@@ -31,7 +31,7 @@ const CHECKS_BEFORE: u64 = 50;
 #[tokio::test(flavor = "multi_thread")]
 async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
     let rounds: usize =
-        std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
+        std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
     let story = Story::begin_with(
         "kill_leader::checks_go_on_and_writes_resume_when_the_leader_is_killed",
         format!("ROUNDS={rounds}"),

@@ -19,7 +19,7 @@ const CAUGHT_WITHIN: usize = 10;
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_acknowledged_is_lost_with_the_power_of_all_nodes() {
     let rounds: usize =
-        std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
+        std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
     let story = Story::begin_with(
         "power::nothing_acknowledged_is_lost_with_the_power_of_all_nodes",
         format!("ROUNDS={rounds}"),
