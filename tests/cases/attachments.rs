@@ -4,7 +4,7 @@ use bailiwick_tests::harness::script::Shell;
 use bailiwick_tests::harness::*;
 use serde_json::{Value, json};
 
-use crate::support::settings;
+use crate::support::one_node;
 
 /// 501 users with two attachments each, which is more than a page.
 const POLICY: &str = r#"
@@ -20,7 +20,7 @@ async fn attachments_are_exported_completely_and_audited_under_their_target() {
     let story = Story::begin(
         "attachments::attachments_are_exported_completely_and_audited_under_their_target",
     );
-    let settings = Settings { nodes: 1, ..settings() };
+    let settings = one_node();
     let cluster = Cluster::start(settings.clone()).await;
     let shell = Shell::new(&cluster, &settings);
     shell.output(POLICY);

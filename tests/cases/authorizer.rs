@@ -10,7 +10,7 @@ use bailiwick_rpc::api::{At, CheckContext, CheckRequest};
 use bailiwick_tests::harness::*;
 use bailiwick_tests::tidy;
 
-use crate::support::settings;
+use crate::support::one_node;
 
 #[expect(dead_code, reason = "the test calls `run` instead of `main`")]
 #[path = "../../crates/client/examples/check.rs"]
@@ -37,7 +37,7 @@ const POLICY: [&str; 10] = [
 async fn typed_checks_agree_with_the_client() {
     let story = Story::begin("authorizer::typed_checks_agree_with_the_client");
     story.phase("establish");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
     operator.change(&seed::zones(ORG, &["north"])).await;

@@ -10,7 +10,7 @@ use bailiwick_tests::harness::*;
 use bailiwick_tests::tidy;
 use serde_json::{Value, json};
 
-use crate::support::settings;
+use crate::support::one_node;
 
 /// A cluster of one node.
 struct Deployment {
@@ -21,7 +21,7 @@ struct Deployment {
 impl Deployment {
     /// Starts the node, and runs a script that creates the policy.
     async fn start(script: &str) -> Self {
-        let settings = Settings { nodes: 1, ..settings() };
+        let settings = one_node();
         let cluster = Cluster::start(settings.clone()).await;
         let shell = Shell::new(&cluster, &settings);
         shell.output(script);

@@ -26,7 +26,7 @@ use bailiwick_tests::harness::process::signal;
 use bailiwick_tests::harness::*;
 use openraft::raft::VoteRequest;
 
-use crate::support::settings;
+use crate::support::{one_node, settings};
 
 const ORG: &str = "acme";
 const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -309,7 +309,7 @@ async fn peer_of(cluster: &Cluster, from: u64, to: u64) -> PeerClient {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_ends_with_the_certificate_that_opened_it() {
     let story = Story::begin("certificates::a_connection_ends_with_the_certificate_that_opened_it");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     let folder = cluster.folder();
     let now = SystemTime::now();

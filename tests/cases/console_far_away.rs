@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use bailiwick_policy::access::Levels;
 use bailiwick_tests::harness::*;
 
-use crate::support::{answers, settings};
+use crate::support::{answers, one_node};
 
 const ORG: &str = "acme";
 const SIZE: (u16, u16) = (120, 40);
@@ -91,7 +91,7 @@ fn carry(
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_answered_at_once_and_nothing_is_lost() {
     let story = Story::begin("console_far_away::keys_are_answered_at_once_and_nothing_is_lost");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
     seed::retailer(caller, ORG, 500).await;
     caller.change(&seed::group(ORG, "Kiosk", &[("Customer", Levels::R)])).await;

@@ -5,7 +5,7 @@ use bailiwick_policy::access::Levels;
 use bailiwick_tests::harness::process::signal;
 use bailiwick_tests::harness::*;
 
-use crate::support::settings;
+use crate::support::one_node;
 
 const ORG: &str = "acme";
 /// Columns and rows of the terminal.
@@ -14,7 +14,7 @@ const SIZE: (u16, u16) = (120, 40);
 const HOME: &str = "Recent changes";
 
 async fn retailer() -> Cluster {
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
     seed::retailer(caller, ORG, 60).await;
     caller.change(&seed::group(ORG, "Kiosk", &[("Customer", Levels::R)])).await;

@@ -3,7 +3,7 @@
 use bailiwick_tests::harness::script::Shell;
 use bailiwick_tests::harness::*;
 
-use crate::support::{settings, until_printed};
+use crate::support::{one_node, settings, until_printed};
 
 /// Asks about a call as a gateway does. The arguments are the key, the subject and the path.
 const ASK: &str = r#"ask() {
@@ -17,7 +17,7 @@ const CHECK_ADA: &str = "operator --org acme check --subject user:ada --action G
 
 /// Starts one node with these lines in its `[decision_log]` table.
 async fn start(table: &str) -> (Cluster, Shell) {
-    let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+    let cluster = Cluster::start(one_node()).await;
     let shell = Shell::new(&cluster, &settings());
     seed::retailer(&cluster.node(1).caller, "acme", 2).await;
     shell.output("operator --org acme credential create enforcement-point gate --token-out key");

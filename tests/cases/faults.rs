@@ -18,7 +18,7 @@ use bailiwick_tests::harness::process::NodeProcess;
 use bailiwick_tests::harness::*;
 use serde_bytes::ByteBuf;
 
-use crate::support::settings;
+use crate::support::{one_node, settings};
 
 const ORG: &str = "acme";
 
@@ -217,7 +217,7 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
 async fn a_log_that_nobody_reads_stops_no_node() {
     let story = Story::begin("faults::a_log_that_nobody_reads_stops_no_node");
     story.phase("a node starts whose log is a full pipe");
-    let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+    let cluster = Cluster::start(one_node()).await;
     let process = &cluster.node(1).process;
     process.kill();
     std::fs::remove_file(process.log()).expect("removed");

@@ -23,7 +23,7 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
 
-use crate::support::settings;
+use crate::support::{one_node, settings};
 
 mod discovery;
 mod flood;
@@ -315,7 +315,7 @@ async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
 async fn a_permit_at_more_places_than_can_be_told_is_refused() {
     const STORES: usize = 600;
     let story = Story::begin("gateways::a_permit_at_more_places_than_can_be_told_is_refused");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let org = || code(ORG);
     let store = |at: usize| StoreRow {
         name: Some(code("A store")),
@@ -432,7 +432,7 @@ async fn credential(cluster: &Cluster, id: &str, kind: CredentialKind) -> Token 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_asks_and_who_calls_are_told_apart() {
     let story = Story::begin("gateways::who_asks_and_who_calls_are_told_apart");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
     changed(&cluster, &seed::org("rival")).await;
@@ -634,7 +634,7 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     let mut nameless = first.jwks();
     nameless["keys"][0].as_object_mut().expect("a key").remove("kid");
     let publisher = Publisher::start(nameless).await;
-    let mut settings = settings();
+    let mut settings = one_node();
     settings.issuer_ca = Some(publisher.ca.clone());
     let cluster = Cluster::start(settings).await;
     let operator = &cluster.node(1).caller;

@@ -4,7 +4,7 @@ use bailiwick_policy::moment::moment;
 use bailiwick_tests::harness::*;
 use serde_json::json;
 
-use crate::support::settings;
+use crate::support::one_node;
 
 const ORG: &str = "acme";
 const WHO_CAN: [&str; 6] =
@@ -15,7 +15,7 @@ async fn an_approver_of_one_store_is_listed_as_of_the_time_of_the_assignment() {
     let story = Story::begin(
         "holders::an_approver_of_one_store_is_listed_as_of_the_time_of_the_assignment",
     );
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 3).await;
     let cli = cluster.cli(ORG);

@@ -19,7 +19,7 @@ use bailiwick_tests::harness::flood::{self, Attack, Flood, HONEST, HOSTILE, writ
 use bailiwick_tests::harness::*;
 use futures::future::join_all;
 
-use crate::support::settings;
+use crate::support::{one_node, settings};
 
 /// Checks and changes of the honest org that must be answered during the attack.
 const CHECKS: usize = 1_000;
@@ -207,7 +207,7 @@ async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
 #[tokio::test(flavor = "multi_thread")]
 async fn orgs_are_given_a_recent_copy_of_the_status() {
     let story = Story::begin("hostile::orgs_are_given_a_recent_copy_of_the_status");
-    let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+    let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     let mut last = seed::retailer(operator, HOSTILE, 4).await;
     let owner = cluster.caller(1, &Credential::Token(flood::owner(&cluster, HOSTILE).await));

@@ -12,7 +12,7 @@ use bailiwick_rpc::api::At;
 use bailiwick_tests::harness::*;
 use serde_json::Value;
 
-use crate::support::{example, settings};
+use crate::support::{example, one_node};
 
 const ORG: &str = "acme";
 /// Stores of the large file.
@@ -24,7 +24,7 @@ const IMPORT_MAX: Duration = promised(Duration::from_secs(5));
 async fn examples_go_in_and_faulty_files_stay_out() {
     let story = Story::begin("imports::examples_go_in_and_faulty_files_stay_out");
     story.phase("establish");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
     for command in [
         seed::org(ORG),
@@ -145,7 +145,7 @@ async fn examples_go_in_and_faulty_files_stay_out() {
 async fn thousands_of_stores_take_seconds() {
     let story = Story::begin("imports::thousands_of_stores_take_seconds");
     story.phase("establish");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
     for command in [seed::org(ORG), seed::default(ORG, Some("POS"))] {
         caller.change(&command).await;
@@ -213,7 +213,7 @@ fn generated(count: usize) -> String {
 
 async fn count_stores(cluster: &Cluster) -> u64 {
     let list = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
-    let reply = cluster.node(2).caller.rows(ORG, list, At::Linearizable).await.expect("a list");
+    let reply = cluster.node(1).caller.rows(ORG, list, At::Linearizable).await.expect("a list");
     reply.window.total.expect("an unfiltered list is counted")
 }
 

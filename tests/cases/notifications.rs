@@ -6,7 +6,7 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
-use crate::support::{settings, unit_script, until_printed};
+use crate::support::{one_node, settings, unit_script, until_printed};
 
 /// Two owners, an admin for each of two stores, and a cashier in the first.
 const PEOPLE: &str = r#"
@@ -32,7 +32,7 @@ struct Office {
 
 impl Office {
     async fn start() -> Self {
-        let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+        let cluster = Cluster::start(one_node()).await;
         let shell = Shell::new(&cluster, &settings());
         seed::retailer(&cluster.node(1).caller, "acme", 2).await;
         let [smtp, api] = ports::free(2)[..] else { panic!("two ports") };

@@ -1,13 +1,13 @@
 //! Root must not leave files in a data directory that the node's own user could not write.
 
-use bailiwick_tests::harness::{Cluster, Settings, Story};
+use bailiwick_tests::harness::{Cluster, Story};
 
-use crate::support::settings;
+use crate::support::one_node;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn root_does_not_open_another_users_data_directory() {
     let story = Story::begin("ownership::root_does_not_open_another_users_data_directory");
-    let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+    let cluster = Cluster::start(one_node()).await;
     cluster.stop(1);
     let (cli, foreign) = (cluster.node_cli(), cluster.folder().join("foreign"));
     let [data, config, backup, target] = [

@@ -12,7 +12,7 @@ use bailiwick_rpc::api::{
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::*;
 
-use crate::support::{default_settings, settings};
+use crate::support::{default_settings, one_node, settings};
 
 const ORG: &str = "acme";
 const BOUND: Duration = Duration::from_secs(60);
@@ -137,7 +137,7 @@ async fn a_node_with_a_wrong_object_is_outvoted_once_the_object_changes() {
 async fn a_preview_is_compared_with_a_change_that_is_not_applied_yet() {
     let _story =
         Story::begin("planner::a_preview_is_compared_with_a_change_that_is_not_applied_yet");
-    let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+    let cluster = Cluster::start(one_node()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 4).await;
     cluster.stop(1);

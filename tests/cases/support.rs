@@ -11,6 +11,11 @@ pub fn settings() -> Settings {
     Settings { raft: RaftTiming::fast(), ..default_settings() }
 }
 
+/// One node, for the tests in which replication does not matter.
+pub fn one_node() -> Settings {
+    Settings { nodes: 1, ..settings() }
+}
+
 /// Three nodes with the default configuration.
 pub fn default_settings() -> Settings {
     Settings::shipped(

@@ -6,7 +6,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
 
 use super::{CUSTOMER, ORG};
-use crate::support::settings;
+use crate::support::one_node;
 
 /// Far more than the node's limit of unauthenticated connections.
 const IDLE_CONNECTIONS: usize = 10_000;
@@ -40,7 +40,7 @@ async fn assert_served(gateway: &Gateway, when: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_clients_do_not_disturb_a_gateway() {
     let story = Story::begin("gateways::flood::bad_clients_do_not_disturb_a_gateway");
-    let cluster = Cluster::start(settings()).await;
+    let cluster = Cluster::start(one_node()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 2).await;
     let (key, revision) = Gateway::credential(&node.caller, ORG).await;

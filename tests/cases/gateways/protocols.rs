@@ -4,12 +4,12 @@ use bailiwick_pdp::http::envoy::CheckRequest;
 use bailiwick_pdp::http::grpc::frame;
 use bailiwick_pdp::http::health::{GRPC_PATH, HealthCheckRequest, HealthCheckResponse, SERVING};
 use bailiwick_tests::harness::web::{Reply, Web};
-use bailiwick_tests::harness::{Asked, Cluster, Gateway, Settings, Story, seed};
+use bailiwick_tests::harness::{Asked, Cluster, Gateway, Story, seed};
 use bytes::Bytes;
 use prost::Message;
 
 use super::{CUSTOMER, ORG, asked};
-use crate::support::settings;
+use crate::support::one_node;
 
 const AUTHORIZE: &str = "/envoy.service.auth.v3.Authorization/Check";
 
@@ -20,7 +20,7 @@ fn grpc_status(reply: &Reply) -> &str {
 #[tokio::test(flavor = "multi_thread")]
 async fn utf_8_in_a_query_and_the_conventions_of_grpc() {
     let story = Story::begin("gateways::protocols::utf_8_in_a_query_and_the_conventions_of_grpc");
-    let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+    let cluster = Cluster::start(one_node()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 1).await;
     let (key, _) = Gateway::credential(&node.caller, ORG).await;

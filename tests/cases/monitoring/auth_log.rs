@@ -15,14 +15,14 @@ use bailiwick_tests::harness::*;
 use serde_json::Value;
 
 use super::{ORG, json_lines, metrics_token, scrape, text};
-use crate::support::settings;
+use crate::support::one_node;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// Starts a cluster whose node 1 logs JSON.
 async fn start() -> Cluster {
     let env = vec![(1, "BAILIWICK_LOG_FORMAT", "json")];
-    let cluster = Cluster::start(Settings { env, ..settings() }).await;
+    let cluster = Cluster::start(Settings { env, ..one_node() }).await;
     seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     metrics_token(&cluster).await;
     cluster
