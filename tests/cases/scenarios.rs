@@ -2,12 +2,11 @@
 //! the reference evaluator and the index, both on the original state and on one restored from a
 //! snapshot, and tarpc on the leader and on a follower, the gateway routes and AuthZEN. All answers
 //! must agree before they are compared with the script. At the end, a node that was down all the
-//! time gets everything by snapshot, and must give the same answers to the last questions of every
-//! script.
+//! time gets everything by snapshot, and must give the same answers to the script's last questions.
 //!
-//! Every script has its own org, which it knows as `acme`. The commands are named like those of the
-//! command line. `question` lists what can be asked; `explain` adds the sentence and the changes
-//! that would permit the call.
+//! The commands are named like those of the command line. `question` lists what can be asked;
+//! `explain` adds the sentence and the changes that would permit the call. Gateways and AuthZEN
+//! cannot ask every question, so each script ends with `coverage`, which prints how many they did.
 
 use std::error::Error;
 use std::path::PathBuf;
@@ -31,11 +30,10 @@ use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::restored::Original;
 use bailiwick_tests::harness::*;
 use bailiwick_tests::tidy;
-use futures::future::join_all;
 use goldenscript::{Argument, Context};
 use tokio::runtime::Handle;
 
-use crate::support::settings;
+use crate::support::{file_stems, settings, test_each};
 
 mod authzen;
 mod people;
@@ -43,8 +41,7 @@ mod question;
 
 use question::{said, said_by};
 
-/// The name of the org in scripts. In the cluster each script's org has another name, since all
-/// scripts share one cluster.
+const SCRIPTS: &str = "tests/scenarios";
 const ORG: &str = "acme";
 
 /// A question and its answer.
@@ -54,51 +51,36 @@ struct Question {
     said: String,
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn every_path_gives_the_answer_of_the_script() {
-    let story = Story::begin("scenarios::every_path_gives_the_answer_of_the_script");
+test_each! {
+    run_script for file_stems(SCRIPTS) =>
+    allocation applications classes default groups levels life moves narrowed observing paths
+    permissions places routes scopes suspend
+}
+
+async fn run_script(name: &str) {
     let mut few = settings();
-    few.raft.snapshot_log_bytes = 64 * 1024;
-    few.raft.log_keep_entries = 10;
+    few.raft.snapshot_log_bytes = 4 * 1024;
+    few.raft.log_keep_entries = 0;
     let cluster = Cluster::start(few).await;
     let leader = cluster.leader().await;
     let (follower, down) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
     let had = cluster.node(down).caller.status(false).await.expect("its status").last_log;
     cluster.node(down).process.kill();
-    let mut scripts: Vec<PathBuf> = std::fs::read_dir(tidy::root().join("tests/scenarios"))
-        .expect("the folder of scripts")
-        .map(|entry| entry.expect("an entry").path())
-        .collect();
-    scripts.sort();
-    assert!(scripts.len() >= 12, "scripts: {scripts:?}");
-    let mut last: Vec<Question> = Vec::new();
-    let (mut restores, mut gateways, mut evaluations) = (0, 0, 0);
-    for script in &scripts {
-        story.phase(&script.display().to_string());
-        let name = script.file_name().and_then(|name| name.to_str()).expect("a name of ASCII");
-        let mut scenario = Scenario::new(&cluster, leader, follower, &format!("script-{name}"));
-        // A script is synchronous; its calls block this thread, and the runtime's others carry
-        // them.
-        tokio::task::block_in_place(|| goldenscript::run(&mut scenario, script))
-            .unwrap_or_else(|why| panic!("`{}`: {why}", script.display()));
-        assert!(
-            !scenario.asked.is_empty(),
-            "`{}` asks nothing after its last change",
-            script.display()
-        );
-        last.append(&mut scenario.asked);
-        restores += scenario.restores;
-        gateways += scenario.gateways;
-        evaluations += scenario.evaluations;
-    }
 
-    story.phase("a node that has missed all of it gets it by snapshot");
+    // A script is synchronous; its calls block this thread, and the runtime's others carry them.
+    let script = tidy::root().join(SCRIPTS).join(name);
+    let mut scenario = Scenario::new(&cluster, leader, follower);
+    tokio::task::block_in_place(|| goldenscript::run(&mut scenario, &script))
+        .unwrap_or_else(|why| panic!("`{}`: {why}", script.display()));
+    assert!(!scenario.asked.is_empty(), "the script asks nothing after its last change");
+
+    // The node that has missed all of it gets it by snapshot.
     purge_beyond(&cluster, leader, had).await;
     cluster.start_node(down).await;
     cluster.fresh_node(down).await;
     cluster.equal().await;
     cluster.installed_snapshot(down, had).await;
-    for asked in &last {
+    for asked in &scenario.asked {
         let reply = cluster
             .node(down)
             .caller
@@ -106,45 +88,31 @@ async fn every_path_gives_the_answer_of_the_script() {
             .await;
         assert_eq!(said_by(&reply.expect("an answer")), asked.said, "{asked:?}");
     }
-    assert!(gateways >= 100, "gateways were asked {gateways} times");
-    assert!(evaluations >= 200, "AuthZEN was asked {evaluations} times");
-    println!(
-        "scenarios: {} scripts, each through reference, index, {restores} restored states, leader {leader} and follower {follower}; {gateways} answers to gateways; {evaluations} AuthZEN evaluations; {} questions to node {down}, restored",
-        scripts.len(),
-        last.len()
-    );
 }
 
 /// Changes something that no script asks about, until the leader has purged its log beyond an
 /// index.
 async fn purge_beyond(cluster: &Cluster, leader: u64, index: u64) {
     let caller = &cluster.node(leader).caller;
-    let stores = Arc::new(seed::codes(64));
-    seed::retailer(caller, "ballast", stores.len()).await;
-    for round in 0..1_000 {
-        let group = if round % 2 == 0 { "Admin" } else { "Instore" };
-        join_all(stores.iter().map(|store| async move {
-            caller.change(&seed::allocate("ballast", &[store], Some(group))).await
-        }))
-        .await;
-        if caller.status(false).await.expect("the leader's status").purged > index + 1 {
-            return;
-        }
-    }
-    panic!("nothing is purged after 64,000 writes");
+    seed::retailer(caller, "ballast", 1).await;
+
+    let mut groups = ["Admin", "Instore"].into_iter().cycle();
+    until("the log is purged", BOUND, async || {
+        caller.change(&seed::allocate("ballast", &["s1"], groups.next())).await;
+        enough(caller.status(false).await.expect("the leader's status").purged, index + 2)
+    })
+    .await;
 }
 
 struct Scenario<'a> {
     leader: &'a Caller,
     follower: &'a Caller,
-    org: String,
     state: State,
     index: Index,
     /// A storage with the same state, and the view that a snapshot of it restores. The view is
     /// absent if the state has changed since.
     original: Original,
     restored: Option<Arc<View>>,
-    restores: usize,
     receipt: Option<Receipt>,
     /// A gateway of the org that asks the follower, present once the org exists; and the number of
     /// its answers.
@@ -161,7 +129,7 @@ struct Scenario<'a> {
 type Answer = Result<String, Box<dyn Error>>;
 
 impl<'a> Scenario<'a> {
-    fn new(cluster: &'a Cluster, leader: u64, follower: u64, org: &str) -> Self {
+    fn new(cluster: &'a Cluster, leader: u64, follower: u64) -> Self {
         let mut state = State::default();
         let init = Command::InitCluster {
             cluster: "scenario".into(),
@@ -175,23 +143,20 @@ impl<'a> Scenario<'a> {
         let index = Index::build(&state);
         let web = (cluster.node(follower).web_addr.clone(), cluster.ca());
         let (leader, follower) = (&cluster.node(leader).caller, &cluster.node(follower).caller);
-        let (restored, restores, receipt, asked) = (None, 0, None, Vec::new());
         Self {
             leader,
             follower,
-            org: org.to_owned(),
             state,
             index,
             original,
-            restored,
-            restores,
-            receipt,
+            restored: None,
+            receipt: None,
             gateway: None,
             gateways: 0,
             authzen: None,
             evaluations: 0,
             web,
-            asked,
+            asked: Vec::new(),
         }
     }
 
@@ -225,19 +190,18 @@ impl<'a> Scenario<'a> {
         if here != there {
             Err(format!("the model says `{here}`, the cluster `{there}`").into())
         } else {
-            Ok(self.normalize(&there))
+            Ok(there)
         }
     }
 
     /// Asks on every path, and asserts that all answers are the same.
     fn question(&mut self, args: &[Argument], explained: bool) -> Answer {
         let at = self.receipt.clone().map_or(At::Linearizable, At::AtLeast);
-        let sent = question::parse(args, &self.org, at)?;
+        let sent = question::parse(args, ORG, at)?;
         let asked = question::request(&sent)?;
         let restored = match &self.restored {
             Some(view) => view.clone(),
             None => {
-                self.restores += 1;
                 self.restored.insert(Handle::current().block_on(self.original.restored())).clone()
             }
         };
@@ -258,12 +222,9 @@ impl<'a> Scenario<'a> {
         }
         // The follower has the revision by now. Gateways can only ask about calls, without further
         // context.
-        if let (Some(gateway), Ask::Endpoint { method, path }, true, true) = (
-            &self.gateway,
-            asked.ask,
-            sent.context == CheckContext::default(),
-            asked.org == self.org,
-        ) {
+        if let (Some(gateway), Ask::Endpoint { method, path }, true, true) =
+            (&self.gateway, asked.ask, sent.context == CheckContext::default(), asked.org == ORG)
+        {
             let question =
                 Asked { method, path, subject: Some(&sent.subject), authorization: None };
             let verdict = evaluate::decide(here, &asked).verdict();
@@ -312,12 +273,7 @@ impl<'a> Scenario<'a> {
                 local.remedies.iter().map(|remedy| format!("suggested fix: {}", remedy.text)),
             );
         }
-        Ok(self.normalize(&lines.join("\n")))
-    }
-
-    /// Replaces the name of the org in the cluster by the one that scripts use.
-    fn normalize(&self, text: &str) -> String {
-        text.replace(&self.org, ORG)
+        Ok(lines.join("\n"))
     }
 }
 
@@ -325,8 +281,7 @@ impl goldenscript::Runner for Scenario<'_> {
     type Command = goldenscript::Command;
 
     fn run(&mut self, command: &goldenscript::Command, _: &Context) -> Answer {
-        let org = self.org.clone();
-        let org = org.as_str();
+        let org = ORG;
         let words: Vec<&str> = command
             .args
             .iter()
@@ -374,6 +329,9 @@ impl goldenscript::Runner for Scenario<'_> {
         let is_true = |key: &str| value(key) == Some("true");
         match (command.name.as_str(), words.as_slice()) {
             ("check", _) => self.question(&command.args, false),
+            ("coverage", []) => {
+                Ok(format!("gateways: {}, AuthZEN: {}", self.gateways, self.evaluations))
+            }
             ("explain", _) => self.question(&command.args, true),
             ("org", []) => {
                 let answer = self.command(seed::org(org))?;

@@ -1,6 +1,9 @@
 //! Fixed seeds and the scenarios of the deterministic simulation.
 
+use std::collections::BTreeSet;
 use std::process::Command;
+
+use crate::support::test_each;
 
 /// The seeds that have found a bug. A change to the nodes or to the simulation gives a seed another
 /// run, so a bug also has a scenario or a unit test where one can reproduce it.
@@ -47,12 +50,20 @@ fn fixed_seeds_keep_the_invariants() {
     }
 }
 
-#[test]
-fn scenarios_pass() {
+test_each! {
+    run_scenario for scenario_names() =>
+    covered_snapshot deaf_leader failed_transfer follower_erasure follower_faults follower_offline
+    freed_disk hung_disk majority_lost schedules slow_disks unreachable_node
+}
+
+async fn run_scenario(name: &str) {
+    passes(&["--seed=1", "--scenario", &name.replace('_', "-")]);
+}
+
+fn scenario_names() -> BTreeSet<String> {
     let help = passes(&["--help"]);
-    let names = help.lines().filter_map(|line| line.trim().strip_prefix("- ")?.split_once(':'));
-    let passed = names.map(|(name, _)| passes(&["--seed=1", "--scenario", name]));
-    assert!(passed.count() >= 8, "{help}");
+    let values = help.lines().filter_map(|line| line.trim().strip_prefix("- ")?.split_once(':'));
+    values.map(|(name, _)| name.replace('-', "_")).collect()
 }
 
 #[cfg(debug_assertions)]

@@ -1,10 +1,39 @@
 //! Functions that the test cases share.
 
+use std::collections::BTreeSet;
+
 use bailiwick_node::config::RaftTiming;
 use bailiwick_rpc::api::At;
 use bailiwick_tests::harness::script::Shell;
 use bailiwick_tests::harness::*;
 use bailiwick_tests::tidy;
+
+/// Defines a test for each name, which calls the async function `$run` with that name. One more test
+/// fails unless the names are those in `$all`.
+macro_rules! test_each {
+    ($run:ident for $all:expr => $($name:ident)+) => {
+        $(
+            #[tokio::test(flavor = "multi_thread")]
+            async fn $name() {
+                $run(stringify!($name)).await;
+            }
+        )+
+
+        #[test]
+        fn each_has_a_test() {
+            let tested = [$(stringify!($name).to_owned()),+];
+            assert_eq!($all, tested.into(), "update the names in `test_each!`");
+        }
+    };
+}
+pub(crate) use test_each;
+
+/// The names of the files in a directory of the repository, without their extensions.
+pub fn file_stems(directory: &str) -> BTreeSet<String> {
+    let entries = std::fs::read_dir(tidy::root().join(directory)).expect("a directory");
+    let paths = entries.map(|entry| entry.expect("an entry").path());
+    paths.map(|path| path.file_stem().expect("a name").display().to_string()).collect()
+}
 
 /// Three nodes with short election timeouts, so that tests spend less time waiting.
 pub fn settings() -> Settings {
