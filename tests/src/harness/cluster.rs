@@ -160,6 +160,18 @@ impl Cluster {
         Self::started(Self::prepare(settings, Some(namespaces))).await
     }
 
+    /// Like [`start`](Self::start), with the content of a backup.
+    pub async fn restore(backup: &Path, settings: Settings) -> Self {
+        let cluster = Self::prepare(settings, None);
+
+        let backup = backup.display().to_string();
+        let config = format!("--config={}", cluster.config(1).display());
+        let operator = format!("--operator={}", cluster.operator.certificate.display());
+        cluster.node_cli().expect(0, &["backup", "restore", &backup, &config, &operator]);
+
+        Self::started(cluster).await
+    }
+
     async fn started(cluster: Self) -> Self {
         cluster.nodes.iter().for_each(|node| node.process.start());
         cluster.fresh().await;
