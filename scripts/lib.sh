@@ -288,6 +288,22 @@ unprivileged() {
         PATH="$home/.local/bin:/usr/bin:/bin" "$@" 9>&-
 }
 
+# start_demo OPTION…: starts `bailiwick-node dev` in the background, and waits until it is ready.
+start_demo() {
+    mkdir -p "$state"
+    local log="$state/dev.log"
+    : >"$log"
+    say "starting three nodes (log: $log)"
+    nohup setsid "$bin/bailiwick-node" dev "$@" >"$log" 2>&1 </dev/null 9>&- &
+    local node=$!
+    # `tail` exits with the node, and `grep` exits at the ready line. Process substitution keeps the
+    # resulting SIGPIPE in `tail` from failing the check under `pipefail`.
+    if ! timeout 120 grep -q -m1 '^ready:' < <(tail -n +1 -s 0.05 --pid="$node" -f "$log"); then
+        tail -20 "$log" >&2
+        fail "the cluster failed to start: see $log"
+    fi
+}
+
 # Succeeds if the process is a bailiwick-node.
 is_node() { [ -r "/proc/$1/cmdline" ] && tr '\0' ' ' <"/proc/$1/cmdline" | grep -q 'bailiwick-node'; }
 
