@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use bailiwick_policy::codec::deserialize_noting_unknown;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
 use bailiwick_policy::impact::Impact;
@@ -171,22 +172,18 @@ const COMMAND_LEVELS_MAX: usize = 64;
 
 /// Reads a command strictly: an unknown field is an error that names it.
 pub fn decode_command(bytes: &[u8]) -> Result<Command, ApiError> {
-    let mut unknown = None;
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
     reader.set_max_depth(COMMAND_LEVELS_MAX);
-    let command = serde_ignored::deserialize(&mut reader, |path| {
-        unknown.get_or_insert_with(|| path.to_string());
-    });
-    match (command, unknown) {
-        (Ok(command), None) => Ok(command),
-        (Ok::<Command, _>(_), Some(field)) => Err(ApiError::new(
+    match deserialize_noting_unknown(&mut reader) {
+        Ok((command, None)) => Ok(command),
+        Ok((_, Some(field))) => Err(ApiError::new(
             ApiError::BAD_REQUEST,
             format!(
                 "unknown field `{field}` in the command: this node is older than the client; use \
                  a newer node or an older client"
             ),
         )),
-        (Err(error), _) => {
+        Err(error) => {
             Err(ApiError::new(ApiError::BAD_REQUEST, format!("cannot decode the command: {error}")))
         }
     }

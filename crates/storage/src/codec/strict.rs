@@ -2,6 +2,7 @@
 //! On the wire the same types are lenient; on disk and in the log a field that is skipped would be
 //! a change that is not made.
 
+use bailiwick_policy::codec::deserialize_noting_unknown;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -20,12 +21,9 @@ pub fn to_positional<T: Serialize>(value: &T) -> Vec<u8> {
 
 /// Decodes either, and refuses what it would have to ignore.
 pub fn from_slice<T: DeserializeOwned>(place: &str, bytes: &[u8]) -> Result<T, Fault> {
-    let mut ignored: Option<String> = None;
     let mut decoder = rmp_serde::Deserializer::new(std::io::Cursor::new(bytes));
-    let value = serde_ignored::deserialize(&mut decoder, |path| {
-        ignored.get_or_insert_with(|| path.to_string());
-    })
-    .map_err(|e| Fault::corrupt(place, e))?;
+    let (value, ignored) =
+        deserialize_noting_unknown(&mut decoder).map_err(|e| Fault::corrupt(place, e))?;
     if let Some(field) = ignored {
         return Err(Fault::new(FaultKind::Newer, place, format_args!("unknown field `{field}`")));
     }

@@ -314,14 +314,12 @@ impl Decoder {
 }
 
 fn parse_strictly<T: DeserializeOwned>(json: &str) -> Result<T, Rejection> {
-    let (mut reader, mut unknown) = (serde_json::Deserializer::from_str(json), None);
-    let value = serde_ignored::deserialize(&mut reader, |path| {
-        unknown.get_or_insert_with(|| path.to_string());
-    });
-    match (value.and_then(|value| reader.end().map(|()| value)), unknown) {
-        (Ok(value), None) => Ok(value),
-        (Ok(_), Some(field)) => Err(too_new(&format!("unknown field `{}`", abbreviate(&field)))),
-        (Err(error), _) => Err(too_new(&error.to_string())),
+    let mut reader = serde_json::Deserializer::from_str(json);
+    let decoded = super::deserialize_noting_unknown(&mut reader);
+    match decoded.and_then(|decoded| reader.end().map(|()| decoded)) {
+        Ok((value, None)) => Ok(value),
+        Ok((_, Some(field))) => Err(too_new(&format!("unknown field `{}`", abbreviate(&field)))),
+        Err(error) => Err(too_new(&error.to_string())),
     }
 }
 

@@ -19,6 +19,7 @@ mod redact;
 pub mod released;
 #[cfg(test)]
 mod tests;
+mod unknown_fields;
 
 pub use commands::{Compound, Decoded, decode, without_expiry, without_key};
 pub use credentials::PLATFORM_ORG;
@@ -27,3 +28,5 @@ pub use ids::IdKind;
 pub(crate) use ids::tombstone_id;
 pub(crate) use lists::{decode_selector, encode_selector};
 pub use objects::{changes, deltas};
+#[doc(hidden)]
+pub use unknown_fields::deserialize_noting_unknown;
