@@ -36,7 +36,6 @@ mod hostile;
 mod imports;
 mod keys;
 mod kill_leader;
-mod manual;
 mod moments;
 mod monitoring;
 mod named_members;

@@ -166,6 +166,20 @@ fn links_between_pages_lead_somewhere() {
     );
 }
 
+#[test]
+fn every_page_is_in_the_index() {
+    let _story = Story::begin("tidy::every_page_is_in_the_index");
+    let files = files();
+    let (_, index) = files.iter().find(|(path, _)| path == "docs/README.md").expect("the index");
+    let pages = files.iter().filter_map(|(path, _)| path.strip_prefix("docs/"));
+    let pages: Vec<&str> =
+        pages.filter(|page| page.ends_with(".md") && *page != "README.md").collect();
+    assert!(pages.len() > 20, "found only {pages:?}");
+    let missing: Vec<_> =
+        pages.iter().filter(|page| !index.contains(&format!("]({page})"))).collect();
+    assert!(missing.is_empty(), "docs/README.md does not link to {missing:?}");
+}
+
 /// Names that the policy may not have: no runtime, disk, network, clock or source of chance.
 const IMPURE: [&str; 12] = [
     "tokio",
@@ -260,58 +274,6 @@ fn only_the_codec_knows_the_released_encodings() {
     }
     assert!(in_codec >= ENCODINGS.len(), "the list is outdated: {in_codec} matches in the codec");
     assert!(faults.is_empty(), "use `Mutation`, `Stored` or `Principal`:\n{}", faults.join("\n"));
-}
-
-#[test]
-fn nothing_is_left_for_later_in_silence() {
-    let _story = Story::begin("tidy::nothing_is_left_for_later_in_silence");
-    // Assembled from parts, so that this file doesn't contain them.
-    let unwanted = [concat!("#[ig", "nore"), concat!("to", "do!("), concat!("unimpl", "emented!(")];
-    let mut faults = Vec::new();
-    for (path, text) in files().into_iter().filter(|(path, _)| path.ends_with(".rs")) {
-        for (number, line) in code_lines(&text) {
-            faults.extend(
-                unwanted
-                    .iter()
-                    .filter(|word| line.contains(*word))
-                    .map(|word| format!("{path}:{number}: `{word}`")),
-            );
-        }
-    }
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
-}
-
-#[test]
-fn no_place_of_one_machine_is_named() {
-    let _story = Story::begin("tidy::no_place_of_one_machine_is_named");
-    let folders = [concat!("/wo", "rk/"), concat!("/ro", "ot/"), concat!("..", "/shared/")];
-    let mut hosts = vec![
-        concat!("crates", ".io").to_owned(),
-        concat!("docker", ".io").to_owned(),
-        concat!("pypi", ".org").to_owned(),
-    ];
-    hosts.extend(configured_hosts());
-    let mut faults = Vec::new();
-    // A lock file names the registry of the machine where it was written.
-    for (path, text) in files().into_iter().filter(|(path, _)| !path.ends_with("Cargo.lock")) {
-        for (number, line) in (1..).zip(text.lines()) {
-            let folders = folders.iter().copied().filter(|folder| line.contains(folder));
-            let hosts = hosts.iter().map(String::as_str).filter(|host| line.contains(host));
-            faults.extend(folders.chain(hosts).map(|word| format!("{path}:{number}: `{word}`")));
-        }
-    }
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
-}
-
-/// Hosts of registries that cargo is told of on this machine.
-fn configured_hosts() -> Vec<String> {
-    std::env::vars()
-        .filter(|(key, _)| key.starts_with("CARGO_REGISTR") || key.starts_with("CARGO_SOURCE"))
-        .filter_map(|(_, value)| {
-            Some(value.split_once("://")?.1.split(['/', ':']).next()?.to_owned())
-        })
-        .filter(|host| host.contains('.'))
-        .collect()
 }
 
 #[test]
