@@ -84,5 +84,6 @@ fn some_or_all_holders_are_transferred() {
 fn a_faulty_selector_names_the_valid_keys() {
     let seen = run(&staffed(ClusterVersion::V3), "user list --where sett:Care");
     assert_ne!(seen.exit, Exit::Done);
-    assert_has(&seen.stderr, "set");
+    assert_has(&seen.stderr, "unknown key `sett`");
+    assert_has(&seen.stderr, "concept, set, group");
 }
