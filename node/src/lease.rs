@@ -31,11 +31,16 @@ pub const REPORT_PATH: &str = "/follow/v1/report";
 pub const FORMAT: u32 = 1;
 /// How long a node holds a poll while nothing changes. Many proxies give up after 30 seconds.
 pub const POLL_WAIT: Duration = Duration::from_secs(25);
-/// The size of each part of a copy, before compression.
+/// Maximum size of each of the two parts of a follower's copy, before compression.
+// limits.md: requests
 pub const COPY_PART_BYTES_MAX: usize = 16 * 1_024 * 1_024;
-/// The size of a report.
+/// Maximum size of one upload of a follower's usage and denials.
+// limits.md: requests
 pub const REPORT_BYTES_MAX: usize = 1_024 * 1_024;
-/// The denials in one report. A follower sends no more marks either, since no poll is open meanwhile.
+/// Maximum number of denials in one upload from a follower. The rest follow in the next ones.
+///
+/// A follower sends no more marks either, since no poll is open meanwhile.
+// limits.md: requests
 pub const REPORT_ROWS_MAX: usize = 256;
 
 /// A SHA-256 hash.

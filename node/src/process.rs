@@ -4,7 +4,10 @@ use bailiwick_pdp::admission::CONNECTIONS_MAX;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing::warn;
 
+/// Open file limit that a node needs. A lower limit raises an alarm.
+///
 /// The connections of two listeners, plus unauthenticated connections, peers and storage files.
+// limits.md: node
 const OPEN_FILES_NEEDED: u64 = 2 * CONNECTIONS_MAX as u64 + 4_096;
 
 /// Raises the limit on open files as far as the system allows. With the usual default of 1,024,

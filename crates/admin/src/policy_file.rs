@@ -30,7 +30,10 @@ use crate::yaml::YamlError;
 
 /// How messages call a policy file.
 pub(crate) const KIND: &str = "a policy file";
-/// Maximum number of changes in one command. Large changes get smaller batches.
+/// Maximum number of objects in one batch of `apply`. Each batch is applied atomically.
+///
+/// Large objects get smaller batches.
+// limits.md: requests
 const BATCH_CHANGES_MAX: usize = 1_000;
 /// How the first line of an export starts.
 const HEADER: &str = "# Policy of org ";

@@ -22,9 +22,15 @@ use self::guard::DigestGuard;
 use crate::backend::{CallError, SubmitOutcome, Writer};
 use crate::request_id;
 
-/// Maximum size of an encoded batch: a log entry holds 1 MiB, including the command's envelope.
+/// Maximum size of one batch of `import` or `apply`. Larger changes are split automatically.
+///
+/// A log entry holds 1 MiB, including the command's envelope.
+// limits.md: requests
 pub const BATCH_BYTES_MAX: usize = 1024 * 1024 - 16 * 1024;
-/// Maximum size of the encoded commands of one preview: a message holds 8 MiB.
+/// Maximum size of the commands in one preview.
+///
+/// A message holds 8 MiB.
+// limits.md: requests
 const PREVIEW_BYTES_MAX: usize = 6 * 1024 * 1024;
 /// Describes a change for which [`can_be_previewed`] is false.
 pub const TOO_LARGE: &str = "the change is too large to preview";

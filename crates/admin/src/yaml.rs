@@ -23,11 +23,18 @@ use self::strict::{Strict, is_extension};
 pub(crate) use self::walk::{Node, Step, Value, search};
 use crate::sniff::sniff;
 
-/// Size of a YAML or JSON file that the command line or the console reads.
+/// Maximum size of a policy file, a test file or a catalogue that `bailiwick` reads, and of its
+/// text with its aliases expanded.
+// limits.md: requests
 pub const FILE_BYTES_MAX: usize = 256 * 1024 * 1024;
-/// Keys and values in such a file, with every alias expanded.
+/// Maximum number of keys and values in a policy file or a test file that `bailiwick` reads, with
+/// its aliases expanded. Anchors, aliases, merge keys and documents have no limit of their own.
+// limits.md: requests
 pub const FILE_VALUES_MAX: usize = 32_000_000;
-/// Nesting of mappings and lists. A policy file needs 8 levels.
+/// Maximum nesting depth of a policy file or a test file.
+///
+/// A policy file needs 8 levels.
+// limits.md: requests
 pub const DEPTH_MAX: usize = 32;
 
 /// Limits on a YAML file.

@@ -17,7 +17,9 @@ use crate::stale::{StaleAnswers, StaleRefusal};
 
 /// How long a request without a deadline waits for a revision, and the limit for a read barrier.
 const READ_WAIT: Duration = Duration::from_secs(2);
-/// The longest wait for a revision, however late the caller's deadline.
+/// Longest time that an `at_least` read waits for its revision. A shorter request deadline takes
+/// precedence.
+// limits.md: requests
 const REVISION_WAIT_MAX: Duration = Duration::from_secs(30);
 /// The part of a caller's deadline that is reserved for sending the response.
 const RESPONSE_MARGIN: Duration = Duration::from_millis(100);

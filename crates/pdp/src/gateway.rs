@@ -28,7 +28,11 @@ use crate::{Error, Pdp};
 const ANONYMOUS: Subject<'static> = Subject::Store("");
 /// Methods whose calls have no body.
 pub(crate) const BODILESS_METHODS: [&str; 2] = ["GET", "HEAD"];
-/// The longest list of places in a header. Many servers reject more than 8 KiB of headers.
+/// Maximum size of the list of places in a response header. A permit with a longer list is denied
+/// with `places_too_many`.
+///
+/// Many servers reject more than 8 KiB of headers.
+// limits.md: gateways
 const PLACES_BYTES_MAX: usize = 6 * 1_024;
 pub(crate) const PLACES_TOO_MANY: &str = "places_too_many";
 

@@ -16,7 +16,8 @@ use crate::audit::AuditLog;
 use crate::outcome::rejection_body;
 use crate::{Context, Read, Snapshot, erasure, followers, redact};
 
-/// The changes that a preview lists. Further ones are only counted.
+/// Maximum number of changed objects that a preview lists. The rest are only counted.
+// limits.md: requests
 const CHANGES_LISTED: usize = 200;
 
 impl Read for PreviewRequest {

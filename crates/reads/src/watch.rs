@@ -15,7 +15,10 @@ use bailiwick_rpc::api::*;
 use crate::Context;
 use crate::audit::{AuditLog, AuditPage, Order, restrict_to_org, subjects_of, weight};
 
-/// The most events in one reply, and the most audit entries, by weight, that are read for it.
+/// Maximum number of events in one watch response.
+///
+/// Also bounds the audit entries, by weight, that are read for it.
+// limits.md: requests
 const EVENTS_MAX: usize = 1_000;
 /// The objects that an event names. Further ones are only counted.
 const EVENT_OBJECTS: usize = 20;

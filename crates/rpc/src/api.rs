@@ -77,13 +77,19 @@ pub const SIGN_IN_SERVICE: &str = "sign-in";
 
 /// Milliseconds by which the deadline of a long poll exceeds its wait.
 pub const LONG_POLL_SLACK_MS: u64 = 3_000;
-/// Milliseconds that a watch may wait at most.
+/// Longest time that one watch request waits for a change.
+// limits.md: requests
 pub const WATCH_WAIT_MS_MAX: u64 = 30_000;
-/// Checks in one `check_many` at most.
+/// Maximum number of checks in one batch.
+// limits.md: requests
 pub const CHECKS_MAX: usize = 10_000;
-/// Commands in one preview, or given with one explanation, at most.
+/// Maximum number of commands or batches in one preview, `explain --if` or `test --if`.
+// limits.md: requests
 pub const PREVIEW_COMMANDS_MAX: usize = 64;
-/// Objects that a change may say it was made from: more than the largest changes.
+/// Maximum number of objects that one change lists for conflict detection.
+///
+/// More than the largest changes need.
+// limits.md: requests
 pub const READS_MAX: usize = 4 * REVERT_CHANGES_MAX;
 
 /// Reads a list, and keeps one element more than `MAX` of a longer one: whoever serves the request

@@ -23,9 +23,12 @@ use crate::preface::{ClientHello, Refusal, RefusalCode};
 
 /// The period to which the limits on lines apply.
 pub(crate) const WINDOW: Duration = Duration::from_secs(60);
-/// The lines per window for one source and reason.
+/// Maximum number of failed authentication attempts that a listener logs per minute for one source
+/// and reason.
+// limits.md: node
 const SOURCE_LINES_MAX: u32 = 5;
-/// The lines per window for all sources together.
+/// Maximum number of failed authentication attempts that a listener logs per minute in total.
+// limits.md: node
 const LINES_MAX: u32 = 100;
 /// The length at which text that a client can influence is truncated.
 const TEXT_CHARS_MAX: usize = 512;

@@ -20,17 +20,23 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{At, CheckContext};
 
-/// Entries of one page of the audit at most.
+/// Maximum number of entries in one page of the audit log.
+// limits.md: requests
 pub const AUDIT_PAGE_MAX: usize = 500;
-/// Rows of the deny feed in one answer at most.
+/// Maximum number of rows that `denies` returns.
+// limits.md: requests
 pub const DENIES_MAX: usize = 1_000;
-/// Distinct calls of an access log in one question at most.
+/// Maximum number of distinct calls that `suggest` analyses.
+// limits.md: requests
 pub const SUGGEST_CALLS_MAX: usize = 50_000;
-/// Calls that a suggested group leaves, in one answer at most.
+/// Maximum number of uncovered calls that `suggest` lists.
+// limits.md: requests
 pub const SUGGEST_LEFT_MAX: usize = 1_000;
-/// Rows of one page of who can, what can and scopes held at most.
+/// Maximum number of rows in one page of `who-can`, `what-can`, `user scopes` or an AuthZEN search.
+// limits.md: requests
 pub const REACH_PAGE_MAX: usize = 1_000;
-/// Findings of the lint in one answer at most.
+/// Maximum number of findings that `lint` lists. The rest are only counted.
+// limits.md: requests
 pub const LINT_MAX: usize = 5_000;
 
 /// Which entries of the audit.

@@ -13,8 +13,11 @@ use crate::fault::Fault;
 /// Below this share of the device free, in percent, an alarm is raised; on a small device growth is
 /// refused.
 const NEAR_FULL_PERCENT: u64 = 5;
-/// Below this many bytes free growth is to be refused, whatever the share: a flush and a compaction
-/// need room.
+/// Free disk space below which the cluster refuses changes that add data. On a disk of up to 1 GiB,
+/// the threshold is 5%.
+///
+/// A flush and a compaction need space.
+// limits.md: node
 const NEAR_FULL_BYTES: u64 = 256 << 20;
 /// The same for new files, which a flush and a compaction make.
 const NEAR_FULL_FILES: u64 = 256;

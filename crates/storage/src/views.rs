@@ -16,7 +16,11 @@ use tokio::sync::{broadcast, watch};
 
 use crate::types::{LogId, StoredMembership};
 
-/// Views of other revisions that are kept, for cursors, diffs and `at_exactly`.
+/// Maximum number of past revisions that a node keeps in memory. Older ones are rebuilt from the
+/// audit log.
+///
+/// They serve cursors, diffs and `at_exactly`.
+// limits.md: node
 pub const VIEWS_KEPT_MAX: usize = 1_024;
 /// For how long they are kept.
 pub const VIEWS_KEPT_FOR: Duration = Duration::from_secs(600);

@@ -29,8 +29,11 @@ use super::{Write, WriteResult, erasure, wire};
 
 /// The largest command: a frame between nodes, less the fields that travel with it.
 const COMMAND_BYTES_MAX: usize = FRAME_BYTES_MAX - 64 * 1024;
-/// The largest command from an organisation: twice an import batch. All later changes wait while a
-/// large one is planned. An undo is exempt, because it cannot be split.
+/// Maximum size of one change made with an organisation's credential. An undo is exempt.
+///
+/// Twice an import batch. All later changes wait while a large one is planned, but an undo cannot
+/// be split.
+// limits.md: requests
 const ORG_COMMAND_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// A larger command counts as growth on a full disk.
 pub(super) const SMALL_COMMAND_BYTES: usize = 64 * 1024;

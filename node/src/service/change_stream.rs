@@ -16,7 +16,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::access::Access;
 use super::{Service, Session};
 
-/// Event streams that one credential may have open on one node.
+/// Maximum number of event streams per credential and node.
+// limits.md: requests
 pub const EVENT_STREAMS_MAX: usize = 16;
 /// The events that a stream reads at once, and so the most that it holds for a slow reader.
 const EVENTS_PER_READ: usize = 100;

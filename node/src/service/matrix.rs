@@ -10,7 +10,8 @@ use bailiwick_rpc::identity::CallerIdentity;
 use super::Service;
 use super::files::Exported;
 
-/// Cells in a matrix that is exported in one response.
+/// Maximum number of cells in a matrix that the management API returns as CSV.
+// limits.md: requests
 pub const MATRIX_EXPORT_CELLS_MAX: usize = 500_000;
 
 impl Service {

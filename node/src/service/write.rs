@@ -22,7 +22,8 @@ use super::access::Context;
 use super::{Inner, redact};
 use crate::cluster::{Leader, Write, WriteResult};
 
-/// How long a write waits for a quorum before its outcome is reported as unknown.
+/// Time that a node waits for a quorum before it reports a change's outcome as unknown.
+// limits.md: requests
 const WRITE_WAIT: Duration = Duration::from_secs(5);
 /// How long a write waits for a leader to be elected.
 const LEADER_WAIT: Duration = Duration::from_secs(2);

@@ -103,7 +103,8 @@ fn exit_codes_are_listed() {
     page.assert_lists("Exit codes of bailiwick", codes);
 
     // Success, failure and clap's usage error have no constant.
-    let constants = source::constants(&source::read("node/src/cli/mod.rs"));
+    let files = source::read_all(&["node/"]);
+    let constants: Vec<_> = files.iter().flat_map(|(_, text)| source::constants(text)).collect();
     let named = constants.iter().filter(|constant| constant.name.starts_with("EXIT_"));
     let named = named.filter_map(|constant| constant.definition.rsplit(' ').next());
     page.assert_lists("Exit codes of bailiwick-node", named.chain(["0", "1", "2"]));

@@ -13,6 +13,7 @@ pub struct Item {
     pub definition: String,
     /// The first paragraph of the doc comment, on one line.
     pub summary: String,
+    /// The attributes and the `// limits.md:` marker, one per line.
     pub attributes: String,
     pub is_public: bool,
 }
@@ -141,8 +142,8 @@ fn items(source: &str, declaration: impl Fn(&str) -> Option<&str>) -> Vec<Item> 
     for line in source.lines().map(str::trim) {
         if let Some(text) = line.strip_prefix("///") {
             doc.push(text.trim());
-        } else if line.starts_with("#[") {
-            attributes += line;
+        } else if line.starts_with("#[") || line.starts_with("// limits.md:") {
+            attributes.extend([line, "\n"]);
         } else if !line.starts_with("//") {
             let (doc, attributes) = (std::mem::take(&mut doc), std::mem::take(&mut attributes));
             if let Some((name, definition)) = declaration(line).and_then(|d| d.split_once(": ")) {

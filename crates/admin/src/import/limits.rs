@@ -2,17 +2,32 @@
 
 use super::error::{RowError, RowErrorCode};
 
-/// Maximum size of a file, which is held in memory.
+/// Maximum size of a CSV file or a workbook.
+///
+/// The file is held in memory.
+// limits.md: requests
 pub const FILE_BYTES_MAX: usize = 256 * 1024 * 1024;
-/// Maximum number of rows below the header: about twice what a spreadsheet holds.
+/// Maximum number of rows in a CSV file or a sheet.
+///
+/// About twice what a spreadsheet holds. The header does not count.
+// limits.md: requests
 pub const ROWS_MAX: usize = 2_000_000;
-/// Maximum number of columns, which is as many as a spreadsheet has.
+/// Maximum number of columns in a CSV file or a sheet.
+///
+/// As many as a spreadsheet has.
+// limits.md: requests
 pub const COLUMNS_MAX: usize = 16_384;
-/// Maximum size of a row, and so of a cell. A spreadsheet's cell holds 32,767 characters.
+/// Maximum size of a row, and so of a cell, in a CSV file or a sheet.
+///
+/// A spreadsheet's cell holds 32,767 characters.
+// limits.md: requests
 pub const ROW_BYTES_MAX: usize = 1024 * 1024;
-/// Maximum size of a workbook's content after decompression, and of its cells in memory.
+/// Maximum size of a workbook after decompression. Its cells must fit too, at about 100 bytes each
+/// plus twice their text.
+// limits.md: requests
 pub const UNPACKED_BYTES_MAX: usize = 1024 * 1024 * 1024;
 /// Maximum number of sheets in a workbook.
+// limits.md: requests
 pub const SHEETS_MAX: usize = 1_000;
 
 /// The limits that a server lowers, because it reads the files of many callers.

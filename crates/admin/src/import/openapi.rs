@@ -36,10 +36,16 @@ use super::parse::{ParsedFile, Rows};
 use super::{ImportKind, Layout, Notes, OptionSyntax};
 use crate::sniff::{Content, sniff};
 
-/// Maximum size of a document, which is held in memory.
+/// Maximum size of a document for `import openapi`.
+///
+/// The document is held in memory.
+// limits.md: requests
 pub const DOCUMENT_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Maximum number of operations in a document. References can multiply those that it spells out.
+/// Maximum number of operations in a document for `import openapi`.
+///
+/// References can multiply the operations that it spells out.
+// limits.md: requests
 pub const OPERATIONS_MAX: usize = 50_000;
 
 /// How operations are mapped to endpoints.

@@ -39,18 +39,24 @@ use crate::task::{BackgroundPool, ticker};
 use crate::{Error, Pdp};
 use account::{Account, Bucket};
 
-/// Authenticated connections per listener. An organisation may open half of this number in total.
+/// Maximum number of authenticated connections on the client listener, and on the HTTP listener.
+/// One organisation can open half this number in total.
+// limits.md: node
 pub const CONNECTIONS_MAX: usize = 4_096;
-/// The longest wait for a concurrency permit or for the write rate.
+/// Longest time that a request waits for a concurrency or change rate quota before it fails with
+/// `overloaded`.
+// limits.md: node
 pub const QUEUE_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The memory charged for every request on top of its size, in KiB.
 const REQUEST_OVERHEAD_KIB: u32 = 16;
 /// A request counts once more against a rate for each multiple of this size.
 const BYTES_PER_TOKEN: usize = 64 * 1024;
-/// Concurrent requests to other nodes, per organisation.
+/// Maximum number of concurrent requests per organisation that involve other nodes.
+// limits.md: node
 const REMOTE_CALLS_MAX: usize = 32;
-/// Concurrent small writes, per organisation.
+/// Maximum number of concurrent small changes per organisation. A large change counts as several.
+// limits.md: node
 const WRITES_MAX: usize = 16;
 /// A write takes one more of these permits for each multiple of this size.
 const BYTES_PER_WRITE_PERMIT: usize = 1_024;

@@ -30,7 +30,8 @@ use super::signatures;
 use crate::Pdp;
 use crate::task::ticker;
 
-/// How often each set is fetched.
+/// Interval at which a node refreshes each JSON Web Key Set.
+// limits.md: gateways
 const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
 /// How soon a set is fetched again if a token names an unknown key or the last fetch failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);

@@ -24,7 +24,8 @@ use crate::consistency::time_left;
 use crate::gateway::Refusal;
 use crate::{Error, Pdp};
 
-/// The size of the longest token that is accepted.
+/// Maximum size of a JWT.
+// limits.md: gateways
 const TOKEN_BYTES_MAX: usize = 16 * 1_024;
 
 /// The `typ` values of tokens that are not access tokens.

@@ -25,7 +25,9 @@ use crate::consistency::{NotReady, ReadError, ReadView};
 use crate::freshness::wall_clock;
 use crate::{Error, Pdp};
 
-/// How often the credential of an open connection is verified. Each request verifies it too.
+/// Interval at which a node verifies the credential of an open connection. Every request verifies
+/// it too.
+// limits.md: node
 const CONNECTION_RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// An authenticated caller. Only [`Pdp::authenticate`] creates one.

@@ -12,12 +12,18 @@ use serde::{Deserialize, Deserializer};
 
 use crate::Error;
 
-/// The deepest nesting of objects and arrays.
+/// Maximum nesting depth of an AuthZEN request.
+// limits.md: gateways
 const DEPTH_MAX: usize = 32;
-/// The longest string in a known field: a path of the maximum size, and as much again for its
-/// query.
+/// Maximum size of a string that a node reads from an AuthZEN request.
+///
+/// A path of the maximum size, and as much again for its query.
+// limits.md: gateways
 pub(super) const STRING_BYTES_MAX: usize = 8 * 1_024;
-/// The most items in a known array.
+/// Maximum number of evaluations in one AuthZEN request.
+///
+/// Applies to every known array.
+// limits.md: gateways
 const ITEMS_MAX: usize = 1_000;
 /// The length at which a decoder's message is truncated, because it can quote the input.
 const MESSAGE_CHARS_MAX: usize = 200;

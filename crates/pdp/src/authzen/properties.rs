@@ -13,7 +13,10 @@ use serde_json::value::RawValue;
 use super::OBLIGATION_TYPE;
 use super::json::{Array, STRING_BYTES_MAX, Text};
 
-/// The most properties of one resource, action or context.
+/// Maximum number of properties of one resource or action in an AuthZEN request.
+///
+/// Applies to the context too.
+// limits.md: gateways
 const PROPERTIES_MAX: usize = 1_000;
 /// An estimate of the memory that a property takes in addition to its text.
 const PROPERTY_OVERHEAD_BYTES: usize = 128;

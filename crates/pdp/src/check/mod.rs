@@ -32,7 +32,8 @@ pub use explain::explain_at;
 use record::Purpose;
 pub(crate) use record::loggable_path;
 
-/// The most places that the permits in one reply may list in total.
+/// Maximum total number of places listed by the permits of one batch.
+// limits.md: requests
 pub const PLACES_MAX: usize = 50_000;
 
 /// Returns the reason why the caller will deny a call although the policy permits it.

@@ -10,7 +10,8 @@ use tokio::time::timeout;
 use crate::Error;
 use crate::admission::{Admission, Permit, Tenant};
 
-/// How long the upload of each started MiB of a route's size limit may take.
+/// Timeout for receiving the body of an HTTP request, for each MiB that its route accepts.
+// limits.md: gateways
 const TIMEOUT_PER_MIB: Duration = Duration::from_secs(10);
 /// The least memory that is reserved at a time for a body whose length was not declared.
 const RESERVATION_BYTES: usize = 64 * 1_024;

@@ -28,8 +28,10 @@ pub const PATH: &str = "/envoy.service.auth.v3.Authorization/Check";
 const ENVOY_TIMEOUT: Duration = Duration::from_millis(200);
 /// The longest that a request waits for the leader or an issuer's keys, whatever its timeout.
 const WAIT_MAX: Duration = Duration::from_secs(5);
-/// The size limit for a request: the headers that Envoy accepts, plus a short body, which is
-/// ignored.
+/// Maximum size of an Envoy `ext_authz` request.
+///
+/// The headers that Envoy accepts, plus a short body, which is ignored.
+// limits.md: gateways
 const REQUEST_BYTES_MAX: usize = 256 * 1_024;
 /// The key in a route's `context_extensions` that names the subject for all its callers.
 const SUBJECT: &str = "subject";

@@ -33,23 +33,35 @@ use super::Connection;
 use crate::Pdp;
 use crate::admission::{CONNECTIONS_MAX, ConnectionSlot};
 
-/// Connections that have not authenticated.
+/// Maximum number of unauthenticated connections on the HTTP listener.
+// limits.md: gateways
 const PENDING_MAX: usize = 1_024;
 /// The same limit for the plain listener, whose connections need no time for a handshake.
 const PLAIN_PENDING_MAX: usize = 512;
-/// The longest TLS handshake.
+/// Timeout for the TLS handshake on the HTTP listener.
+// limits.md: gateways
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a connection may be idle, or take to send a request's headers. Gateways keep idle
-/// connections for a minute; closing earlier would race with their next request.
+/// Idle timeout of a connection on the HTTP listener.
+///
+/// Also bounds the time to send a request's headers. Gateways keep idle connections for a minute;
+/// closing earlier would race with their next request.
+// limits.md: gateways
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
-/// The size of a request's headers: what nginx and Envoy accept by default, plus what they add.
+/// Maximum size of a request's headers on the HTTP listener.
+///
+/// What nginx and Envoy accept by default, plus what they add.
+// limits.md: gateways
 const HEADER_BYTES_MAX: u32 = 96 * 1_024;
-/// Concurrent requests on one HTTP/2 connection. Gateways open another connection for more.
+/// Maximum number of concurrent requests on one HTTP/2 connection.
+///
+/// Gateways open another connection for more.
+// limits.md: gateways
 const STREAMS_MAX: u32 = 256;
 /// Cancelled HTTP/2 requests that the node has not read yet. A gateway cancels a request whenever
 /// one of its many callers gives up.
 const PENDING_RESETS_MAX: usize = 1_024;
-/// How long requests in flight may take once their connection is being closed.
+/// Time that in-flight HTTP requests have to finish when the node closes their connection.
+// limits.md: gateways
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
 
 /// What the HTTP listeners of a node share: the limit on connections, and the signal to stop.

@@ -11,11 +11,19 @@ use bailiwick_policy::permission::Action;
 use bailiwick_policy::state::State;
 use bailiwick_policy::usage::{self, Used};
 
-/// The most entries. This many distinct permits are more than a node processes in a minute.
+/// Maximum number of grant uses that await counting on a node. `usage` reports dropped uses as
+/// `missed`.
+///
+/// This many distinct permits are more than a node processes in a minute.
+// limits.md: node
 pub const QUEUE_MAX: usize = 131_072;
-/// The most entries of one org.
+/// Maximum number of grant uses per organisation that await counting.
+// limits.md: node
 pub const ORG_MAX: usize = QUEUE_MAX / 2;
-/// The most bytes of text in all entries, since callers choose paths and places.
+/// Maximum size of the grant uses that await counting.
+///
+/// Callers choose the paths and places in them.
+// limits.md: node
 pub const BYTES_MAX: usize = 32 * 1024 * 1024;
 
 /// A use of something at a given revision.

@@ -21,9 +21,14 @@ use crate::{Context, Read};
 
 /// The changes that a reply lists. Further ones are only counted.
 const DIFF_CHANGES: usize = 200;
-/// The most entries between the two revisions, by number and by weight.
+/// Maximum number of audit log entries between the two revisions of a `diff`. Large entries count
+/// more than once.
+// limits.md: requests
 const DIFF_ENTRIES_MAX: u64 = 100_000;
-/// The most changed objects. Each takes about two kilobytes during the comparison.
+/// Maximum number of changed objects in a `diff`.
+///
+/// Each takes about two kilobytes during the comparison.
+// limits.md: requests
 const DIFF_OBJECTS_MAX: usize = if cfg!(test) { 100 } else { 100_000 };
 
 impl Read for DiffRequest {

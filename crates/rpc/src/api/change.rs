@@ -165,9 +165,10 @@ pub fn encode_command(command: &Command) -> Result<ByteBuf, ApiError> {
     })
 }
 
-/// Levels of lists and structures that a command may have, one within the other. A command can hold
-/// a command, and changes of objects that hold one: what is decoded level by level must not decide
-/// how deep that goes.
+/// Maximum nesting depth of a command.
+///
+/// Commands can contain commands, so the input must not decide how deep the decoder recurses.
+// limits.md: requests
 const COMMAND_LEVELS_MAX: usize = 64;
 
 /// Reads a command strictly: an unknown field is an error that names it.

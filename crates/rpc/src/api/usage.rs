@@ -3,7 +3,8 @@
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
 
-/// Rows of one page at most.
+/// Maximum number of rows in one page of `usage`.
+// limits.md: requests
 pub const USAGE_PAGE_MAX: usize = 1_000;
 /// Days for which a grant wasn't used that is called unused, unless the caller says otherwise.
 pub const UNUSED_DAYS: u32 = 30;

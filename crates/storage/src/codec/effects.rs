@@ -25,14 +25,16 @@ use crate::types::Payload;
 /// The payload version of effects.
 pub(super) const VERSION: u16 = 2;
 
-/// Maximum size of one change in the Raft log, after compression.
+/// Maximum size of the objects that one change writes, after compression.
 ///
 /// Together with the changes that share its log entry, it must fit into a frame.
+// limits.md: requests
 pub const STEP_BYTES_MAX: usize = 6 * 1024 * 1024;
 
 /// Maximum size of the objects that one change writes, before compression.
 ///
 /// Bounds the memory that each node needs to apply the change.
+// limits.md: requests
 pub const STEP_INFLATED_BYTES_MAX: usize = 128 * 1024 * 1024;
 
 /// A larger step is compressed.

@@ -15,7 +15,9 @@ use crate::types::{LogId, Snapshot, SnapshotMeta};
 use crate::views::View;
 use crate::{disk, failpoint};
 
-/// The most bytes of audit rows in a Raft snapshot. Its receiver fetches older rows afterwards.
+/// Maximum size of the audit log in a snapshot. A node that starts from a snapshot fetches older
+/// entries afterwards.
+// limits.md: node
 pub(crate) const AUDIT_BYTES_MAX: u64 = if cfg!(test) { 64 << 10 } else { 1 << 30 };
 
 /// Bytes written at once.

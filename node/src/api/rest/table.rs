@@ -12,7 +12,10 @@ use serde_json::{Map, Value, json};
 use super::openapi::{Schemas, inline_schema};
 use super::{Call, Problem};
 
-/// The largest body of an operation that sets no other limit.
+/// Maximum size of the JSON body of a management API request.
+///
+/// An operation can set another limit.
+// limits.md: requests
 const BODY_BYTES_MAX: usize = 1_024 * 1_024;
 pub const JSON: &str = "application/json";
 

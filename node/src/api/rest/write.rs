@@ -27,7 +27,8 @@ use super::written::{Stage, Submitted};
 use super::{Call, Describe, Description, Problem};
 use crate::service::{Entry, Resolution, Snapshot, Submission};
 
-/// The longest idempotency key.
+/// Maximum length of an `Idempotency-Key`.
+// limits.md: requests
 const KEY_CHARS_MAX: usize = 255;
 
 #[derive(Deserialize, JsonSchema)]

@@ -8,11 +8,19 @@ use serde_json::{Map, Value};
 
 use super::{Call, ScimError};
 
-/// The largest body of a request that is not about a group.
+/// Maximum size of the body of a SCIM request for a user, or of a search.
+// limits.md: requests
 pub const USER_BODY_BYTES_MAX: usize = 64 * 1_024;
-/// The largest body of a request about a group, which can list all of its members.
+/// Maximum size of the body of a SCIM request for a group.
+///
+/// The body can list all members.
+// limits.md: requests
 pub const GROUP_BODY_BYTES_MAX: usize = 4 * 1_024 * 1_024;
-/// The most commas, braces and brackets in a body. A parsed value is far larger than its text.
+/// Maximum number of values in the body of a SCIM request. Each comma, opening brace and opening
+/// bracket counts as one.
+///
+/// A parsed value is far larger than its text.
+// limits.md: requests
 const BODY_VALUES_MAX: usize = 300_000;
 
 pub type Object = Map<String, Value>;

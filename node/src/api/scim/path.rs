@@ -4,7 +4,8 @@ use bailiwick_policy::name::abbreviate;
 
 use super::{GROUP_SCHEMA, USER_SCHEMA};
 
-/// The most comparisons in a filter.
+/// Maximum number of comparisons in a SCIM filter.
+// limits.md: requests
 const COMPARISONS_MAX: usize = 20;
 
 /// A path such as `emails[type eq "work"].value`, with its names in lower case. An attribute of

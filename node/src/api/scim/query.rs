@@ -13,11 +13,13 @@ use super::filter::{self, Scope};
 use super::path::Path;
 use crate::service::Condition;
 
-/// The most resources in a page.
+/// Maximum number of users or groups in one page of a SCIM list.
+// limits.md: requests
 pub const PAGE_RESOURCES_MAX: usize = 1_000;
 /// The size of a page if the request has no `count`.
 const DEFAULT_COUNT: usize = 100;
-/// The most names in `attributes` or `excludedAttributes`.
+/// Maximum number of names in SCIM's `attributes` or `excludedAttributes`.
+// limits.md: requests
 const SELECTED_MAX: usize = 100;
 
 /// The parameters of a URL, in the form of the body of a search. Unknown ones are ignored.

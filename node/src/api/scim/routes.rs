@@ -14,8 +14,10 @@ use super::query::{self, Projection, Search};
 use super::{Call, ROOT, ScimError, discovery, group, list_response, patch, respond, user};
 use crate::service::{Condition, DirectoryView};
 
-/// The number of members after which a page lists its remaining groups without members. It
-/// cannot end early, because Okta continues at `startIndex` plus `count`.
+/// Number of members after which a page of SCIM groups omits the members of further groups.
+///
+/// The page cannot end early, because Okta continues at `startIndex` plus `count`.
+// limits.md: requests
 const PAGE_MEMBERS_MAX: usize = 50_000;
 
 type Reply = Result<Response, ScimError>;

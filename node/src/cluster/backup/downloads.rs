@@ -5,9 +5,14 @@ use std::time::{Duration, Instant};
 
 use bailiwick_policy::ids::CredentialId;
 
-/// The most downloads of one credential. Its next one replaces its least recently read one.
+/// Maximum number of concurrent backup downloads per credential and node. A further one cancels the
+/// least recently read.
+// limits.md: node
 const CREDENTIAL_DOWNLOADS_MAX: usize = 2;
-/// The most downloads on a node. Each holds a file on disk.
+/// Maximum number of concurrent backup downloads per node. Further ones fail with `overloaded`.
+///
+/// Each holds a file on disk.
+// limits.md: node
 const OPEN_BACKUPS_MAX: usize = 6;
 /// How long an unread download stays open.
 pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(60);

@@ -16,7 +16,10 @@ use crate::config::address;
 
 /// A node counts as reachable if it responded within this time: ten heartbeats.
 const REACHABLE_WITHIN_MS: u64 = 1_000;
-/// How many entries a node may lag and still count as caught up: a second or two of a busy log.
+/// Maximum number of log entries that a node can lag and still be promoted or made the leader.
+///
+/// A second or two of a busy log.
+// limits.md: node
 pub(super) const LAG_MAX: u64 = 5_000;
 /// Lags that differ by at most this many entries count as equal: under load, they differ by the
 /// entries in flight.

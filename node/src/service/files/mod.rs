@@ -34,14 +34,19 @@ use org_view::OrgView;
 use super::Service;
 use super::access::Access;
 
-/// Size of a file that is sent to a node.
+/// Maximum size of a policy file, an import or a call log in a management API request.
+// limits.md: requests
 pub const UPLOAD_BYTES_MAX: usize = 15 * 1024 * 1024;
-/// Values in a policy file or a test file that is sent to a node.
+/// Maximum number of keys and values in a policy file in a management API request.
+// limits.md: requests
 pub const UPLOAD_VALUES_MAX: usize = 1_000_000;
-/// Lines in a CSV file, or rows in a sheet, that is sent to a node. A short line takes a hundred
-/// times its size.
+/// Maximum number of lines in a CSV file, or of rows in a sheet, in a management API request.
+///
+/// A short line takes a hundred times its size.
+// limits.md: requests
 pub const UPLOAD_LINES_MAX: usize = 100_000;
-/// Size of a workbook that is sent to a node, after decompression.
+/// Maximum size of a workbook in a management API request, after decompression.
+// limits.md: requests
 pub const UPLOAD_UNPACKED_BYTES_MAX: usize = 128 * 1024 * 1024;
 /// The files that a node processes at once. Each takes many times its size in memory.
 pub(super) const CONCURRENT_FILES: usize = 2;

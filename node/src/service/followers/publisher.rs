@@ -27,7 +27,10 @@ const PASS_INTERVAL: Duration = Duration::from_millis(400);
 const KEYS_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a copy is kept after its follower's last poll.
 const SUBSCRIPTION_TTL: Duration = Duration::from_secs(60);
-/// The followers of an organisation on one node. This leaves a quarter of its connections to others.
+/// Maximum number of an organisation's followers that one node serves.
+///
+/// This leaves a quarter of the organisation's connections to others.
+// limits.md: requests
 pub const NODE_FOLLOWERS_MAX: usize = 1_536;
 
 #[derive(Default)]

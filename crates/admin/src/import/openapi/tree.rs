@@ -16,9 +16,14 @@ use crate::import::error::RowErrorCode;
 use crate::import::text::{LineCounter, unmarked_utf_16};
 use crate::yaml::{self, Budget, Excess, YamlError};
 
-/// Keys and values in a YAML document, with every alias expanded.
+/// Maximum number of keys and values in a YAML document for `import openapi`, with its aliases
+/// expanded.
+// limits.md: requests
 pub const DOCUMENT_VALUES_MAX: usize = 8_000_000;
-/// Nesting of a YAML document, whose schemas can be deep.
+/// Maximum nesting depth of a YAML document for `import openapi`.
+///
+/// Schemas can be deep.
+// limits.md: requests
 pub const DOCUMENT_DEPTH_MAX: usize = 64;
 
 const BUDGET: Budget =

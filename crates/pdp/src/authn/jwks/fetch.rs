@@ -15,11 +15,16 @@ use serde::{Deserialize, Serialize};
 
 use super::problem::{Cause, Problem};
 
-/// The time limit for one request.
+/// Timeout for fetching a JSON Web Key Set.
+// limits.md: gateways
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
-/// The size limit for a response. Real ones have a few kilobytes.
+/// Maximum size of a JSON Web Key Set.
+///
+/// Real ones have a few kilobytes.
+// limits.md: gateways
 const SET_BYTES_MAX: usize = 256 * 1_024;
-/// The most keys in a set.
+/// Maximum number of keys in a JSON Web Key Set.
+// limits.md: gateways
 const KEYS_MAX: usize = 100;
 
 /// The CAs for identity providers cannot be loaded.

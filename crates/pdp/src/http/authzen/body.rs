@@ -9,7 +9,8 @@ use crate::Error;
 use crate::admission::{Admission, Permit, Tenant};
 use crate::http::body::read;
 
-/// The largest body.
+/// Maximum size of the body of an AuthZEN request.
+// limits.md: gateways
 pub(super) const BODY_BYTES_MAX: usize = 1_024 * 1_024;
 
 /// Returns a body of type `application/json`, and the permit for its memory. A body whose declared

@@ -32,8 +32,10 @@ use crate::authzen::{SearchReply, SearchRequest};
 use crate::{Error, Pdp};
 use failure::Failure;
 
-/// How long an evaluation may wait for a revision or for the leader. The caller then tries another
-/// node.
+/// Longest time that an AuthZEN evaluation waits for its consistency level.
+///
+/// The caller then tries another node.
+// limits.md: gateways
 const EVALUATION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Each API with its path, and its parameter in the discovery document.

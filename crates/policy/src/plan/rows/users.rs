@@ -11,7 +11,10 @@ use crate::model::outcome::RejectionCode;
 use crate::model::state::{EMAIL, OrgState, State};
 use crate::plan::{names, users};
 
-/// Characters of an address, by RFC 5321.
+/// Maximum length of an email address.
+///
+/// Required by RFC 5321.
+// limits.md: requests
 const EMAIL_CHARS_MAX: usize = 254;
 
 pub(super) fn faults(

@@ -23,7 +23,8 @@ use crate::api::rest::table::Output;
 use crate::api::rest::{Api, Call, Consistency, Org, Paging, Problem, Query, Reply, Time};
 use crate::service::Exported;
 
-/// Subjects in a `who-can` report that is exported in one response.
+/// Maximum number of subjects in a `who-can` report that the management API returns as CSV.
+// limits.md: requests
 pub const WHO_CAN_EXPORT_MAX: usize = 50_000;
 
 pub fn register(api: &mut Api) {

@@ -31,7 +31,8 @@ const TABLE_TYPES: [&str; 7] = [
 ];
 pub const YAML: &str = "application/yaml";
 
-/// Errors in a file that a response lists. Further ones are only counted.
+/// Maximum number of errors in a file that the management API lists. The rest are only counted.
+// limits.md: requests
 pub const LISTED_ERRORS_MAX: usize = 1_000;
 
 /// A page of a report.
