@@ -268,7 +268,8 @@ build_release() {
     (
         cd "$source"
         CARGO_INCREMENTAL=0 cargo build --locked --quiet --target-dir "$cache/target" \
-            --config 'profile.dev.debug=false' --config 'profile.dev.package."*".opt-level=0' \
+            --config profile.dev.debug=false --config profile.dev.opt-level=0 \
+            --config 'profile.dev.package."*".opt-level=0' \
             --bin bailiwick-node --bin bailiwick 9>&-
     )
     cp "$cache"/target/debug/bailiwick{,-node} "$cache/partial"
