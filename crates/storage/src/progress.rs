@@ -1,9 +1,10 @@
 //! How far the state has come on its way to the disk, shared by those who write it and those who
 //! wait for it.
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 type Hook = Box<dyn Fn() + Send + Sync>;
@@ -13,8 +14,8 @@ type Hook = Box<dyn Fn() + Send + Sync>;
 pub(crate) struct Marks {
     persisted: watch::Sender<Option<u64>>,
     flushed: watch::Sender<Option<u64>>,
-    /// Index after the last entry that somebody wants flushed; 0 if nobody wants any.
-    wanted: AtomicU64,
+    /// The indexes up to which a flush was requested. A later one must not delay an earlier one.
+    wanted: Mutex<BTreeSet<u64>>,
     on_flushed: OnceLock<Hook>,
     on_wanted: OnceLock<Hook>,
 }
@@ -24,7 +25,7 @@ impl Marks {
         Self {
             persisted: watch::Sender::new(applied),
             flushed: watch::Sender::new(applied),
-            wanted: AtomicU64::new(0),
+            wanted: Mutex::default(),
             on_flushed: OnceLock::new(),
             on_wanted: OnceLock::new(),
         }
@@ -56,7 +57,7 @@ impl Marks {
 
     /// Asks for the state to be flushed as far as this entry, as soon as it has come so far.
     pub(crate) fn want(&self, index: u64) {
-        self.wanted.fetch_max(index.saturating_add(1), Ordering::SeqCst);
+        self.wanted.lock().insert(index);
         if let Some(hook) = self.on_wanted.get() {
             hook();
         }
@@ -64,9 +65,9 @@ impl Marks {
 
     /// Whether a flush is due: somebody wants one, and the state has come so far.
     pub(crate) fn flush_due(&self) -> bool {
-        let wanted = self.wanted.load(Ordering::SeqCst);
-        let next = |at: Option<u64>| at.map_or(0, |index| index.saturating_add(1));
-        wanted > next(self.flushed()) && wanted <= next(self.persisted())
+        let mut wanted = self.wanted.lock();
+        wanted.retain(|index| Some(*index) > self.flushed());
+        wanted.first().is_some_and(|index| Some(*index) <= self.persisted())
     }
 
     /// Called when somebody wants a flush: the persister looks.
