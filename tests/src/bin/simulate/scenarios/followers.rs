@@ -30,7 +30,7 @@ pub async fn faults(world: &'static World, workload: &'static Workload) {
     let mut shop = Shop::open(world, workload).await;
     workload.start();
     let (mut latest, mut torn) = (Revision(0), 0);
-    for _ in 0..12 {
+    for round in 1..=100 {
         let (fault, lasts) = (Fault::draw(world, 1), Duration::from_millis(random_range(0..3_000)));
         let power_loss = async {
             let deadline = now() + Duration::from_secs(2);
@@ -51,6 +51,9 @@ pub async fn faults(world: &'static World, workload: &'static Workload) {
         };
         tokio::join!(fault.inject(world, lasts), power_loss);
         ensure_writes_resume(world, workload).await;
+        if round >= 12 && torn > 0 {
+            break;
+        }
     }
     assert!(torn > 0, "no power loss hit an update");
     world.converge().await;
