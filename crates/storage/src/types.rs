@@ -24,17 +24,17 @@ pub type LogId = openraft::LogId<LeaderId>;
 /// A vote.
 pub type Vote = openraft::impls::Vote<LeaderId>;
 /// What an entry carries.
-pub type EntryPayload = openraft::EntryPayload<Payload, u64, PeerNode>;
+pub type EntryPayload = openraft::EntryPayload<Payload, Membership>;
 /// An entry of the log.
 pub type Entry = openraft::Entry<LeaderId, EntryPayload>;
 /// Voters and learners.
 pub type Membership = openraft::Membership<u64, PeerNode>;
 /// Voters and learners, and the entry that made them so.
-pub type StoredMembership = openraft::StoredMembership<LeaderId, u64, PeerNode>;
+pub type StoredMembership = openraft::StoredMembership<LeaderId, Membership>;
 /// What Raft knows of a snapshot.
-pub type SnapshotMeta = openraft::SnapshotMeta<LeaderId, u64, PeerNode>;
+pub type SnapshotMeta = openraft::SnapshotMeta<LeaderId, Membership>;
 /// A snapshot as Raft passes it around.
-pub type Snapshot = openraft::Snapshot<LeaderId, u64, PeerNode, crate::snapshot::SnapshotFile>;
+pub type Snapshot = openraft::Snapshot<LeaderId, Membership, crate::snapshot::SnapshotFile>;
 
 /// Any configuration with these types: [`TypeConfig`], or the same on another async runtime. The
 /// stores of this crate serve them all.
@@ -47,6 +47,7 @@ pub trait Types:
         Term = u64,
         LeaderId = LeaderId,
         Vote = Vote,
+        Membership = Membership,
         Payload = EntryPayload,
         Entry = Entry,
     >
@@ -62,6 +63,7 @@ impl<C> Types for C where
             Term = u64,
             LeaderId = LeaderId,
             Vote = Vote,
+            Membership = Membership,
             Payload = EntryPayload,
             Entry = Entry,
         >

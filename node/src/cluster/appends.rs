@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bailiwick_storage::{LogId, Snapshot, TypeConfig, Vote};
 use openraft::errors::RaftError;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse};
 
 use super::consensus::Raft;
 
@@ -20,7 +20,7 @@ const HEARTBEAT_WAIT: Duration = Duration::from_millis(10);
 pub async fn receive(
     raft: &Raft,
     mut request: AppendEntriesRequest<TypeConfig>,
-) -> Result<AppendEntriesResponse<TypeConfig>, RaftError<TypeConfig>> {
+) -> Result<AppendResult<TypeConfig>, RaftError<TypeConfig>> {
     drop_later_commit(&mut request);
     if !request.entries.is_empty() {
         return raft.append_entries(request).await;
@@ -33,7 +33,7 @@ pub async fn receive(
     tokio::select! {
         biased;
         response = raft.append_entries(request) => response,
-        true = confirmed => Ok(AppendEntriesResponse::Success),
+        true = confirmed => Ok(Ok(prev)),
     }
 }
 
@@ -52,7 +52,7 @@ pub async fn install(
     let empty =
         AppendEntriesRequest { vote, prev_log_id, entries: Vec::new(), leader_commit: None };
     Ok(match raft.append_entries(empty).await? {
-        AppendEntriesResponse::HigherVote(vote) => SnapshotResponse::new(vote),
+        Err(AppendError::HigherVote(vote)) => SnapshotResponse::new(vote),
         _synced => response,
     })
 }

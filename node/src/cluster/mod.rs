@@ -308,7 +308,7 @@ impl Cluster {
 
     /// Stops Raft.
     pub async fn stop_raft(&self) {
-        if let Err(error) = self.consensus.raft.shutdown().await {
+        if let Err(error) = self.consensus.raft.try_shutdown().await {
             error!(%error, "Raft did not stop cleanly");
         }
     }

@@ -11,8 +11,8 @@ use futures::stream::{BoxStream, Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
 use super::appends::drop_later_commit;
@@ -111,16 +111,15 @@ impl Link {
     /// costs a whole election timeout.
     async fn exchange_in_election<R: Message, F>(
         &self,
-        request: &(impl Message + Sync),
+        bytes: Bytes,
         option: &RPCOption,
         call: impl Fn(PeerClient, tarpc::context::Context, Bytes) -> F + Send + Sync,
     ) -> Rpc<R>
     where
         F: Future<Output = Result<Result<Bytes, PeerFault>, tarpc::client::RpcError>>,
     {
-        let bytes = request.encode().map_err(|e| wire_error(&e))?;
-        // A vote is answered after a sync, so it gets nearly all the time that Raft allows. It must
-        // time out here first, or a dead connection would never be discarded.
+        // A vote is answered after a sync, so it gets nearly all the time that Raft allows. Raft
+        // never cancels the call, so only this timeout discards a dead connection.
         let deadline = Instant::now() + option.hard_ttl() * 19 / 20;
         let attempt = || {
             let timeout = deadline.saturating_duration_since(Instant::now());
@@ -206,7 +205,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         &mut self,
         mut request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
+    ) -> Rpc<AppendResult<TypeConfig>> {
         drop_later_commit(&mut request);
         // Messages are limited by size, not by entry count. Entries that do not fit are sent in the
         // next message.
@@ -222,21 +221,16 @@ impl RaftNetworkV2<TypeConfig> for Link {
                 client.append(ctx, bytes).await
             })
             .await?;
-        let response: AppendEntriesResponse<TypeConfig> =
-            Message::decode(&reply).map_err(|e| wire_error(&e))?;
-        Ok(match (response, truncated_at) {
-            (AppendEntriesResponse::Success, Some(last_sent)) => {
-                AppendEntriesResponse::PartialSuccess(Some(last_sent))
-            }
-            (response, _) => response,
-        })
+        let last_sent = truncated_at.or(request.last_log_id());
+        raft_wire::decode_append_result(&reply, request.prev_log_id, last_sent)
+            .map_err(|e| wire_error(&e))
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         requests: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<StreamAppendResult<TypeConfig>>>>>
+    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<AppendResult<TypeConfig>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
@@ -253,7 +247,8 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        self.exchange_in_election(&request, &option, |client, ctx, bytes| async move {
+        let bytes = raft_wire::encode_vote(&request).map_err(|e| wire_error(&e))?;
+        self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.vote(ctx, bytes).await
         })
         .await
@@ -264,10 +259,11 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
+        let bytes = raft_wire::encode_vote(&request).map_err(|e| wire_error(&e))?;
         let call =
             |client: PeerClient, ctx, bytes| async move { client.pre_vote(ctx, bytes).await };
         let mut response: VoteResponse<TypeConfig> =
-            self.exchange_in_election(&request, &option, call).await?;
+            self.exchange_in_election(bytes, &option, call).await?;
         // If a refusal carries the committed form of this node's own vote, the pinned openraft
         // release takes it for news from a leader: it ends the round and resets the election timer.
         response.vote.committed &= response.vote_granted;
@@ -292,7 +288,8 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
-        self.exchange_in_election(&request, &option, |client, ctx, bytes| async move {
+        let bytes = request.encode().map_err(|e| wire_error(&e))?;
+        self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.transfer_leader(ctx, bytes).await
         })
         .await

@@ -18,7 +18,7 @@ use bailiwick_rpc::server::{Connection, Handler};
 use bailiwick_storage::{Fault, FaultKind, Snapshot, TypeConfig, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use openraft::raft::{AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendError, TransferLeaderRequest};
 use parking_lot::Mutex;
 use tarpc::context::Context;
 use tokio::time::Instant;
@@ -245,21 +245,23 @@ impl Peer for PeerConnection {
         self.validate_sender(&request.vote)?;
         let reply =
             appends::receive(&self.cluster.consensus.raft, request).await.map_err(stopped)?;
-        if !matches!(reply, AppendEntriesResponse::HigherVote(_)) {
+        if !matches!(reply, Err(AppendError::HigherVote(_))) {
             self.cluster.replica.note_joined();
         }
-        reply.encode().map_err(malformed)
+        raft_wire::encode_append_result(&reply).map_err(malformed)
     }
 
     async fn vote(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
-        let request: VoteRequest<TypeConfig> = Message::decode(&request).map_err(malformed)?;
+        let raft = &self.cluster.consensus.raft;
+        let own_vote = raft.with_raft_state(|state| *state.vote_ref()).await.map_err(stopped)?;
+        let request = raft_wire::decode_vote(&request, Some(own_vote)).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
-        let reply = self.cluster.consensus.raft.vote(request).await.map_err(stopped)?;
+        let reply = raft.vote(request).await.map_err(stopped)?;
         reply.encode().map_err(malformed)
     }
 
     async fn pre_vote(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
-        let request: VoteRequest<TypeConfig> = Message::decode(&request).map_err(malformed)?;
+        let request = raft_wire::decode_vote(&request, None).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
         let reply = self.cluster.consensus.raft.pre_vote(request).await.map_err(stopped)?;
         reply.encode().map_err(malformed)

@@ -15,7 +15,7 @@ use bailiwick_storage::{Payload, Reply, TypeConfig, Views, encode_envelope};
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use openraft::errors::{ClientWriteError, Fatal};
-use openraft::raft::WriteResult;
+use openraft::raft::{WriteOption, WriteResult};
 use tokio::time::timeout;
 
 use super::consensus::{Consensus, Raft};
@@ -136,7 +136,7 @@ impl Log for RaftLog {
     }
 
     async fn append(&self, payload: Payload) -> BoxFuture<'static, Appended> {
-        let results = self.raft.client_write_many([payload]).await;
+        let results = self.raft.client_write_many([payload], WriteOption::default()).await;
         async move {
             let written = match results {
                 Ok(mut results) => results.next().await.unwrap_or(Err(Fatal::Stopped)),

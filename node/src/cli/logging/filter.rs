@@ -4,9 +4,8 @@ use tracing::level_filters::LevelFilter;
 use tracing::warn;
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
-/// The levels of libraries, unless the filter names a level for all targets. A failed heartbeat is
-/// retried ten times a second and would be logged each time. Calls that time out are for the caller
-/// to report.
+/// The levels of libraries, unless the filter names a level for all targets. A single late
+/// heartbeat is no reason for a warning. Calls that time out are for the caller to report.
 const LIBRARIES: &str = "openraft=warn,openraft::core::heartbeat=error,tarpc=warn,\
     tarpc::server::in_flight_requests=off,tarpc::client::in_flight_requests=off,rustls=warn";
 /// What the names of the targets that log begin with.

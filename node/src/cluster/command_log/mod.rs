@@ -12,6 +12,7 @@ use bailiwick_policy::outcome::{Outcome, Rejection};
 use bailiwick_rpc::api::{ApiError, At};
 use bailiwick_storage::{Payload, Reply, decode_envelope, encode_envelope};
 use futures::{StreamExt, TryFutureExt};
+use openraft::raft::WriteOption;
 
 use super::Write;
 use super::consensus::Raft;
@@ -26,7 +27,7 @@ pub(super) type CommandQueue = queue::Proposals<Payload, Proposed>;
 pub(super) fn start(raft: Raft) -> (CommandQueue, impl Future<Output = ()> + Send) {
     CommandQueue::new(move |payloads: Vec<Payload>| {
         let raft = raft.clone();
-        async move { raft.client_write_many(payloads).await }
+        async move { raft.client_write_many(payloads, WriteOption::default()).await }
             .try_flatten_stream()
             .map(|written| match reply_of(written) {
                 Ok(Some(Reply::Applied { outcome, cost_bytes, .. })) => {

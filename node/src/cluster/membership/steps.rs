@@ -99,7 +99,10 @@ impl Membership {
                 ChangeMembershipError::EmptyMembership(_)
                 | ChangeMembershipError::LearnerNotFound(_)
                 | ChangeMembershipError::UnsupportedMembershipTransition(_)
-                | ChangeMembershipError::NodeMetadataChanged(_) => {
+                | ChangeMembershipError::NodeMetadataChanged(_)
+                | ChangeMembershipError::UnprovenReadWriteIntersection(_)
+                | ChangeMembershipError::WriteVoterWithoutReceiveLogs(_)
+                | ChangeMembershipError::UserDefined(_) => {
                     reject(ApiError::UNAVAILABLE, cause.to_string())
                 }
             },
@@ -263,7 +266,8 @@ impl Membership {
             return;
         }
         let request = VoteRequest::new(Vote::new(term + 1, to), last_log_id);
-        let response = raft.vote(VoteRequest { leadership_transfer: true, ..request }).await;
+        let response =
+            raft.vote(VoteRequest { leadership_transfer_from: Some(vote), ..request }).await;
         if !response.as_ref().is_ok_and(|response| response.vote_granted) {
             warn!(?response, "cannot abandon the leadership transfer");
         }

@@ -16,7 +16,7 @@ use bailiwick_storage::{
 };
 use bytes::Bytes;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderError,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderError,
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
@@ -25,7 +25,7 @@ use super::wire::{self, WireError};
 /// The limit on the entries in one append. A frame holds twice as much.
 const APPEND_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// A Raft message that is always sent whole.
+/// A Raft message that is sent whole and decoded without context.
 pub trait Message: Sized {
     /// Encodes the message for a peer.
     fn encode(&self) -> Result<Bytes, WireError>;
@@ -80,48 +80,56 @@ pub fn decode_append(bytes: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, W
     })
 }
 
-impl Message for AppendEntriesResponse<TypeConfig> {
-    fn encode(&self) -> Result<Bytes, WireError> {
-        wire::encode(&match *self {
-            Self::Success => format::AppendResponse::Success,
-            Self::PartialSuccess(last) => {
-                format::AppendResponse::PartialSuccess(last.map(Into::into))
-            }
-            Self::Conflict => format::AppendResponse::Conflict,
-            Self::HigherVote(vote) => format::AppendResponse::HigherVote(vote.into()),
-        })
-    }
-
-    fn decode(bytes: &[u8]) -> Result<Self, WireError> {
-        Ok(match wire::decode(bytes)? {
-            format::AppendResponse::Success => Self::Success,
-            format::AppendResponse::PartialSuccess(last) => {
-                Self::PartialSuccess(last.map(Into::into))
-            }
-            format::AppendResponse::Conflict => Self::Conflict,
-            format::AppendResponse::HigherVote(vote) => Self::HigherVote(vote.into()),
-        })
-    }
+/// Encodes the result of an append, which Raft accepts whole or not at all.
+pub fn encode_append_result(result: &AppendResult<TypeConfig>) -> Result<Bytes, WireError> {
+    wire::encode(&match *result {
+        Ok(_) => format::AppendResponse::Success,
+        Err(AppendError::Conflict { .. }) => format::AppendResponse::Conflict,
+        Err(AppendError::HigherVote(vote)) => format::AppendResponse::HigherVote(vote.into()),
+    })
 }
 
-impl Message for VoteRequest<TypeConfig> {
-    fn encode(&self) -> Result<Bytes, WireError> {
-        let Self { vote, last_log_id, leadership_transfer } = *self;
-        wire::encode(&format::VoteRequest {
-            vote: vote.into(),
-            last_log_id: last_log_id.map(Into::into),
-            leadership_transfer,
-        })
-    }
+/// Decodes the result of an append that carried the entries after `prev`, up to `last`.
+pub fn decode_append_result(
+    bytes: &[u8],
+    prev: Option<LogId>,
+    last: Option<LogId>,
+) -> Result<AppendResult<TypeConfig>, WireError> {
+    Ok(match wire::decode(bytes)? {
+        format::AppendResponse::Success => Ok(last),
+        format::AppendResponse::PartialSuccess(accepted) => Ok(accepted.map(Into::into)),
+        format::AppendResponse::Conflict => {
+            let log_id = prev.ok_or_else(|| WireError::new("conflict before the first entry"))?;
+            Err(AppendError::Conflict { log_id, hint: None })
+        }
+        format::AppendResponse::HigherVote(vote) => Err(AppendError::HigherVote(vote.into())),
+    })
+}
 
-    fn decode(bytes: &[u8]) -> Result<Self, WireError> {
-        let format::VoteRequest { vote, last_log_id, leadership_transfer } = wire::decode(bytes)?;
-        Ok(Self {
-            vote: vote.into(),
-            last_log_id: last_log_id.map(Into::into),
-            leadership_transfer,
-        })
-    }
+/// Encodes a request for a vote or a pre-vote.
+pub fn encode_vote(request: &VoteRequest<TypeConfig>) -> Result<Bytes, WireError> {
+    wire::encode(&format::VoteRequest {
+        vote: request.vote.into(),
+        last_log_id: request.last_log_id.map(Into::into),
+        leadership_transfer: request.leadership_transfer_from.is_some(),
+    })
+}
+
+/// Decodes the output of [`encode_vote`].
+///
+/// A transfer overrides only the lease of the leader that began it, which the message does not
+/// name. Its target campaigns in the next term, so the receiver's `own_vote` is taken to be that
+/// leader's if it is one term behind.
+pub fn decode_vote(
+    bytes: &[u8],
+    own_vote: Option<Vote>,
+) -> Result<VoteRequest<TypeConfig>, WireError> {
+    let format::VoteRequest { vote, last_log_id, leadership_transfer } = wire::decode(bytes)?;
+    let vote = Vote::from(vote);
+    let previous_term = vote.leader_id.term.checked_sub(1);
+    let leadership_transfer_from =
+        own_vote.filter(|own| leadership_transfer && Some(own.leader_id.term) == previous_term);
+    Ok(VoteRequest { vote, last_log_id: last_log_id.map(Into::into), leadership_transfer_from })
 }
 
 impl Message for VoteResponse<TypeConfig> {

@@ -66,21 +66,42 @@ fn appends_match_their_golden_files() {
             "{name}"
         );
     }
-    type Response = AppendEntriesResponse<TypeConfig>;
-    assert_pinned("append-success", Response::Success);
-    assert_pinned("append-partial-success", Response::PartialSuccess(Some(log_id(9))));
-    assert_pinned("append-conflict", Response::Conflict);
-    assert_pinned("append-higher-vote", Response::HigherVote(candidate()));
+}
+
+#[test]
+fn append_results_match_their_golden_files() {
+    let decode = |name| decode_append_result(&golden(name), Some(log_id(5)), Some(log_id(12)));
+    for (name, result) in [
+        ("append-success", Ok(Some(log_id(12)))),
+        ("append-conflict", Err(AppendError::Conflict { log_id: log_id(5), hint: None })),
+        ("append-higher-vote", Err(AppendError::HigherVote(candidate()))),
+    ] {
+        assert_eq!(encode_append_result(&result).unwrap(), golden(name), "{name}");
+        assert_eq!(decode(name).unwrap(), result, "{name}");
+    }
+
+    assert_eq!(decode("append-partial-success").unwrap(), Ok(Some(log_id(9))));
+    assert!(decode_append_result(&golden("append-conflict"), None, None).is_err());
+}
+
+#[test]
+fn a_delayed_transfer_does_not_override_the_lease_of_a_later_leader() {
+    let later_leader = Some(Vote::new_committed(300, 2));
+    let request = decode_vote(&golden("vote-for-transfer"), later_leader).unwrap();
+    assert_eq!(request.leadership_transfer_from, None);
 }
 
 #[test]
 fn votes_match_their_golden_files() {
-    let request = VoteRequest::<TypeConfig>::new(candidate(), Some(log_id(9)));
-    assert_pinned("vote", request.clone());
-    assert_pinned(
-        "vote-for-transfer",
-        VoteRequest { last_log_id: None, leadership_transfer: true, ..request },
-    );
+    let own_vote = Some(Vote::new_committed(299, 2));
+    let ordinary = VoteRequest::<TypeConfig>::new(candidate(), Some(log_id(9)));
+    let transfer =
+        VoteRequest { last_log_id: None, leadership_transfer_from: own_vote, ..ordinary };
+    for (name, request) in [("vote", ordinary), ("vote-for-transfer", transfer)] {
+        assert_eq!(encode_vote(&request).unwrap(), golden(name), "{name}");
+        assert_eq!(decode_vote(&golden(name), own_vote).unwrap(), request, "{name}");
+    }
+
     type Response = VoteResponse<TypeConfig>;
     assert_pinned("vote-granted", Response::new(candidate(), None, true));
     assert_pinned("vote-refused", Response::new(leader(), Some(log_id(9)), false));
