@@ -1,11 +1,10 @@
-//! Passes a leader's appends and snapshots to Raft, and corrects three defects of the pinned openraft
-//! release.
+//! Passes a leader's appends to Raft, and works around two defects of openraft.
 
 use std::time::Duration;
 
-use bailiwick_storage::{LogId, Snapshot, TypeConfig, Vote};
+use bailiwick_storage::{LogId, TypeConfig, Vote};
 use openraft::errors::RaftError;
-use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse};
+use openraft::raft::{AppendEntriesRequest, AppendResult};
 
 use super::consensus::Raft;
 
@@ -35,26 +34,6 @@ pub async fn receive(
         response = raft.append_entries(request) => response,
         true = confirmed => Ok(Ok(prev)),
     }
-}
-
-/// Installs a snapshot from the leader.
-///
-/// If this node has already accepted the snapshot's entries, openraft acknowledges it at once, even
-/// if they are not synced. The leader would then count on entries that a power loss takes away. An
-/// empty append behind them is answered only after their sync.
-pub async fn install(
-    raft: &Raft,
-    vote: Vote,
-    snapshot: Snapshot,
-) -> Result<SnapshotResponse<TypeConfig>, RaftError<TypeConfig>> {
-    let prev_log_id = snapshot.meta.last_log_id;
-    let response = raft.install_full_snapshot(vote, snapshot).await?;
-    let empty =
-        AppendEntriesRequest { vote, prev_log_id, entries: Vec::new(), leader_commit: None };
-    Ok(match raft.append_entries(empty).await? {
-        Err(AppendError::HigherVote(vote)) => SnapshotResponse::new(vote),
-        _synced => response,
-    })
 }
 
 /// Removes a commit that a later leader than the append's sender has made.

@@ -276,7 +276,7 @@ impl Peer for PeerConnection {
         self.validate_sender(&vote)?;
         let raft = self.cluster.consensus.raft.clone();
         let install = move |snapshot| async move {
-            let installed = appends::install(&raft, vote, Snapshot { meta, snapshot }).await;
+            let installed = raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
             let reply = installed.map_err(|fatal| Fault::new(FaultKind::Stopped, "raft", fatal))?;
             reply.encode().map_err(|error| Fault::new(FaultKind::Misuse, "raft", error))
         };
