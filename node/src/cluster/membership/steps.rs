@@ -11,10 +11,10 @@ use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::plan::ClusterEvent;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, MemberChange};
-use bailiwick_storage::{LogId, PeerNode, Vote};
+use bailiwick_storage::{LogId, PeerNode};
 use openraft::ChangeMembers;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
-use openraft::raft::{Precondition, VoteRequest};
+use openraft::raft::Precondition;
 use tokio::time::{Instant, timeout_at};
 use tracing::{info, warn};
 
@@ -232,7 +232,6 @@ impl Membership {
     /// election in the meantime.
     pub(super) async fn transfer_leadership(&self, to: u64) -> Result<u64, ChangeResult> {
         let (raft, own_id) = (&self.consensus.raft, self.config.node);
-        let term = self.consensus.metrics().current_term;
         raft.trigger()
             .transfer_leader(to)
             .await
@@ -244,32 +243,9 @@ impl Membership {
                 "another leader",
             )
             .await;
-        if moved.is_err() {
-            self.abandon_transfer(term, to).await;
-        }
         let leader = moved
             .map_err(|_| retry(false, format!("leadership did not move to node {to}")))?
             .current_leader;
         leader.ok_or_else(|| retry(false, "no leader is known"))
-    }
-
-    /// Makes this node a follower if it still leads in the term in which a transfer to `to` began.
-    ///
-    /// In the pinned openraft release, a transfer never expires: the leader neither serves nor
-    /// campaigns until another node wins. It therefore grants the vote that `to` was to ask for.
-    /// Raft counts that vote only if `to` does ask, and then compares the logs again.
-    async fn abandon_transfer(&self, term: u64, to: u64) {
-        let raft = &self.consensus.raft;
-        let read = raft.with_raft_state(|state| (*state.vote_ref(), state.log_ids.last().copied()));
-        let Ok((vote, last_log_id)) = read.await else { return };
-        if vote != Vote::new_committed(term, self.config.node) {
-            return;
-        }
-        let request = VoteRequest::new(Vote::new(term + 1, to), last_log_id);
-        let response =
-            raft.vote(VoteRequest { leadership_transfer_from: Some(vote), ..request }).await;
-        if !response.as_ref().is_ok_and(|response| response.vote_granted) {
-            warn!(?response, "cannot abandon the leadership transfer");
-        }
     }
 }
