@@ -235,10 +235,6 @@ async fn run(
     };
 
     service.begin_shutdown();
-    if result.is_err() {
-        // If the task that first notices Raft's end is aborted, openraft panics in all later calls.
-        cluster.stop_raft().await;
-    }
     stop_clients.cancel();
     drop(duties);
     client_listeners.join().await;
