@@ -260,14 +260,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
         option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
         let bytes = raft_wire::encode_vote(&request).map_err(|e| wire_error(&e))?;
-        let call =
-            |client: PeerClient, ctx, bytes| async move { client.pre_vote(ctx, bytes).await };
-        let mut response: VoteResponse<TypeConfig> =
-            self.exchange_in_election(bytes, &option, call).await?;
-        // If a refusal carries the committed form of this node's own vote, the pinned openraft
-        // release takes it for news from a leader: it ends the round and resets the election timer.
-        response.vote.committed &= response.vote_granted;
-        Ok(response)
+        self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
+            client.pre_vote(ctx, bytes).await
+        })
+        .await
     }
 
     async fn full_snapshot(
