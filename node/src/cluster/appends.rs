@@ -38,13 +38,11 @@ pub async fn receive(
 
 /// Removes a commit that a later leader than the append's sender has made.
 ///
-/// openraft's replication task checks that its leader is still current, and then reads the commit.
-/// If its thread pauses in between while the node loses and regains leadership, it sends old
-/// entries with the new commit, and a follower applies entries that were never committed. The
-/// commit is always an entry of the leader that made it, so such a request is easy to recognise.
-///
-/// Both sender and receiver call this, because the other one may be an older build.
-pub fn drop_later_commit(request: &mut AppendEntriesRequest<TypeConfig>) {
+/// This protects against older peers, which run openraft 0.10.0-alpha.37. If such a node loses and
+/// regains leadership while its replication task pauses, it sends old entries with the new commit,
+/// and a follower would apply entries that were never committed. A commit is always an entry of the
+/// leader that made it, so such a request is easy to recognise.
+fn drop_later_commit(request: &mut AppendEntriesRequest<TypeConfig>) {
     let sender = request.vote.leader_id;
     request.leader_commit = request.leader_commit.filter(|commit| commit.leader_id <= sender);
 }

@@ -15,7 +15,6 @@ use openraft::raft::{
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
-use super::appends::drop_later_commit;
 use super::commits::piggyback;
 use super::peers::{PeerError, Peers, Purpose};
 use super::raft_wire::{self, Message, SnapshotHeader};
@@ -203,10 +202,9 @@ impl RaftNetworkV2<TypeConfig> for Link {
 
     async fn append_entries(
         &mut self,
-        mut request: AppendEntriesRequest<TypeConfig>,
+        request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Rpc<AppendResult<TypeConfig>> {
-        drop_later_commit(&mut request);
         // Messages are limited by size, not by entry count. Entries that do not fit are sent in the
         // next message.
         let (bytes, truncated_at) =
