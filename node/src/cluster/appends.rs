@@ -13,9 +13,9 @@ const HEARTBEAT_WAIT: Duration = Duration::from_millis(10);
 
 /// Handles an append from the leader.
 ///
-/// openraft answers a heartbeat only when all entries received before it are synced. On a slow disk
-/// every heartbeat then times out, and the leader can neither keep its lease nor serve a read
-/// index. A heartbeat asks less than that, so it is acknowledged here if Raft takes too long.
+/// openraft queues its responses behind the installation of a snapshot. Every heartbeat then times
+/// out, and a leader that needs this node for a quorum can neither keep its lease nor serve a read
+/// index. A heartbeat is therefore acknowledged here if Raft takes too long.
 pub async fn receive(
     raft: &Raft,
     mut request: AppendEntriesRequest<TypeConfig>,

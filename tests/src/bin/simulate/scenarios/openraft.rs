@@ -1,4 +1,4 @@
-//! Sequences that trigger defects of the pinned openraft release, which the node guards against.
+//! Regression tests for openraft's handling of snapshots, leadership transfers and quorum loss.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
