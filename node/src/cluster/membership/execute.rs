@@ -217,7 +217,13 @@ impl Membership {
         let id = planned.node;
         let only = BTreeSet::from([id]);
         match &planned.step {
-            Step::Nothing => Ok(()),
+            Step::Nothing => {
+                // An earlier attempt may have appended an entry that another leader can discard.
+                if *self.consensus.metrics().committed_membership_config.log_id() < at {
+                    return Err(retry(true, "the last membership change is not committed yet"));
+                }
+                Ok(())
+            }
             Step::Add(node) => {
                 self.audit(&format!("cluster add {id} at {}", node.peer), operation, deadline)
                     .await?;

@@ -164,9 +164,8 @@ impl MembershipState {
         Err(ApiError::new(ApiError::QUORUM_AT_RISK, message))
     }
 
-    /// Requires a quorum of both the old and the new voters, since joint consensus needs both. A
-    /// new voter that is reachable but lags does not count: no change could commit until it caught
-    /// up.
+    /// Requires a quorum of both the old and the new voters. A new voter that is reachable but lags
+    /// does not count: no change could commit until it caught up.
     fn ensure_joint_quorum(&self, after: &BTreeSet<u64>) -> Result<(), ApiError> {
         self.ensure_quorum(&self.voters)?;
         self.ensure_quorum(after)?;

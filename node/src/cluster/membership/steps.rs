@@ -51,7 +51,8 @@ fn committed(proposed: Proposed) -> Result<(), ChangeResult> {
 }
 
 impl Membership {
-    /// Completes a change that a previous leader left in joint consensus.
+    /// Completes a change that a previous leader left in joint consensus, which only older builds
+    /// use to change a single voter.
     pub async fn finish_joint(&self, deadline: Instant) -> Result<(), ChangeResult> {
         let metrics = self.consensus.metrics();
         if metrics.membership_config.membership().get_joint_config().len() < 2
