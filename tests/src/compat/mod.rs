@@ -11,7 +11,6 @@
 //! - `formats` opens the data of each unreleased cluster version.
 //! - `proxy` records the RPC traffic between a client and a node.
 //! - `mixed` runs every command on a cluster of old and new nodes.
-//! - `rolling` upgrades a cluster behind nginx, under load.
 
 pub mod commands;
 pub mod data;
@@ -22,7 +21,6 @@ pub mod mixed;
 pub mod options;
 mod proxy;
 pub mod requests;
-pub mod rolling;
 pub mod sandbox;
 mod shape;
 mod shell;

@@ -3,6 +3,7 @@
 
 mod bench;
 mod chaos;
+mod compat;
 mod year;
 
 use std::process::ExitCode;
@@ -17,6 +18,7 @@ enum Tool {
     #[command(subcommand)]
     Bench(bench::Benchmark),
     Chaos(chaos::command::Options),
+    Compat(compat::Options),
     Year(year::command::Options),
 }
 
@@ -28,6 +30,7 @@ async fn main() -> ExitCode {
     let result = match Tool::parse() {
         Tool::Bench(benchmark) => bench::run(benchmark).await,
         Tool::Chaos(options) => chaos::command::run(options).await,
+        Tool::Compat(options) => compat::run(options).await,
         Tool::Year(options) => year::command::run(options).await,
     };
 

@@ -6,7 +6,7 @@ use bailiwick_rpc::api::{MemberChange, MemberChangeRequest};
 
 use super::run::{Build, LOAD_MIN, Run, Stage};
 use super::upgrade;
-use crate::harness::{BOUND, enough, until};
+use bailiwick_tests::harness::{BOUND, enough, until};
 
 /// How long the writers may need to fill the log for two snapshots.
 const PURGE_WITHIN: Duration = Duration::from_secs(180);

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use tokio::task::JoinHandle;
 
-use crate::harness::web::Web;
-use crate::harness::{BOUND, enough, until};
+use bailiwick_tests::harness::web::Web;
+use bailiwick_tests::harness::{BOUND, enough, until};
 
 /// The caller's API key, which nginx maps to [`SUBJECT`].
 pub const API_KEY: &str = "rolling-upgrade";

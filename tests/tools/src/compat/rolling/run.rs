@@ -7,9 +7,9 @@ use bailiwick_policy::version::ClusterVersion;
 
 use super::Shutdown;
 use super::checks::{API_KEY, Checks, SUBJECT, Tally};
-use crate::compat::Programs;
-use crate::harness::stream::Log;
-use crate::harness::{Cluster, Gateway, Nginx, Route, Settings, Stream, seed};
+use bailiwick_tests::compat::Programs;
+use bailiwick_tests::harness::stream::Log;
+use bailiwick_tests::harness::{Cluster, Gateway, Nginx, Route, Settings, Stream, seed};
 
 pub const ORG: &str = "acme";
 const WRITERS: usize = 4;

@@ -9,8 +9,8 @@ use bailiwick_storage::engine::{Database, Engine, Order, RocksEngine, Visit};
 use tokio::net::TcpStream;
 
 use super::run::{Build, ORG, Run};
-use crate::compat::copy_directory;
-use crate::harness::{BOUND, Cluster, until};
+use bailiwick_tests::compat::copy_directory;
+use bailiwick_tests::harness::{BOUND, Cluster, until};
 
 /// Asserts that the old build exits on an upgraded data directory without changing its contents,
 /// and that the new build opens it again.

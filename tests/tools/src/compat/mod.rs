@@ -1,18 +1,21 @@
 //! Tests a release's binaries against the current ones, or records its fixtures. `scripts/compat`
 //! builds the binaries and runs this.
 
+mod rolling;
+
 use std::path::PathBuf;
 
-use bailiwick_tests::compat::rolling::{self, Shutdown};
 use bailiwick_tests::compat::{
     Programs, Release, Sandbox, commands, copy_directory, data, follower, http, mixed, options,
     requests,
 };
-use clap::Parser;
+use clap::Args;
+
+use rolling::Shutdown;
 
 /// Test compatibility with a release, or record the release's fixtures
-#[derive(Parser)]
-struct Options {
+#[derive(Args)]
+pub struct Options {
     /// Released commit, as named in tests/compat
     commit: String,
     /// Directory that contains the release's binaries
@@ -26,16 +29,14 @@ struct Options {
     record: bool,
 }
 
-// The load must keep running while the main thread waits for a process.
-#[tokio::main]
-async fn main() {
-    let options = Options::parse();
+pub async fn run(options: Options) -> Result<(), String> {
     let release = Release::new(&options.commit);
     let old = Programs::in_directory(&options.old);
     match options.new {
         Some(new) => test(&release, &old, &Programs::in_directory(&new)).await,
         None => record(&release, &old).await,
     }
+    Ok(())
 }
 
 async fn record(release: &Release, programs: &Programs) {

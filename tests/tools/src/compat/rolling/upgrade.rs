@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Shutdown;
 use super::run::{Build, ORG, Run};
-use crate::harness::upgrade::{self, UPGRADE, UPGRADE_EVENT};
+use bailiwick_tests::harness::upgrade::{self, UPGRADE, UPGRADE_EVENT};
 
 /// The delay of all syncs while the leader is about to be killed. It keeps the command running.
 const SYNC_DELAY: Duration = Duration::from_millis(400);
