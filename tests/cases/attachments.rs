@@ -17,9 +17,7 @@ const POLICY: &str = r#"
 
 #[tokio::test(flavor = "multi_thread")]
 async fn attachments_are_exported_completely_and_audited_under_their_target() {
-    let story = Story::begin(
-        "attachments::attachments_are_exported_completely_and_audited_under_their_target",
-    );
+    let story = Story::begin();
     let settings = one_node();
     let cluster = Cluster::start(settings.clone()).await;
     let shell = Shell::new(&cluster, &settings);

@@ -80,7 +80,7 @@ fn events(lines: &[Value]) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores() {
-    let story = Story::begin("audit_feed::a_reader_gets_every_entry_once");
+    let story = Story::begin();
     let (mut cluster, shell) = start().await;
     let reader = follow(&cluster, &shell);
     let start = reached(&cluster, &create_zone(&shell, "a")).await.len();
@@ -149,7 +149,7 @@ async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reader_outlives_restarts_and_a_partial_feed_is_announced() {
-    let story = Story::begin("audit_feed::a_reader_outlives_restarts");
+    let story = Story::begin();
     let (cluster, shell) = start().await;
     let mut reader = follow(&cluster, &shell);
     reached(&cluster, &create_zone(&shell, "a")).await;

@@ -27,7 +27,7 @@ mod slow {
 
 /// Renames `users` users `changes` times, which must give a backup of more than `bytes_min`.
 async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64) {
-    let story = Story::begin("audit_retention");
+    let story = Story::begin();
     let mut few = Settings { clocks: true, ..settings() };
     (few.raft.snapshot_log_bytes, few.raft.log_keep_entries) = (1 << 32, 1);
     let mut cluster = Cluster::start(few).await;

@@ -35,7 +35,7 @@ const POLICY: [&str; 10] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn typed_checks_agree_with_the_client() {
-    let story = Story::begin("authorizer::typed_checks_agree_with_the_client");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
@@ -180,9 +180,6 @@ fn cases() -> Vec<(Request, CheckRequest, Verdict)> {
 
 #[test]
 fn rust_blocks_in_the_guide_and_the_readme_are_excerpts_of_the_example() {
-    let _story = Story::begin(
-        "authorizer::rust_blocks_in_the_guide_and_the_readme_are_excerpts_of_the_example",
-    );
     let read = |path: &str| std::fs::read_to_string(tidy::root().join(path)).unwrap();
     let words = |code: &str| Vec::from_iter(code.split_whitespace()).join(" ");
     let example = words(&read("crates/client/examples/check.rs"));

@@ -44,7 +44,7 @@ fn data(name: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_interop_cases_pass_unmodified() {
-    let story = Story::begin("authzen::the_interop_cases_pass_unmodified");
+    let story = Story::begin();
     let deployment = Deployment::start(&data("interop.sh")).await;
     let client = deployment.client("todo-app");
     for (suite, count) in [("gateway", 25), ("todo", 43)] {

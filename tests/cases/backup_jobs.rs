@@ -39,7 +39,7 @@ async fn last_successes(cluster: &Cluster) -> Vec<f64> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
-    let story = Story::begin("backup_jobs::encrypted_backups_rotate_restore_and_interoperate");
+    let story = Story::begin();
     if std::process::Command::new("age").arg("--version").output().is_err() {
         return story.skipped("age is not installed");
     }
@@ -106,7 +106,7 @@ async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_metric_counts_only_a_stored_backup_and_survives_a_restart() {
-    let story = Story::begin("backup_jobs::the_metric_counts_only_a_stored_backup");
+    let story = Story::begin();
     let (cluster, shell) = start().await;
 
     story.phase("a full disk or a closed pipe fails, and prints nothing to standard output");

@@ -34,7 +34,7 @@ async fn told_of(cluster: &Cluster, node: u64, receipt: &Receipt) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
-    let story = Story::begin("backups::a_cluster_that_lost_every_disk_comes_back_from_its_backup");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 64).await;
@@ -172,7 +172,7 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_node_that_is_left_is_made_a_cluster_again() {
-    let story = Story::begin("backups::one_node_that_is_left_is_made_a_cluster_again");
+    let story = Story::begin();
     story.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
@@ -296,7 +296,7 @@ async fn go_wrong(data: &Path, node: u64, leader: &NodeStatus) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
-    let story = Story::begin("backups::a_node_whose_history_differs_answers_nothing_and_says_so");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
@@ -416,7 +416,7 @@ async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
-    let story = Story::begin("backups::a_node_left_over_from_before_keeps_no_new_one_out_for_good");
+    let story = Story::begin();
     story.phase("establish, and take a backup");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;

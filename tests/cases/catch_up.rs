@@ -9,7 +9,7 @@ use crate::support::settings;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn by_the_log() {
-    let story = Story::begin("catch_up::by_the_log");
+    let story = Story::begin();
 
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
@@ -35,7 +35,7 @@ async fn by_the_log() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn by_a_snapshot_once_the_log_is_purged() {
-    let story = Story::begin("catch_up::by_a_snapshot_once_the_log_is_purged");
+    let story = Story::begin();
 
     story.phase("establish: snapshots after few bytes of log, of which little is kept");
     let mut few = settings();

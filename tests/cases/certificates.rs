@@ -50,7 +50,7 @@ fn node_program(args: &[&str]) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn new_certificates_are_taken_while_nodes_serve() {
-    let story = Story::begin("certificates::new_certificates_are_taken_while_nodes_serve");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let base = seed::retailer(&cluster.node(1).caller, ORG, 4).await;
@@ -171,7 +171,7 @@ async fn reread(cluster: &Cluster, node: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_is_let_in_again_with_a_nodes_key() {
-    let story = Story::begin("certificates::an_operator_is_let_in_again_with_a_nodes_key");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     for node in 1..=2 {
@@ -197,8 +197,7 @@ async fn an_operator_is_let_in_again_with_a_nodes_key() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_learner_is_given_the_right_address_after_a_wrong_one() {
-    let story =
-        Story::begin("certificates::a_learner_is_given_the_right_address_after_a_wrong_one");
+    let story = Story::begin();
     story.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     let fourth = cluster.add_node();
@@ -223,7 +222,7 @@ async fn a_learner_is_given_the_right_address_after_a_wrong_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_was_removed_learns_nothing_and_has_no_say() {
-    let story = Story::begin("certificates::a_node_that_was_removed_learns_nothing_and_has_no_say");
+    let story = Story::begin();
     story.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     let fourth = cluster.add_node();
@@ -308,7 +307,7 @@ async fn peer_of(cluster: &Cluster, from: u64, to: u64) -> PeerClient {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_ends_with_the_certificate_that_opened_it() {
-    let story = Story::begin("certificates::a_connection_ends_with_the_certificate_that_opened_it");
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     let folder = cluster.folder();

@@ -12,7 +12,7 @@ fn question<'a>(subject: &'a str, action: &'a str, resource: &'a str) -> [&'a st
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_exit_code_and_what_is_printed() {
-    let story = Story::begin("command_line::every_exit_code_and_what_is_printed");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;

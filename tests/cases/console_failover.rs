@@ -19,8 +19,7 @@ const OPENED_MAX: usize = 60;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
-    let story =
-        Story::begin("console_failover::nothing_typed_or_staged_is_lost_when_the_leader_is_killed");
+    let story = Story::begin();
 
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;

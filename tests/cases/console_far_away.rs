@@ -90,7 +90,7 @@ fn carry(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_answered_at_once_and_nothing_is_lost() {
-    let story = Story::begin("console_far_away::keys_are_answered_at_once_and_nothing_is_lost");
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
     seed::retailer(caller, ORG, 500).await;

@@ -35,7 +35,7 @@ fn stage_a_cell(console: &Terminal) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_terminal_is_given_back_and_taken_again() {
-    let story = Story::begin("console_terminal::the_terminal_is_given_back_and_taken_again");
+    let story = Story::begin();
     story.phase("establish: a shell, and a console started in it");
     let cluster = retailer().await;
     let shell = cluster.cli(ORG).shell(SIZE);
@@ -146,7 +146,7 @@ fn is_alive(pid: u32) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_storm_of_sizes_leaves_a_whole_screen() {
-    let story = Story::begin("console_terminal::a_storm_of_sizes_leaves_a_whole_screen");
+    let story = Story::begin();
     story.phase("establish: an edit staged, a row chosen");
     let cluster = retailer().await;
     let mut console = cluster.cli(ORG).console(SIZE);

@@ -70,7 +70,7 @@ fn run_with(cluster: &Cluster, token_file: &Path, line: &str) -> cli::Ran {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_renewed_gateway_certificate_needs_no_step_if_it_is_bound_by_name() {
-    let story = Story::begin("credentials::a_renewed_gateway_certificate");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
     change(&cluster, "endpoint create GET /health --open").await;
@@ -117,7 +117,6 @@ async fn a_renewed_gateway_certificate_needs_no_step_if_it_is_bound_by_name() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_version_1_refuses_what_it_cannot_store() {
-    let _story = Story::begin("credentials::cluster_version_1_refuses_what_it_cannot_store");
     let cluster = Cluster::start(Settings { initial_version: Some(1), ..settings() }).await;
     let config = cluster.config(1);
     let rescue = ["operator", "x", "--lasts", "1h", "--config", config.to_str().expect("UTF-8")];
@@ -134,7 +133,7 @@ async fn cluster_version_1_refuses_what_it_cannot_store() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn limited_credentials_do_one_task_and_expire() {
-    let story = Story::begin("credentials::limited_credentials_do_one_task_and_expire");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
     let token_file = |id: &str| cluster.folder().join(format!("{id}.token"));

@@ -9,7 +9,7 @@ const ORG: &str = "acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_denial_on_other_nodes_is_explained_at_its_revision() {
-    let story = Story::begin("denials::a_denial_on_other_nodes_is_explained_at_its_revision");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;
     let cli = cluster.cli(ORG);

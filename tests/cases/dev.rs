@@ -58,7 +58,7 @@ fn pid(node: &Value) -> u32 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_missing_of_a_dev_cluster_comes_back() {
-    let story = Story::begin("dev::what_is_missing_of_a_dev_cluster_comes_back");
+    let story = Story::begin();
     let folder = tempfile::tempdir().expect("a folder");
     let dev = Dev::start(folder.path());
     let before = nodes(folder.path());

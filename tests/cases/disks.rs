@@ -16,7 +16,7 @@ const ORG: &str = "acme";
 /// snapshot must leave half of that free.
 #[tokio::test(flavor = "multi_thread")]
 async fn full_disks_end_no_node() {
-    let story = Story::begin("disks::full_disks_end_no_node");
+    let story = Story::begin();
     if let Some(why) = Disk::unsupported() {
         return story.skipped(&why);
     }
@@ -120,7 +120,7 @@ async fn full_disks_end_no_node() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn after_an_import_small_changes_make_no_snapshots() {
-    let story = Story::begin("disks::after_an_import_small_changes_make_no_snapshots");
+    let story = Story::begin();
     story.phase("establish: an import makes a snapshot due");
     let mut few = settings();
     few.raft.snapshot_log_bytes = 16 * 1024;

@@ -26,7 +26,7 @@ const PLACES: [(&str, usize); 7] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_erased_user_is_found_nowhere_and_the_chain_verifies() {
-    let story = Story::begin("erasure::an_erased_user_is_found_nowhere_and_the_chain_verifies");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let shell = Shell::new(&cluster, &settings());
     shell.output(include_str!("erasure/history.sh"));

@@ -24,7 +24,7 @@ const ORG: &str = "acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_with_a_wrong_clock_stops_no_changes() {
-    let story = Story::begin("faults::a_leader_with_a_wrong_clock_stops_no_changes");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(Settings { clocks: true, ..settings() }).await;
     let operator = &cluster.node(1).caller;
@@ -86,7 +86,7 @@ async fn a_leader_with_a_wrong_clock_stops_no_changes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
-    let story = Story::begin("faults::a_node_that_lost_its_folder_costs_no_acknowledged_change");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
@@ -128,7 +128,7 @@ async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
-    let story = Story::begin("faults::a_copy_of_a_disk_beside_its_node_does_not_take_its_place");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let node = cluster.others(cluster.leader().await)[0];
@@ -181,8 +181,7 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
-    let story =
-        Story::begin("faults::a_change_that_no_message_holds_is_refused_before_it_is_logged");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
@@ -215,7 +214,7 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_that_nobody_reads_stops_no_node() {
-    let story = Story::begin("faults::a_log_that_nobody_reads_stops_no_node");
+    let story = Story::begin();
     story.phase("a node starts whose log is a full pipe");
     let cluster = Cluster::start(one_node()).await;
     let process = &cluster.node(1).process;

@@ -20,7 +20,7 @@ async fn until_printed(shell: &Shell, script: &str, text: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
-    let story = Story::begin("followers::nginx_keeps_answering_while_the_cluster_is_stopped");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, "acme", 3).await).await;
     let shell = Shell::new(&cluster, &settings());

@@ -41,7 +41,7 @@ fn envoy_gateway_fails_closed_and_has_a_complete_backoff() {
 
 #[test]
 fn kongs_function_retries_until_a_node_decides() {
-    let story = Story::begin("gateway_configs::kongs_function_retries_until_a_node_decides");
+    let story = Story::begin();
     if Command::new("luajit").arg("-v").output().is_err() {
         return story.skipped("luajit is not installed: run scripts/test");
     }

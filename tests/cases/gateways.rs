@@ -85,7 +85,7 @@ fn confused(identity: &Identity) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
-    let story = Story::begin("gateways::nginx_lets_through_whom_the_org_knows_and_nobody_else");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
@@ -314,7 +314,7 @@ async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_permit_at_more_places_than_can_be_told_is_refused() {
     const STORES: usize = 600;
-    let story = Story::begin("gateways::a_permit_at_more_places_than_can_be_told_is_refused");
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let org = || code(ORG);
     let store = |at: usize| StoreRow {
@@ -431,7 +431,7 @@ async fn credential(cluster: &Cluster, id: &str, kind: CredentialKind) -> Token 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_asks_and_who_calls_are_told_apart() {
-    let story = Story::begin("gateways::who_asks_and_who_calls_are_told_apart");
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
@@ -628,7 +628,7 @@ async fn who_asks_and_who_calls_are_told_apart() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
-    let story = Story::begin("gateways::keys_are_fetched_from_hosts_that_an_operator_allows");
+    let story = Story::begin();
     let first = Identity::new("https://login.example/", "k1");
     // Its key has no name, so no token can say that it was signed with another.
     let mut nameless = first.jwks();
@@ -846,7 +846,7 @@ fn mailing(identity: &Identity) -> Issuer {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_the_dashboard_shows_is_counted() {
-    let story = Story::begin("gateways::what_the_dashboard_shows_is_counted");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;

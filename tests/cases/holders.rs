@@ -12,9 +12,7 @@ const WHO_CAN: [&str; 6] =
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_approver_of_one_store_is_listed_as_of_the_time_of_the_assignment() {
-    let story = Story::begin(
-        "holders::an_approver_of_one_store_is_listed_as_of_the_time_of_the_assignment",
-    );
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 3).await;

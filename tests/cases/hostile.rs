@@ -67,7 +67,7 @@ async fn quota_alarm(node: &Node) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_org_at_full_speed_stops_no_other() {
-    let story = Story::begin("hostile::an_org_at_full_speed_stops_no_other");
+    let story = Story::begin();
     story.phase("establish: two orgs, one with a long history of large changes");
     let cluster = Cluster::start(settings()).await;
     flood::establish(&cluster.node(1).caller).await;
@@ -150,8 +150,7 @@ async fn an_org_at_full_speed_stops_no_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
-    let story =
-        Story::begin("hostile::a_credential_beyond_its_rate_is_rejected_and_can_be_revoked");
+    let story = Story::begin();
     story.phase("an org with two credentials, each of which may make five requests a second");
     let shares = Shares { requests_per_s: 10, ..Shares::default() };
     let cluster = Cluster::start(Settings { nodes: 1, shares, ..settings() }).await;
@@ -206,7 +205,7 @@ async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn orgs_are_given_a_recent_copy_of_the_status() {
-    let story = Story::begin("hostile::orgs_are_given_a_recent_copy_of_the_status");
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     let mut last = seed::retailer(operator, HOSTILE, 4).await;

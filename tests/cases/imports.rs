@@ -22,7 +22,7 @@ const IMPORT_MAX: Duration = promised(Duration::from_secs(5));
 
 #[tokio::test(flavor = "multi_thread")]
 async fn examples_go_in_and_faulty_files_stay_out() {
-    let story = Story::begin("imports::examples_go_in_and_faulty_files_stay_out");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
@@ -143,7 +143,7 @@ async fn examples_go_in_and_faulty_files_stay_out() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn thousands_of_stores_take_seconds() {
-    let story = Story::begin("imports::thousands_of_stores_take_seconds");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;

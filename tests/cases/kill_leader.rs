@@ -32,10 +32,7 @@ const CHECKS_BEFORE: u64 = 50;
 async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
     let rounds: usize =
         std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
-    let story = Story::begin_with(
-        "kill_leader::checks_go_on_and_writes_resume_when_the_leader_is_killed",
-        format!("ROUNDS={rounds}"),
-    );
+    let story = Story::begin();
 
     story.phase("establish");
     // Checks go on only if the failover ends within this bound.
@@ -129,7 +126,7 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_stopped_hands_leadership_over() {
-    let story = Story::begin("kill_leader::a_leader_that_is_stopped_hands_leadership_over");
+    let story = Story::begin();
     story.phase("establish followers that begin no election of their own during this test");
     let cluster = Cluster::start(settings()).await;
     let leader = cluster.leader().await;

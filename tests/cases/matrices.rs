@@ -22,7 +22,7 @@ fn column_ids(matrix: &Value) -> Vec<&str> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
-    let story = Story::begin("matrices::a_zone_admin_sees_their_zone_now_and_in_the_past");
+    let story = Story::begin();
     story.phase("establish: a user in each of two zones, and an admin of one");
     let cluster = Cluster::start(settings()).await;
     let caller = &cluster.node(1).caller;

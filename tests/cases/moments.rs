@@ -45,9 +45,7 @@ async fn reason_of(caller: &Caller, subject: &str, resource: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
-    let story = Story::begin(
-        "moments::time_limits_expire_and_a_key_authenticates_only_its_own_application",
-    );
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 3).await;
@@ -329,7 +327,7 @@ async fn a_standard_user_asks(bob: &Caller) {
 /// original systems have nothing like it.
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_who_can_are_of_one_revision() {
-    let story = Story::begin("moments::pages_of_who_can_are_of_one_revision");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     let revision = seed::retailer(operator, ORG, 20).await;

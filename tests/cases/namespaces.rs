@@ -35,7 +35,7 @@ const SLACK: Duration = promised(Duration::from_millis(500));
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_come_and_go_while_checks_and_changes_go_on() {
-    let story = Story::begin("namespaces::nodes_come_and_go_while_checks_and_changes_go_on");
+    let story = Story::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces,
         Err(why) => return story.skipped(&why),

@@ -10,7 +10,7 @@ const CHECK: &str = "operator --org acme check --subject till:s1/t1 --action GET
 
 #[tokio::test(flavor = "multi_thread")]
 async fn settings_are_checked_reloaded_and_reported() {
-    let story = Story::begin("operating::settings_are_checked_reloaded_and_reported");
+    let story = Story::begin();
     let env = vec![(2, "BAILIWICK_LOG", "warning")];
     let cluster = Cluster::start(Settings { staleness_bound_ms: 1_000, env, ..settings() }).await;
     let shell = Shell::new(&cluster, &settings());

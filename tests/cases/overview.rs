@@ -7,7 +7,6 @@ use crate::support::settings;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_traffic_of_all_nodes_is_added_up() {
-    let _story = Story::begin("overview::the_traffic_of_all_nodes_is_added_up");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, "acme", 2).await;
     cluster.equal().await;

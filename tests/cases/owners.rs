@@ -85,7 +85,7 @@ async fn told_alike(cluster: &Cluster, who: &Credential, id: RequestId, answered
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_owners_who_demote_each_other_at_once_leave_exactly_one() {
-    let story = Story::begin("owners::two_owners_who_demote_each_other_at_once_leave_exactly_one");
+    let story = Story::begin();
     story.phase("establish: an org with two owners, each with a credential");
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
@@ -168,9 +168,7 @@ async fn owners(cluster: &Cluster) -> Vec<&'static str> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nodes() {
-    let story = Story::begin(
-        "owners::a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nodes",
-    );
+    let story = Story::begin();
     story.phase("establish: an admin who may allocate groups, by a set");
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;

@@ -6,7 +6,7 @@ use crate::support::one_node;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn root_does_not_open_another_users_data_directory() {
-    let story = Story::begin("ownership::root_does_not_open_another_users_data_directory");
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     cluster.stop(1);
     let (cli, foreign) = (cluster.node_cli(), cluster.folder().join("foreign"));

@@ -72,9 +72,6 @@ async fn while_in_flight<T>(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn builds_with_different_rules_keep_equal_histories_while_leadership_moves() {
-    let _story = Story::begin(
-        "planner::builds_with_different_rules_keep_equal_histories_while_leadership_moves",
-    );
     let env = vec![(2, "BAILIWICK_PLANT", "stricter-rule")];
     let cluster = Cluster::start(Settings { env, ..settings() }).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
@@ -99,8 +96,6 @@ async fn builds_with_different_rules_keep_equal_histories_while_leadership_moves
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_a_wrong_object_is_outvoted_once_the_object_changes() {
-    let _story =
-        Story::begin("planner::a_node_with_a_wrong_object_is_outvoted_once_the_object_changes");
     let env = vec![(3, "BAILIWICK_PLANT", "wrong-object")];
     let cluster = Cluster::start(Settings { env, ..settings() }).await;
     let leader = &cluster.node(1).caller;
@@ -135,8 +130,6 @@ async fn a_node_with_a_wrong_object_is_outvoted_once_the_object_changes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_preview_is_compared_with_a_change_that_is_not_applied_yet() {
-    let _story =
-        Story::begin("planner::a_preview_is_compared_with_a_change_that_is_not_applied_yet");
     let cluster = Cluster::start(one_node()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 4).await;
@@ -194,7 +187,7 @@ async fn cut_off_with_two_entries(cluster: &Cluster, name: &str) -> (u64, [Submi
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_cut_off_answers_nothing_from_its_tip() {
-    let story = Story::begin("planner::a_leader_that_is_cut_off_answers_nothing_from_its_tip");
+    let story = Story::begin();
     // The leader accepts entries only while its lease lasts, which is longer with these timeouts.
     let cluster = Cluster::start(default_settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
@@ -225,8 +218,6 @@ async fn a_leader_that_is_cut_off_answers_nothing_from_its_tip() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_forced_new_cluster_is_planned_behind_the_uncommitted_entries() {
-    let _story =
-        Story::begin("planner::a_forced_new_cluster_is_planned_behind_the_uncommitted_entries");
     let cluster = Cluster::start(default_settings()).await;
     let base = seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     let (survivor, [first, second]) = cut_off_with_two_entries(&cluster, "kept").await;
@@ -244,7 +235,6 @@ async fn a_forced_new_cluster_is_planned_behind_the_uncommitted_entries() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn membership_changes_are_in_the_audit_log() {
-    let _story = Story::begin("planner::membership_changes_are_in_the_audit_log");
     let mut cluster = Cluster::start(settings()).await;
     let follower = cluster.others(cluster.leader().await)[0].id;
     let id = cluster.add_node();

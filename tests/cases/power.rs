@@ -20,10 +20,7 @@ const CAUGHT_WITHIN: usize = 10;
 async fn nothing_acknowledged_is_lost_with_the_power_of_all_nodes() {
     let rounds: usize =
         std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
-    let story = Story::begin_with(
-        "power::nothing_acknowledged_is_lost_with_the_power_of_all_nodes",
-        format!("ROUNDS={rounds}"),
-    );
+    let story = Story::begin();
     if let Some(why) = Disk::unsupported() {
         return story.skipped(&why);
     }
@@ -53,7 +50,7 @@ async fn nothing_acknowledged_is_lost_with_the_power_of_all_nodes() {
 /// Shows that the test above can fail: it does if the log isn't synced.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_that_is_not_synced_is_caught() {
-    let story = Story::begin("power::a_log_that_is_not_synced_is_caught");
+    let story = Story::begin();
     if let Some(why) = Disk::unsupported() {
         return story.skipped(&why);
     }

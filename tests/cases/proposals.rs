@@ -63,7 +63,7 @@ async fn waiting(caller: &Caller) -> Vec<RequestId> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_proposes_and_another_approves_through_any_node() {
-    let story = Story::begin("proposals::one_proposes_and_another_approves_through_any_node");
+    let story = Story::begin();
     story.phase("establish: two owners, and somebody who allocates; approval is required");
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;

@@ -241,7 +241,7 @@ const ELSEWHERE: [(Reason, &str); 1] = [(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_has_a_question() {
-    let story = Story::begin("reasons::each_has_a_question");
+    let story = Story::begin();
     story.phase("establish");
     let mut short = settings();
     short.staleness_bound_ms = STALENESS_BOUND_MS;

@@ -27,7 +27,7 @@ async fn tasks(caller: &Caller, store: &str, at: At) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_is_seen_everywhere_at_its_receipt() {
-    let story = Story::begin("receipts::a_change_is_seen_everywhere_at_its_receipt");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 30).await;
@@ -69,7 +69,7 @@ async fn a_change_is_seen_everywhere_at_its_receipt() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revision_is_answered_as_it_was() {
-    let story = Story::begin("receipts::a_revision_is_answered_as_it_was");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let before = seed::retailer(&cluster.node(1).caller, ORG, 64).await;
@@ -150,7 +150,7 @@ async fn a_revision_is_answered_as_it_was() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_applies_once_and_conflicts_are_told() {
-    let story = Story::begin("receipts::a_request_applies_once_and_conflicts_are_told");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 5).await;
@@ -256,8 +256,7 @@ async fn a_request_applies_once_and_conflicts_are_told() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_impact_is_compared_after_the_change_has_waited_for_its_turn() {
-    let story =
-        Story::begin("receipts::an_impact_is_compared_after_the_change_has_waited_for_its_turn");
+    let story = Story::begin();
     story.phase("establish: a credential that makes one change a second");
     let cluster = Cluster::start(Settings {
         shares: Shares { changes_per_s: 2, ..Shares::default() },

@@ -315,7 +315,7 @@ async fn refused_behind_its_revocation(cluster: &Cluster) -> RejectionCode {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_has_a_command_and_none_changes_anything() {
-    let story = Story::begin("rejections::each_has_a_command_and_none_changes_anything");
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let caller = &cluster.node(1).caller;

@@ -9,8 +9,7 @@ use crate::support::settings;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_reads_a_change_at_once_and_replays_it_after_a_failover() {
-    let story =
-        Story::begin("rest::every_node_reads_a_change_at_once_and_replays_it_after_a_failover");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let key = Shell::new(&cluster, &settings()).output(
         "operator credential create operator robot --token-out robot.key >&2; cat robot.key",

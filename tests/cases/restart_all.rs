@@ -8,7 +8,7 @@ use crate::support::settings;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_nodes_come_back_as_they_were() {
-    let story = Story::begin("restart_all::all_nodes_come_back_as_they_were");
+    let story = Story::begin();
 
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
@@ -67,9 +67,7 @@ async fn all_nodes_come_back_as_they_were() {
 /// by those of another.
 #[tokio::test(flavor = "multi_thread")]
 async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
-    let story = Story::begin(
-        "restart_all::another_version_goes_on_where_all_nodes_were_stopped_under_load",
-    );
+    let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(Settings { initial_version: Some(1), ..settings() }).await;
     let stores = seed::codes(16);

@@ -10,7 +10,7 @@ const ORG: &str = "acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deactivation_denies_on_every_node_and_signs_the_console_out() {
-    let story = Story::begin("scim::a_deactivation_denies_on_every_node_and_signs_the_console_out");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
     let key = Scim::create_directory(&cluster, ORG).await;

@@ -11,7 +11,7 @@ const ORG: &str = "acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stopping_node_is_not_ready_but_answers_checks() {
-    let story = Story::begin("shutdown::a_stopping_node_is_not_ready_but_answers_checks");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let node = cluster.node(1);
     // The second signal ends the delay, so the test does not wait for it.

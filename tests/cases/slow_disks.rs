@@ -22,7 +22,7 @@ async fn restart_with_syncs_of(cluster: &Cluster, ms: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn syncs_of_500_ms_elect_a_leader_and_fail_no_check() {
-    let story = Story::begin("slow_disks::syncs_of_500_ms_elect_a_leader_and_fail_no_check");
+    let story = Story::begin();
     let cluster = Cluster::start(default_settings()).await;
     let revision = seed::retailer(&cluster.node(1).caller, ORG, 2).await;
     cluster.reached(revision).await;
@@ -67,7 +67,7 @@ async fn syncs_of_500_ms_elect_a_leader_and_fail_no_check() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alarm_names_the_slow_disk_while_there_is_no_leader() {
-    let story = Story::begin("slow_disks::an_alarm_names_the_slow_disk_while_there_is_no_leader");
+    let story = Story::begin();
     let cluster = Cluster::start(default_settings()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 1).await;

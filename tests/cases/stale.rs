@@ -72,7 +72,7 @@ async fn restart(cluster: &Cluster, id: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
-    let story = Story::begin("stale::a_survivor_answers_checks_on_every_route_and_marks_them");
+    let story = Story::begin();
     let cluster = Cluster::start(serving_stale()).await;
     let survivor = &cluster.node(1).caller;
     seed::retailer(survivor, ORG, 2).await;
@@ -165,7 +165,7 @@ async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_age_and_time_limits_survive_restarts_and_a_wrong_clock() {
-    let story = Story::begin("stale::the_age_and_time_limits_survive_restarts_and_a_wrong_clock");
+    let story = Story::begin();
     let short = Settings { staleness_bound_ms: BOUND_MS, clocks: true, ..settings() };
     let cluster = Cluster::start(short).await;
     let survivor = cluster.node(1);
@@ -253,7 +253,7 @@ async fn the_age_and_time_limits_survive_restarts_and_a_wrong_clock() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_or_empty_node_never_answers() {
     const NOT_MEMBER: &str = "no stale answers, because it is not a member";
-    let story = Story::begin("stale::a_removed_or_empty_node_never_answers");
+    let story = Story::begin();
     let mut cluster = Cluster::start(serving_stale()).await;
     let revision = seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     cluster.reached(revision).await;

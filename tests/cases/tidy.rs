@@ -3,12 +3,10 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use bailiwick_tests::harness::Story;
 use bailiwick_tests::tidy::*;
 
 #[test]
 fn crates_use_only_what_the_table_allows() {
-    let _story = Story::begin("tidy::crates_use_only_what_the_table_allows");
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned());
     let run = Command::new(cargo)
         .args(["metadata", "--format-version", "1", "--no-deps", "--offline"])
@@ -60,13 +58,11 @@ fn assert_layered(src: &str, prefix: &str) {
 
 #[test]
 fn modules_of_the_policy_use_only_those_above_them() {
-    let _story = Story::begin("tidy::modules_of_the_policy_use_only_those_above_them");
     assert_layered("crates/policy/src/", "policy::");
 }
 
 #[test]
 fn modules_of_the_node_use_only_those_above_them() {
-    let _story = Story::begin("tidy::modules_of_the_node_use_only_those_above_them");
     assert_layered("node/src/", "node::");
 }
 
@@ -85,7 +81,6 @@ fn dependencies(package: &str) -> BTreeSet<String> {
 
 #[test]
 fn shared_crates_are_built_without_raft_rocksdb_or_a_terminal() {
-    let _story = Story::begin("tidy::shared_crates_are_built_without_raft_rocksdb_or_a_terminal");
     let banned = ["openraft", "rocksdb", "librocksdb-sys", "clap", "ratatui", "crossterm"];
     let everything = dependencies("bailiwick-tests");
     assert!(banned.iter().all(|name| everything.contains(*name)), "the names are outdated");
@@ -99,7 +94,6 @@ fn shared_crates_are_built_without_raft_rocksdb_or_a_terminal() {
 /// Checks the steps of the paths through the code, written as ``1. `file`, `name` ``.
 #[test]
 fn the_paths_of_the_architecture_are_in_the_code() {
-    let _story = Story::begin("tidy::the_paths_of_the_architecture_are_in_the_code");
     let architecture =
         std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
     let steps: Vec<(&str, &str)> = architecture
@@ -135,7 +129,6 @@ pub fn anchor(heading: &str) -> String {
 
 #[test]
 fn links_between_pages_lead_somewhere() {
-    let _story = Story::begin("tidy::links_between_pages_lead_somewhere");
     let pages: Vec<(String, String)> =
         files().into_iter().filter(|(path, _)| path.ends_with(".md")).collect();
     let (mut faults, mut followed) = (Vec::new(), 0);
@@ -168,7 +161,6 @@ fn links_between_pages_lead_somewhere() {
 
 #[test]
 fn every_page_is_in_the_index() {
-    let _story = Story::begin("tidy::every_page_is_in_the_index");
     let files = files();
     let (_, index) = files.iter().find(|(path, _)| path == "docs/README.md").expect("the index");
     let pages = files.iter().filter_map(|(path, _)| path.strip_prefix("docs/"));
@@ -198,7 +190,6 @@ const IMPURE: [&str; 12] = [
 
 #[test]
 fn the_policy_is_pure() {
-    let _story = Story::begin("tidy::the_policy_is_pure");
     let mut faults = Vec::new();
     let mut read = 0;
     for (path, text) in files()
@@ -249,7 +240,6 @@ const ENCODINGS: [&str; 24] = [
 
 #[test]
 fn only_the_codec_knows_the_released_encodings() {
-    let _story = Story::begin("tidy::only_the_codec_knows_the_released_encodings");
     let is_source = |path: &str| {
         path.ends_with(".rs") && path.contains("/src/") && !path.contains("tests")
             // It stores every variant of `Object` under its key, and reads none of them.
@@ -278,7 +268,6 @@ fn only_the_codec_knows_the_released_encodings() {
 
 #[test]
 fn rules_named_anywhere_exist() {
-    let _story = Story::begin("tidy::rules_named_anywhere_exist");
     let files = files();
     let text = &files
         .iter()
@@ -325,7 +314,6 @@ fn rules_script(text: &str, args: &[&str]) -> (bool, String, String) {
 
 #[test]
 fn every_rule_that_is_built_has_a_test_and_one_without_is_found() {
-    let _story = Story::begin("tidy::every_rule_that_is_built_has_a_test_and_one_without_is_found");
     let text = std::fs::read_to_string(root().join("docs/reference/rules.md"))
         .expect("docs/reference/rules.md");
     let (content, listed, said) = rules_script(&text, &[]);

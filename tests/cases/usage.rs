@@ -20,7 +20,7 @@ fn used(json: &Value) -> BTreeMap<String, bool> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_two_nodes_saw_the_third_tells() {
-    let story = Story::begin("usage::what_two_nodes_saw_the_third_tells");
+    let story = Story::begin();
     story
         .phase("establish: a till by the default group, a user by a set, an application by a role");
     let cluster = Cluster::start(settings()).await;

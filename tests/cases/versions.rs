@@ -51,7 +51,7 @@ async fn connect_unversioned(cluster: &Cluster) -> Result<Connected, ConnectErro
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_needs_an_operator_and_every_member() {
-    let story = Story::begin("versions::an_upgrade_needs_an_operator_and_every_member");
+    let story = Story::begin();
     let mut cluster = at_version_1().await;
     let cli = cluster.cli(ORG);
     seed::retailer(&cluster.node(1).caller, ORG, 1).await;
@@ -104,8 +104,7 @@ async fn an_upgrade_needs_an_operator_and_every_member() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
-    let story =
-        Story::begin("versions::an_upgrade_under_writes_is_audited_once_and_survives_a_restart");
+    let story = Story::begin();
     let cluster = at_version_1().await;
     let (operator, stores) = (&cluster.node(1).caller, seed::codes(8));
     let base = seed::retailer(operator, ORG, stores.len()).await;
@@ -155,9 +154,7 @@ async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn after_an_upgrade_a_peer_without_a_range_is_refused_and_an_empty_node_joins() {
-    let story = Story::begin(
-        "versions::after_an_upgrade_a_peer_without_a_range_is_refused_and_an_empty_node_joins",
-    );
+    let story = Story::begin();
     let mut cluster = at_version_1().await;
     all_at(&cluster, ClusterVersion::V1).await;
     assert_eq!(connect_unversioned(&cluster).await.expect("accepted").hello.rules, 15);

@@ -41,7 +41,7 @@ fn every_list() -> Vec<List> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_org_is_unknown() {
-    let story = Story::begin("visibility::another_org_is_unknown");
+    let story = Story::begin();
     story.phase("establish: two orgs, an owner of one, an enforcement point of the other");
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
@@ -95,7 +95,7 @@ async fn another_org_is_unknown() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn calls_that_cross_a_revocation_are_told_of_it() {
-    let story = Story::begin("visibility::calls_that_cross_a_revocation_are_told_of_it");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, "acme", 1).await;
@@ -293,7 +293,7 @@ async fn point_only_checks(point: &Caller) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reports_name_nobody_whom_the_asker_does_not_see() {
-    let story = Story::begin("visibility::reports_name_nobody_whom_the_asker_does_not_see");
+    let story = Story::begin();
     story.phase(
         "establish: mo edits stores everywhere and sees no users; carl holds something in one zone",
     );

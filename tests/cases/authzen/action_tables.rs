@@ -43,9 +43,7 @@ async fn search(client: &Authzen, kind: &str, request: &Value) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn action_tables_and_external_ids_apply_to_evaluations_and_searches() {
-    let story = Story::begin(
-        "authzen::action_tables::action_tables_and_external_ids_apply_to_evaluations_and_searches",
-    );
+    let story = Story::begin();
     let deployment = Deployment::start(&data("records.sh")).await;
     let client = deployment.client("records");
     story.phase("the decisions of the certification scenario");

@@ -16,7 +16,7 @@ async fn send(deployment: &Deployment, key: &str, line: &str, body: &str) -> Val
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_api_applies_the_same_conditions() {
-    let story = Story::begin("authzen::conditions::every_api_applies_the_same_conditions");
+    let story = Story::begin();
     let deployment = Deployment::start(&format!(
         "operator org create shop --name Shop --owner owner
          operator --org shop apply '{}' --yes

@@ -70,8 +70,7 @@ async fn rpc_statuses(deployment: &Deployment, name: &str) -> [u16; 5] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_search_right_adds_to_the_access_over_rpc() {
-    let story =
-        Story::begin("authzen::credentials::only_the_search_right_adds_to_the_access_over_rpc");
+    let story = Story::begin();
     let deployment = Deployment::start(POLICY).await;
     let checks_only = [200, 200, 403, 403, 403];
     for (name, rpc, http) in [

@@ -34,9 +34,7 @@ async fn proxy(listener: TcpListener, server: String, hosts: Arc<Mutex<BTreeSet<
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm() {
-    let story = Story::begin(
-        "gateways::discovery::keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm",
-    );
+    let story = Story::begin();
     let base = format!("https://{PROXIED_HOST}");
     let provider = Identity::new(&base, "k1");
     let publisher = Publisher::start(provider.jwks()).await;

@@ -39,7 +39,7 @@ async fn assert_served(gateway: &Gateway, when: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_clients_do_not_disturb_a_gateway() {
-    let story = Story::begin("gateways::flood::bad_clients_do_not_disturb_a_gateway");
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 2).await;

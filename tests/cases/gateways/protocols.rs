@@ -19,7 +19,7 @@ fn grpc_status(reply: &Reply) -> &str {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn utf_8_in_a_query_and_the_conventions_of_grpc() {
-    let story = Story::begin("gateways::protocols::utf_8_in_a_query_and_the_conventions_of_grpc");
+    let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 1).await;

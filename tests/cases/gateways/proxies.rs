@@ -237,8 +237,8 @@ fn leniently(path: &str) -> String {
 }
 
 /// Starts the gateway `program`, and holds it to what is promised of all of them.
-async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments: &[&str]) {
-    let story = Story::begin(name);
+async fn a_gateway_tells_the_truth(program: &str, arguments: &[&str]) {
+    let story = Story::begin();
     if Program::new(program)
         .arg("--help")
         .stdout(Stdio::null())
@@ -425,18 +425,12 @@ async fn a_gateway_tells_the_truth(name: &'static str, program: &str, arguments:
 
 #[tokio::test(flavor = "multi_thread")]
 async fn caddy_tells_the_truth() {
-    a_gateway_tells_the_truth(
-        "gateways::proxies::caddy_tells_the_truth",
-        "caddy",
-        &["run", "--config", "Caddyfile"],
-    )
-    .await;
+    a_gateway_tells_the_truth("caddy", &["run", "--config", "Caddyfile"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn envoy_tells_the_truth() {
     a_gateway_tells_the_truth(
-        "gateways::proxies::envoy_tells_the_truth",
         "envoy",
         &["-c", "envoy.yaml", "--concurrency", "1", "--use-dynamic-base-id"],
     )
@@ -445,10 +439,5 @@ async fn envoy_tells_the_truth() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn traefik_tells_the_truth() {
-    a_gateway_tells_the_truth(
-        "gateways::proxies::traefik_tells_the_truth",
-        "traefik",
-        &["--configFile=traefik.yaml"],
-    )
-    .await;
+    a_gateway_tells_the_truth("traefik", &["--configFile=traefik.yaml"]).await;
 }

@@ -80,7 +80,7 @@ impl Failures<'_> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_failure_is_logged_with_its_source_and_reason() {
-    let story = Story::begin("monitoring::auth_log::each_failure_is_logged");
+    let story = Story::begin();
     let cluster = start().await;
     let (node, now) = (cluster.node(1), SystemTime::now());
     let (key, revision) = Gateway::credential(&node.caller, ORG).await;
@@ -160,7 +160,6 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn repeated_failures_are_counted_but_not_all_logged() {
-    let _story = Story::begin("monitoring::auth_log::repeated_failures");
     let cluster = start().await;
     let gateway = Gateway::new(&cluster.node(1).web_addr, &cluster.ca(), Some(&Token::generate()));
     for _ in 0..200 {

@@ -12,7 +12,6 @@ use crate::support::settings;
 
 #[test]
 fn a_fatal_error_is_json_whatever_the_filter() {
-    let _story = Story::begin("monitoring::logs::a_fatal_error_is_json");
     let directory = tempfile::tempdir().expect("a directory");
     let node = Cli::bare(&settings().node_program, directory.path());
     let missing = directory.path().join("missing.toml");
@@ -29,7 +28,6 @@ fn a_fatal_error_is_json_whatever_the_filter() {
 
 #[test]
 fn the_nodes_of_a_dev_cluster_log_json() {
-    let _story = Story::begin("monitoring::logs::the_nodes_of_a_dev_cluster_log_json");
     let state = tempfile::tempdir().expect("a directory");
     let mut command = Command::new(settings().node_program);
     command

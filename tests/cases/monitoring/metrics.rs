@@ -22,7 +22,7 @@ async fn exports(cluster: &Cluster, node: u64, expected: &[(&str, Option<f64>)])
 
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_follow_the_loss_of_members() {
-    let story = Story::begin("monitoring::metrics::metrics_follow_the_loss_of_members");
+    let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     metrics_token(&cluster).await;
@@ -68,7 +68,6 @@ async fn metrics_follow_the_loss_of_members() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_and_dashboard_use_only_exported_metrics() {
-    let _story = Story::begin("monitoring::metrics::rules_and_dashboard_use_only_exported_metrics");
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
     metrics_token(&cluster).await;

@@ -93,7 +93,7 @@ impl Drop for Prometheus {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_panel_has_data_and_a_lost_node_activates_alerts() {
-    let story = Story::begin("monitoring::prometheus");
+    let story = Story::begin();
     if !is_installed(&story, "prometheus") {
         return;
     }

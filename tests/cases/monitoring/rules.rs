@@ -12,7 +12,7 @@ use crate::tidy::anchor;
 
 #[test]
 fn promtool_accepts_the_files_and_passes_the_rule_tests() {
-    let story = Story::begin("monitoring::rules::promtool");
+    let story = Story::begin();
     if !is_installed(&story, "promtool") {
         return;
     }
@@ -32,7 +32,6 @@ fn promtool_accepts_the_files_and_passes_the_rule_tests() {
 
 #[test]
 fn every_alert_is_tested_both_firing_and_silent() {
-    let _story = Story::begin("monitoring::rules::every_alert_is_tested");
     let (rules, file) = (alert_rules(), shipped("prometheus/alerts.test.yml"));
     let alerts: BTreeSet<&str> = rules.iter().map(|rule| text(&rule["alert"])).collect();
     assert_eq!(alerts.len(), rules.len(), "two rules have the same name");
@@ -48,7 +47,6 @@ fn every_alert_is_tested_both_firing_and_silent() {
 
 #[test]
 fn every_alert_has_a_severity_and_a_runbook() {
-    let _story = Story::begin("monitoring::rules::every_alert_has_a_severity");
     let guide = fs::read_to_string(root().join("docs/operations/monitoring.md")).expect("the page");
     for rule in alert_rules() {
         let (name, severity) = (text(&rule["alert"]), text(&rule["labels"]["severity"]));

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bailiwick_rpc::tls::KeyFiles;
 use bailiwick_tests::harness::process::NodeProcess;
-use bailiwick_tests::harness::{BOUND, Cli, Story, ports, until};
+use bailiwick_tests::harness::{BOUND, Cli, ports, until};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 
 use crate::support::settings;
@@ -40,8 +40,6 @@ impl Ca {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_peer_ca_can_issue_a_node_certificate() {
-    let _story =
-        Story::begin("named_members::corporate_ca::only_the_peer_ca_can_issue_a_node_certificate");
     let directory = tempfile::tempdir().expect("a directory");
     let (home, settings) = (directory.path(), settings());
     let root = Ca::new("root", None);

@@ -17,8 +17,7 @@ async fn lose_volume(pods: &Pods, index: usize, id: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
-    let story =
-        Story::begin("named_members::a_member_that_loses_its_volume_rejoins_under_its_name");
+    let story = Story::begin();
     let mut pods = Pods::prepare("");
     pods.start(&[0, 1, 2]).await;
     pods.change();
@@ -80,7 +79,7 @@ async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn empty_members_form_no_second_cluster() {
-    let story = Story::begin("named_members::empty_members_form_no_second_cluster");
+    let story = Story::begin();
     let mut pods = Pods::prepare("initial_version = 1");
     pods.start(&[0, 1, 2]).await;
     pods.change();
@@ -139,8 +138,6 @@ async fn empty_members_form_no_second_cluster() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_first_node_that_is_alone_does_not_report_a_cluster() {
-    let _story =
-        Story::begin("named_members::a_first_node_that_is_alone_does_not_report_a_cluster");
     let pods = Pods::prepare("");
     // With an ID instead of a name, the first node does not wait for the others.
     let first = &pods.pod(0).process;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_tests::harness::Story;
 use bailiwick_tui::cli::args::Subcommand;
 use clap::{Arg, Command, CommandFactory, Subcommand as _};
 
@@ -13,7 +12,6 @@ const WRAPPERS: [&str; 3] = ["preview", "propose", "schedule"];
 
 #[test]
 fn commands_match_the_help() {
-    let _story = Story::begin("reference::commands::commands_match_the_help");
     let mut text = String::new();
     for (name, mut command) in [
         ("bailiwick", bailiwick_tui::cli::args::Cli::command()),

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use bailiwick_policy::decide::request::{Obligations, Reason, Verdict};
 use bailiwick_policy::model::outcome::{NewerCode, RejectionCode};
 use bailiwick_policy::report::lint::{LintCode, NewerLintCode};
-use bailiwick_tests::harness::Story;
 
 use super::page::{Page, rows};
 use super::source;
@@ -14,7 +13,6 @@ const PAGE: &str = "error-codes.md";
 
 #[test]
 fn policy_codes_are_listed() {
-    let _story = Story::begin("reference::error_codes::policy_codes_are_listed");
     let page = Page::read(PAGE);
 
     let released = RejectionCode::ALL.iter().map(|code| code.as_str());
@@ -36,7 +34,6 @@ fn policy_codes_are_listed() {
 
 #[test]
 fn api_codes_are_listed() {
-    let _story = Story::begin("reference::error_codes::api_codes_are_listed");
     let page = Page::read(PAGE);
     for (heading, file, header) in [
         ("API errors", "crates/rpc/src/api.rs", "impl ApiError"),
@@ -49,7 +46,6 @@ fn api_codes_are_listed() {
 
 #[test]
 fn gateway_codes_are_listed() {
-    let _story = Story::begin("reference::error_codes::gateway_codes_are_listed");
     let (page, gateway) = (Page::read(PAGE), source::read("crates/pdp/src/gateway.rs"));
     let not_errors = ["permit", "deny", "places", "bearer"];
     let codes = source::codes(&gateway);
@@ -65,7 +61,6 @@ fn gateway_codes_are_listed() {
 
 #[test]
 fn authzen_reasons_are_listed() {
-    let _story = Story::begin("reference::error_codes::authzen_reasons_are_listed");
     let code = source::read("crates/pdp/src/authzen/response.rs")
         + &source::read("crates/policy/src/decide/target.rs");
     let constants = code.lines().filter(|line| line.starts_with("pub") && line.contains(" const "));
@@ -75,7 +70,6 @@ fn authzen_reasons_are_listed() {
 
 #[test]
 fn management_api_codes_are_listed() {
-    let _story = Story::begin("reference::error_codes::management_api_codes_are_listed");
     let code = source::read("node/src/api/rest/problem.rs");
     Page::read(PAGE)
         .assert_lists("Management API errors", source::codes(&source::body(&code, "mod code")));
@@ -83,7 +77,6 @@ fn management_api_codes_are_listed() {
 
 #[test]
 fn cli_codes_are_listed() {
-    let _story = Story::begin("reference::error_codes::cli_codes_are_listed");
     let mut codes = BTreeSet::new();
     for (_, text) in source::read_all(&["tui/src/cli/", "crates/admin/"]) {
         let returns_codes = |line: &str| line.contains("fn code(") || line == "impl RowErrorCode {";
@@ -96,7 +89,6 @@ fn cli_codes_are_listed() {
 
 #[test]
 fn exit_codes_are_listed() {
-    let _story = Story::begin("reference::error_codes::exit_codes_are_listed");
     let page = Page::read(PAGE);
     let variants = source::body(&source::read("tui/src/cli/exit.rs"), "enum Exit");
     let codes = variants.lines().filter_map(|line| line.split_once(" = ")?.1.strip_suffix(','));
@@ -112,7 +104,6 @@ fn exit_codes_are_listed() {
 
 #[test]
 fn every_code_is_explained() {
-    let _story = Story::begin("reference::error_codes::every_code_is_explained");
     let page = Page::read(PAGE);
     let is_sentence = |cell: &&str| cell.ends_with('.');
     let incomplete: Vec<&str> = rows(&page.text)

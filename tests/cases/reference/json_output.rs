@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use bailiwick_tests::harness::process::signal;
-use bailiwick_tests::harness::{Cli, Story, ports};
+use bailiwick_tests::harness::{Cli, ports};
 use bailiwick_tests::tidy;
 use serde_json::Value;
 
@@ -22,7 +22,6 @@ const NOT_RESULTS: [&str; 2] = ["tui/src/cli/sso/provider.rs", "tui/src/cli/sso/
 
 #[test]
 fn every_field_of_a_result_is_mentioned() {
-    let _story = Story::begin("reference::json_output::every_field_of_a_result_is_mentioned");
     let page = Page::read(PAGE);
     let prose: String = page.text.split("```").step_by(2).collect();
     let mentioned: BTreeSet<&str> = code_spans(&prose).collect();
@@ -49,7 +48,6 @@ fn every_field_of_a_result_is_mentioned() {
 
 #[test]
 fn examples_have_the_shape_of_real_output() {
-    let _story = Story::begin("reference::json_output::examples_have_the_shape_of_real_output");
     let home = tempfile::tempdir().expect("a directory");
     let _demo = Demo::start(home.path());
     let cli = Cli::bare(&settings().console_program, home.path());

@@ -1,7 +1,5 @@
 //! Generates the tables of `limits.md` from the constants that are marked `// limits.md: TABLE`.
 
-use bailiwick_tests::harness::Story;
-
 use super::page::{Page, table};
 use super::source::{self, Item};
 
@@ -9,7 +7,6 @@ const TABLES: [&str; 5] = ["policy", "requests", "gateways", "node", "protocol"]
 
 #[test]
 fn limits_match_the_constants() {
-    let _story = Story::begin("reference::limits::limits_match_the_constants");
     let sources = source::read_all(&["crates/", "node/"]);
     let files: Vec<_> = sources.iter().map(|(_, text)| source::constants(text)).collect();
 
@@ -27,7 +24,6 @@ fn limits_match_the_constants() {
 
 #[test]
 fn values_are_read_as_the_compiler_reads_them() {
-    let _story = Story::begin("reference::limits::values_are_read_as_the_compiler_reads_them");
     let constants = source::constants("const DOZEN: u64 = 2 + 2 * 5;");
     assert_eq!(evaluate("9 - 2 - DOZEN / 2 / 3 << 1", &[&constants[0]]), 10);
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use bailiwick_tests::harness::web::Web;
-use bailiwick_tests::harness::{Asked, Cluster, Gateway, Story, seed};
+use bailiwick_tests::harness::{Asked, Cluster, Gateway, seed};
 
 use super::page::{Page, code_spans, rows, table};
 use super::source;
@@ -14,7 +14,6 @@ const PAGE: &str = "metrics.md";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_match_a_scrape() {
-    let _story = Story::begin("reference::metrics::metrics_match_a_scrape");
     let cluster = Cluster::start(settings()).await;
     // Only the leader reports the lag of its peers.
     let node = cluster.node(cluster.leader().await);
@@ -42,7 +41,6 @@ async fn metrics_match_a_scrape() {
 
 #[test]
 fn every_alarm_is_listed() {
-    let _story = Story::begin("reference::metrics::every_alarm_is_listed");
     let section = Page::read(PAGE).section("Alarms");
     let fragments: Vec<&str> = rows(&section).flat_map(|row| code_spans(row[1])).collect();
     let files = source::read_all(&["node/", "crates/pdp/", "crates/storage/"]);

@@ -7,7 +7,6 @@ use bailiwick_policy::model::issuer::{
 };
 use bailiwick_policy::model::people::Designation;
 use bailiwick_policy::report::document::*;
-use bailiwick_tests::harness::Story;
 use bailiwick_tests::tidy::has_word;
 
 use super::page::{Page, code_blocks};
@@ -23,7 +22,6 @@ fn part<T: serde::de::DeserializeOwned>(heading: &str) -> (&str, &str, &[&str]) 
 
 #[test]
 fn every_section_and_field_is_listed() {
-    let _story = Story::begin("reference::policy_file::every_section_and_field_is_listed");
     let page = Page::read(PAGE);
     let parts = [
         part::<PolicyFile>("Sections"),
@@ -79,7 +77,6 @@ fn every_section_and_field_is_listed() {
 
 #[test]
 fn every_field_of_a_test_is_listed() {
-    let _story = Story::begin("reference::policy_file::every_field_of_a_test_is_listed");
     let code = source::read("crates/admin/src/policy_tests/case.rs");
     let fields = source::fields(&source::body(&code, "struct TestCase"));
     let keys = fields.iter().map(|field| field.key().replace('_', "-"));
@@ -89,7 +86,6 @@ fn every_field_of_a_test_is_listed() {
 /// `scripts/page` applies the example.
 #[test]
 fn the_example_has_every_section() {
-    let _story = Story::begin("reference::policy_file::the_example_has_every_section");
     let section = Page::read(PAGE).section("Example");
     let (_, example) = code_blocks(&section)[0];
     for name in accepted_names::<PolicyFile>() {

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use bailiwick_client::profile::{ConsoleSettings, Profile, Profiles, ThemeName};
 use bailiwick_node::config::{Config, Overrides, Setting};
-use bailiwick_tests::harness::Story;
 
 use super::page::{Page, code_blocks, first_column, table};
 use super::source::{self, Item, accepted_names};
@@ -13,7 +12,6 @@ const PAGE: &str = "settings.md";
 
 #[test]
 fn node_settings_match_the_code() {
-    let _story = Story::begin("reference::settings::node_settings_match_the_code");
     let page = Page::read(PAGE);
     let code =
         source::read_all(&["node/"]).into_iter().filter(|(path, _)| path.contains("/config/"));
@@ -60,7 +58,6 @@ fn node_settings_match_the_code() {
 
 #[test]
 fn client_settings_are_listed() {
-    let _story = Story::begin("reference::settings::client_settings_are_listed");
     let page = Page::read(PAGE);
     assert_eq!(accepted_names::<Profiles>(), ["profile", "console"], "document the new table");
     page.assert_lists("`[profile.NAME]`", accepted_names::<Profile>());
@@ -73,7 +70,6 @@ fn client_settings_are_listed() {
 
 #[test]
 fn environment_variables_are_listed() {
-    let _story = Story::begin("reference::settings::environment_variables_are_listed");
     let standard = ["NO_COLOR", "COLORTERM", "COLORFGBG", "LC_ALL", "LC_CTYPE", "LANG"];
     let mut variables = BTreeSet::new();
     for (_, text) in source::read_all(&["node/", "tui/", "crates/client/"]) {

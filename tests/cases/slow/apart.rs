@@ -25,10 +25,7 @@ async fn sites_that_are_far_apart_keep_their_leader() {
     let quiet = Duration::from_secs(
         std::env::var("QUIET_S").ok().and_then(|text| text.parse().ok()).unwrap_or(15),
     );
-    let story = Story::begin_with(
-        "slow::apart::sites_that_are_far_apart_keep_their_leader",
-        format!("QUIET_S={}", quiet.as_secs()),
-    );
+    let story = Story::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces.apart(ROUND_TRIP),
         Err(why) => return story.skipped(&why),
@@ -88,7 +85,7 @@ async fn sites_that_are_far_apart_keep_their_leader() {
 /// Where a message takes long, TCP needs some seconds for a large one.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_change_holds_up_no_others() {
-    let story = Story::begin("slow::apart::a_large_change_holds_up_no_others");
+    let story = Story::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces.apart(3 * ROUND_TRIP),
         Err(why) => return story.skipped(&why),

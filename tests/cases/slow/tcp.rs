@@ -15,7 +15,7 @@ const RESUMED_WITHIN: Duration = promised(Duration::from_secs(5));
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_is_fresh_soon_after_a_silent_cut() {
-    let story = Story::begin("slow::tcp::a_node_is_fresh_soon_after_a_silent_cut");
+    let story = Story::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces,
         Err(why) => return story.skipped(&why),
@@ -66,7 +66,7 @@ async fn a_node_is_fresh_soon_after_a_silent_cut() {
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_go_on_soon_after_a_short_cut() {
     const WRITERS: usize = 4;
-    let story = Story::begin("slow::tcp::changes_go_on_soon_after_a_short_cut");
+    let story = Story::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces,
         Err(why) => return story.skipped(&why),
@@ -100,7 +100,6 @@ async fn changes_go_on_soon_after_a_short_cut() {
 /// a node takes only so many.
 #[tokio::test(flavor = "multi_thread")]
 async fn connections_between_nodes_that_were_given_up_are_closed() {
-    let _story = Story::begin("slow::tcp::connections_between_nodes_that_were_given_up_are_closed");
     let cluster = Cluster::start(settings()).await;
     cluster.fresh().await;
     let follower = cluster.node(cluster.others(cluster.leader().await)[0].id);

@@ -1,4 +1,4 @@
-//! What a test is doing, phase by phase, and when it fails the command that runs it again.
+//! Prints what a test is doing, phase by phase.
 
 use std::io::Write;
 use std::time::Instant;
@@ -6,28 +6,24 @@ use std::time::Instant;
 /// A test in named phases. Dropped while panicking, it prints how to reproduce the failure.
 #[derive(Debug)]
 pub struct Story {
-    name: &'static str,
+    name: String,
     /// The command that runs the test again.
     again: String,
     began: Instant,
 }
 
 impl Story {
-    /// Begins the story of the test with this path, as the test runner shows it.
-    pub fn begin(name: &'static str) -> Self {
-        Self::begin_by(name, format!("scripts/test {name}"))
-    }
-
-    /// Like [`begin`](Self::begin), with the environment variables that the test was run with, such
-    /// as `ROUNDS=50`.
-    pub fn begin_with(name: &'static str, settings: impl Into<String>) -> Self {
-        let settings: String = settings.into();
-        Self::begin_by(name, format!("{settings} scripts/test {name}").trim_start().to_owned())
+    /// Begins the story of the running test, after which the test runner names the thread.
+    pub fn begin() -> Self {
+        let thread = std::thread::current();
+        let name = thread.name().unwrap_or_default();
+        let rounds = std::env::var("ROUNDS").map(|rounds| format!("ROUNDS={rounds} "));
+        Self::begin_by(name, format!("{}scripts/test {name}", rounds.unwrap_or_default()))
     }
 
     /// Like [`begin`](Self::begin), for what this command runs instead of `scripts/test`.
-    pub fn begin_by(name: &'static str, again: String) -> Self {
-        Self { name, again, began: Instant::now() }
+    pub fn begin_by(name: &str, again: String) -> Self {
+        Self { name: name.to_owned(), again, began: Instant::now() }
     }
 
     /// Reports that this machine lacks something that the test needs. The reason is appended to the
