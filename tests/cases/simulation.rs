@@ -53,7 +53,8 @@ fn fixed_seeds_keep_the_invariants() {
 test_each! {
     run_scenario for scenario_names() =>
     covered_snapshot deaf_leader failed_transfer follower_erasure follower_faults follower_offline
-    freed_disk hung_disk majority_lost schedules slow_disks unreachable_node
+    freed_disk hung_disk interrupted_removal majority_lost schedules slow_disks
+    uncommitted_promotion unreachable_node
 }
 
 async fn run_scenario(name: &str) {

@@ -143,14 +143,21 @@ pub(super) fn alarms(cluster: &Cluster) -> Vec<Alarm> {
     alarms.extend(AlarmKind::UnlistedVoters.each(unlisted));
     if let Some((state, _)) = cluster.membership.state() {
         alarms.extend(quorum_alarm(&state));
-        if cluster.consensus.metrics().membership_config.membership().get_joint_config().len() > 1 {
+        if is_changing_voters(&cluster.consensus) {
             alarms.push(AlarmKind::MembershipChange.alarm(
-                "a membership change is in progress: writes need a quorum of both the old and the \
-                 new voters",
+                "a membership change is in progress: writes may need a quorum of both the old and \
+                 the new voters",
             ));
         }
     }
     alarms
+}
+
+fn is_changing_voters(consensus: &Consensus) -> bool {
+    let metrics = consensus.metrics();
+    let effective = metrics.membership_config.membership().get_joint_config();
+    let committed = metrics.committed_membership_config.membership().get_joint_config();
+    effective.len() > 1 || effective != committed
 }
 
 fn members(consensus: &Consensus) -> Vec<Member> {

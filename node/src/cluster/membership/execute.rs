@@ -251,9 +251,7 @@ impl Membership {
             }
             Step::RemoveVoter => {
                 self.retire(id, operation, deadline).await?;
-                // Without `retain`, a removed voter leaves the cluster instead of becoming a
-                // learner.
-                self.change(ChangeMembers::RemoveVoters(only), false, at, deadline).await
+                self.remove_voter(id, at, deadline).await
             }
             Step::RemoveLeader { to } => {
                 let leader = self.transfer_leadership(*to).await?;

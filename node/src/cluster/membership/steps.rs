@@ -1,7 +1,7 @@
 //! The individual operations with which the leader carries out a plan. Each is one request to Raft
 //! or to a node.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bailiwick_pdp::admission::Permit;
@@ -11,10 +11,10 @@ use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::plan::ClusterEvent;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, MemberChange};
-use bailiwick_storage::{LogId, PeerNode};
+use bailiwick_storage::{EntryPayload, LogId, PeerNode, TypeConfig};
 use openraft::ChangeMembers;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
-use openraft::raft::Precondition;
+use openraft::raft::{ClientWriteResponse, Precondition};
 use tokio::time::{Instant, timeout_at};
 use tracing::{info, warn};
 
@@ -50,9 +50,45 @@ fn committed(proposed: Proposed) -> Result<(), ChangeResult> {
     }
 }
 
+type WriteError = RaftError<TypeConfig, ClientWriteError<TypeConfig>>;
+
+/// Waits until a membership entry is committed, and returns its log ID.
+async fn wait_for_commit(
+    write: impl Future<Output = Result<ClientWriteResponse<TypeConfig>, WriteError>>,
+    deadline: Instant,
+) -> Result<LogId, ChangeResult> {
+    let error = match timeout_at(deadline, write).await {
+        Ok(Ok(response)) => return Ok(response.log_id),
+        Ok(Err(error)) => error,
+        Err(_) => return Err(retry(true, "timed out waiting for a quorum")),
+    };
+    warn!(%error, "membership change failed");
+    Err(match error {
+        RaftError::APIError(ClientWriteError::ChangeMembershipError(cause)) => match cause {
+            ChangeMembershipError::InProgress(_)
+            | ChangeMembershipError::UncommittedLeaderLog(_) => retry(false, cause.to_string()),
+            ChangeMembershipError::EmptyMembership(_)
+            | ChangeMembershipError::LearnerNotFound(_)
+            | ChangeMembershipError::UnsupportedMembershipTransition(_)
+            | ChangeMembershipError::NodeMetadataChanged(_)
+            | ChangeMembershipError::UnprovenReadWriteIntersection(_)
+            | ChangeMembershipError::WriteVoterWithoutReceiveLogs(_)
+            | ChangeMembershipError::UserDefined(_) => {
+                reject(ApiError::UNAVAILABLE, cause.to_string())
+            }
+        },
+        // The next leader may still commit the entry.
+        RaftError::APIError(
+            ClientWriteError::ForwardToLeader(_)
+            | ClientWriteError::LogEntryDiscarded(_)
+            | ClientWriteError::PreconditionFailed(_),
+        ) => retry(true, error.to_string()),
+        RaftError::Fatal(fatal) => reject(ApiError::UNAVAILABLE, fatal.to_string()),
+    })
+}
+
 impl Membership {
-    /// Completes a change that a previous leader left in joint consensus, which only older builds
-    /// use to change a single voter.
+    /// Completes a change that a previous leader left in joint consensus.
     pub async fn finish_joint(&self, deadline: Instant) -> Result<(), ChangeResult> {
         let metrics = self.consensus.metrics();
         if metrics.membership_config.membership().get_joint_config().len() < 2
@@ -82,39 +118,35 @@ impl Membership {
         deadline: Instant,
     ) -> Result<(), ChangeResult> {
         let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: membership_id };
-        let result = timeout_at(
-            deadline,
-            self.consensus.raft.change_membership_if(changes, retain, [unchanged]),
-        )
-        .await;
-        let error = match result {
-            Ok(Ok(_)) => return Ok(()),
-            Ok(Err(error)) => error,
-            Err(_) => return Err(retry(true, "timed out waiting for a quorum")),
-        };
-        warn!(%error, "membership change failed");
-        Err(match error {
-            RaftError::APIError(ClientWriteError::ChangeMembershipError(cause)) => match cause {
-                ChangeMembershipError::InProgress(_)
-                | ChangeMembershipError::UncommittedLeaderLog(_) => retry(false, cause.to_string()),
-                ChangeMembershipError::EmptyMembership(_)
-                | ChangeMembershipError::LearnerNotFound(_)
-                | ChangeMembershipError::UnsupportedMembershipTransition(_)
-                | ChangeMembershipError::NodeMetadataChanged(_)
-                | ChangeMembershipError::UnprovenReadWriteIntersection(_)
-                | ChangeMembershipError::WriteVoterWithoutReceiveLogs(_)
-                | ChangeMembershipError::UserDefined(_) => {
-                    reject(ApiError::UNAVAILABLE, cause.to_string())
-                }
-            },
-            // The first of the two steps may have committed before leadership moved.
-            RaftError::APIError(
-                ClientWriteError::ForwardToLeader(_)
-                | ClientWriteError::LogEntryDiscarded(_)
-                | ClientWriteError::PreconditionFailed(_),
-            ) => retry(true, error.to_string()),
-            RaftError::Fatal(fatal) => reject(ApiError::UNAVAILABLE, fatal.to_string()),
-        })
+        let write = self.consensus.raft.change_membership_if(changes, retain, [unchanged]);
+        wait_for_commit(write, deadline).await.map(drop)
+    }
+
+    /// Removes a voter through joint consensus, which Raft would skip for a single voter.
+    ///
+    /// Nodes refuse a removed node's messages as soon as they have the entry that removes it. If
+    /// that node then won an election and knew nothing of its removal, they would never follow it.
+    pub(super) async fn remove_voter(
+        &self,
+        id: u64,
+        membership_id: Option<LogId>,
+        deadline: Instant,
+    ) -> Result<(), ChangeResult> {
+        let current = self.consensus.metrics().membership_config;
+        let nodes = current.membership().nodes().map(|(id, node)| (*id, node.clone()));
+        let removed = BTreeSet::from([id]);
+        let old_voters = BTreeSet::from_iter(current.voter_ids());
+        let new_voters = &old_voters - &removed;
+        let joint =
+            openraft::Membership::new(vec![old_voters, new_voters], BTreeMap::from_iter(nodes))
+                .map_err(|error| retry(false, error.to_string()))?;
+
+        let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: membership_id };
+        let write = self.consensus.raft.append_membership(joint, EntryPayload::Blank, [unchanged]);
+        let joint_id = wait_for_commit(write, deadline).await?;
+
+        // Without `retain`, the voter leaves the cluster instead of becoming a learner.
+        self.change(ChangeMembers::RemoveVoters(removed), false, Some(joint_id), deadline).await
     }
 
     /// Writes the audit entry of a change, once however often the change is retried. It comes

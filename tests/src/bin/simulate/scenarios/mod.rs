@@ -33,6 +33,10 @@ pub enum Scenario {
     FailedTransfer,
     /// The leader can send, but receives nothing
     DeafLeader,
+    /// The leader fails while it removes a voter
+    InterruptedRemoval,
+    /// A promotion that cannot commit is repeated
+    UncommittedPromotion,
     /// A follower that loses power among random faults answers truthfully, and never goes back
     FollowerFaults,
     /// A follower without a link, across reboots, days and wrong clocks
@@ -69,6 +73,8 @@ impl Scenario {
             Self::FollowerFaults => followers::faults(world, workload).await,
             Self::FollowerOffline => followers::offline(world, workload).await,
             Self::FollowerErasure => followers::erasure(world, workload).await,
+            Self::InterruptedRemoval => openraft::interrupted_removal(world, workload).await,
+            Self::UncommittedPromotion => openraft::uncommitted_promotion(world).await,
             Self::DeafLeader => openraft::deaf_leader(world, workload).await,
         }
     }

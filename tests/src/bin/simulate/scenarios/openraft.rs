@@ -1,4 +1,4 @@
-//! Regression tests for openraft's handling of snapshots, leadership transfers and quorum loss.
+//! Regression tests for openraft's handling of snapshots, leadership and membership changes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,12 +9,12 @@ use bailiwick_storage::engine::Database;
 use tokio::task::spawn_local;
 use tokio::time::{sleep, timeout};
 
-use super::{change, roles};
+use super::{change, has_alarm, roles};
 use crate::faults::Fault;
 use crate::node::Crash;
 use crate::operator::change_members;
 use crate::workload::{Workload, allocation};
-use crate::world::World;
+use crate::world::{World, addresses, eventually};
 
 pub async fn covered_snapshot(world: &'static World, workload: &Workload) {
     let [leader, follower, _] = roles(world);
@@ -57,4 +57,54 @@ pub async fn deaf_leader(world: &'static World, workload: &'static Workload) {
     deafness.end(world).await;
     unanswered.await.expect("the client has finished");
     world.converge().await;
+}
+
+pub async fn interrupted_removal(world: &'static World, workload: &Workload) {
+    let [leader, follower, removed] = roles(world);
+
+    // The old voters can retire the node's ID, but the new ones cannot commit its removal.
+    let hang = Fault::HungDatabase(follower, Database::Raft);
+    hang.begin(world).await;
+    assert!(!change_members(world, MemberChange::Remove { id: removed as u64 }).await);
+
+    // Without joint consensus, the removed node would be elected now, and discard its removal.
+    world.crash(leader, Crash::Kill);
+    hang.end(world).await;
+    sleep(Duration::from_secs(6)).await;
+    world.start_node(leader);
+
+    eventually("the next leader completes the removal", async || {
+        let members = world.status(follower).await?.members;
+        if members.len() == 2 { Ok(()) } else { Err(format!("{members:?}")) }
+    })
+    .await;
+    world.uninstall(removed);
+    world.converge().await;
+    change(world, workload, leader).await;
+}
+
+pub async fn uncommitted_promotion(world: &'static World) {
+    let [leader, follower, _] = roles(world);
+    let learner = 4;
+    let id = world.install(learner);
+    let (peer, client) = addresses(learner);
+    assert!(change_members(world, MemberChange::Add { id, peer, client }).await);
+    world.converge().await;
+
+    // Two of three voters can audit the promotion, but two of four cannot commit it.
+    let hangs = [follower, learner].map(|machine| Fault::HungDatabase(machine, Database::Raft));
+    for hang in &hangs {
+        hang.begin(world).await;
+    }
+    for attempt in 1..=2 {
+        let is_acknowledged = change_members(world, MemberChange::Promote { id }).await;
+        assert!(!is_acknowledged, "attempt {attempt} acknowledged an uncommitted promotion");
+    }
+    has_alarm(world, leader, "a membership change is in progress").await.expect("an alarm");
+
+    for hang in &hangs {
+        hang.end(world).await;
+    }
+    world.converge().await;
+    assert!(change_members(world, MemberChange::Promote { id }).await);
 }
