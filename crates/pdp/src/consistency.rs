@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{ApiError, At, Receipt};
+use futures::future::BoxFuture;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -28,7 +28,6 @@ const RESPONSE_MARGIN: Duration = Duration::from_millis(100);
 const SHUTDOWN_WAIT: Duration = Duration::from_millis(100);
 
 /// A replicated copy of the policy.
-#[async_trait]
 pub trait StateSource: Send + Sync + 'static {
     /// The latest view. Must not block.
     fn view(&self) -> Arc<PolicyView>;
@@ -56,13 +55,13 @@ pub trait StateSource: Send + Sync + 'static {
 
     /// Waits until the view contains every change acknowledged before this call. Returns `None` if
     /// the leader cannot be reached.
-    async fn read_barrier(&self) -> Option<ReadView>;
+    fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>>;
 
     /// Waits until the view has reached `revision`. Returns `false` if it never will.
-    async fn wait_for(&self, revision: Revision) -> bool;
+    fn wait_for(&self, revision: Revision) -> BoxFuture<'_, bool>;
 
     /// The view at exactly `revision`, which this copy has already reached.
-    async fn view_at(&self, revision: Revision) -> Result<Arc<PolicyView>, ReadError>;
+    fn view_at(&self, revision: Revision) -> BoxFuture<'_, Result<Arc<PolicyView>, ReadError>>;
 }
 
 /// A view and an upper bound for its staleness.

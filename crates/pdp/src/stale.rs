@@ -120,10 +120,10 @@ fn tick(view: &PolicyView, to: Tick) -> Option<PolicyView> {
 
 #[cfg(test)]
 mod tests {
-    use async_trait::async_trait;
     use bailiwick_policy::ids::Revision;
     use bailiwick_policy::state::State;
     use bailiwick_rpc::api::At;
+    use futures::future::BoxFuture;
 
     use super::*;
     use crate::StateSource;
@@ -137,7 +137,6 @@ mod tests {
         freshness: Freshness,
     }
 
-    #[async_trait]
     impl StateSource for Restarted {
         fn view(&self) -> Arc<PolicyView> {
             Arc::new(PolicyView::new(State::default()))
@@ -159,16 +158,16 @@ mod tests {
             Tick(0)
         }
 
-        async fn read_barrier(&self) -> Option<ReadView> {
-            None
+        fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>> {
+            Box::pin(async move { None })
         }
 
-        async fn wait_for(&self, _: Revision) -> bool {
-            true
+        fn wait_for(&self, _: Revision) -> BoxFuture<'_, bool> {
+            Box::pin(async move { true })
         }
 
-        async fn view_at(&self, _: Revision) -> Result<Arc<PolicyView>, ReadError> {
-            Ok(self.view())
+        fn view_at(&self, _: Revision) -> BoxFuture<'_, Result<Arc<PolicyView>, ReadError>> {
+            Box::pin(async move { Ok(self.view()) })
         }
     }
 

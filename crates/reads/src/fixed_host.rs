@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadView;
 use bailiwick_policy::authority::visibility::Viewer;
@@ -16,6 +15,7 @@ use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
 use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
 use bailiwick_rpc::call::Skipped;
+use futures::future::BoxFuture;
 
 use crate::usage::MarksReply;
 use crate::{AuditJob, Host, Job, NodeInfo};
@@ -33,7 +33,6 @@ fn needs_cluster<T>() -> Result<T, Error> {
     ))
 }
 
-#[async_trait]
 impl Host for FixedHost {
     fn viewer(&self) -> &Viewer {
         &self.viewer
@@ -47,68 +46,82 @@ impl Host for FixedHost {
         self.now
     }
 
-    async fn cluster_time(&self) -> Tick {
-        self.now
+    fn cluster_time(&self) -> BoxFuture<'_, Tick> {
+        Box::pin(async move { self.now })
     }
 
     fn latest(&self) -> Arc<PolicyView> {
         self.view.clone()
     }
 
-    async fn read(&self, at: &At) -> Result<ReadView, Error> {
-        match at {
-            At::AtExactly(revision) if *revision != self.view.revision => needs_cluster(),
-            _current => Ok(ReadView { view: self.latest(), staleness: Duration::ZERO }),
-        }
+    fn read<'a>(&'a self, at: &'a At) -> BoxFuture<'a, Result<ReadView, Error>> {
+        Box::pin(async move {
+            match at {
+                At::AtExactly(revision) if *revision != self.view.revision => needs_cluster(),
+                _current => Ok(ReadView { view: self.latest(), staleness: Duration::ZERO }),
+            }
+        })
     }
 
-    async fn state_at(&self, revision: Revision) -> Result<State, Error> {
-        Ok(self.read(&At::AtExactly(revision)).await?.view.state.clone())
+    fn state_at(&self, revision: Revision) -> BoxFuture<'_, Result<State, Error>> {
+        Box::pin(async move { Ok(self.read(&At::AtExactly(revision)).await?.view.state.clone()) })
     }
 
-    async fn run(&self, job: Job) -> Result<(), Error> {
-        job();
-        Ok(())
+    fn run(&self, job: Job) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move {
+            job();
+            Ok(())
+        })
     }
 
-    async fn run_with_audit(&self, _: AuditJob) -> Result<(), Error> {
-        needs_cluster()
+    fn run_with_audit(&self, _: AuditJob) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move { needs_cluster() })
     }
 
-    async fn denials(
+    fn denials(
         &self,
         _: DenialsRequest,
         _: Option<CredentialId>,
-    ) -> Result<Vec<DenialsReply>, Error> {
-        needs_cluster()
+    ) -> BoxFuture<'_, Result<Vec<DenialsReply>, Error>> {
+        Box::pin(async move { needs_cluster() })
     }
 
-    async fn marks(&self, _: &OrgCode, _: &[Used]) -> Result<(Vec<MarksReply>, Vec<u64>), Error> {
-        needs_cluster()
+    fn marks<'a>(
+        &'a self,
+        _: &'a OrgCode,
+        _: &'a [Used],
+    ) -> BoxFuture<'a, Result<(Vec<MarksReply>, Vec<u64>), Error>> {
+        Box::pin(async move { needs_cluster() })
     }
 
-    async fn traffic(&self, _: Option<OrgCode>) -> Result<(Traffic, Vec<u64>), Error> {
-        needs_cluster()
+    fn traffic(&self, _: Option<OrgCode>) -> BoxFuture<'_, Result<(Traffic, Vec<u64>), Error>> {
+        Box::pin(async move { needs_cluster() })
     }
 
-    async fn add_last_requests(
-        &self,
+    fn add_last_requests<'a>(
+        &'a self,
         _: OrgCode,
-        _: &mut [DirectoryRow],
-    ) -> Result<Vec<u64>, Error> {
-        needs_cluster()
+        _: &'a mut [DirectoryRow],
+    ) -> BoxFuture<'a, Result<Vec<u64>, Error>> {
+        Box::pin(async move { needs_cluster() })
     }
 
-    async fn contacts(&self, _: &OrgCode) -> Result<(Contacts, Vec<u64>), Error> {
-        needs_cluster()
+    fn contacts<'a>(
+        &'a self,
+        _: &'a OrgCode,
+    ) -> BoxFuture<'a, Result<(Contacts, Vec<u64>), Error>> {
+        Box::pin(async move { needs_cluster() })
     }
 
-    async fn skipped(&self, _: OrgCode) -> Result<Vec<Skipped>, Error> {
-        needs_cluster()
+    fn skipped(&self, _: OrgCode) -> BoxFuture<'_, Result<Vec<Skipped>, Error>> {
+        Box::pin(async move { needs_cluster() })
     }
 
-    async fn add_certificate_expiries(&self, _: &mut [Item]) -> Result<(), Error> {
-        Ok(())
+    fn add_certificate_expiries<'a>(
+        &'a self,
+        _: &'a mut [Item],
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        Box::pin(async move { Ok(()) })
     }
 
     fn key_set_findings(&self, _: &State, _: &OrgState) -> Vec<Finding> {

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadView;
 use bailiwick_policy::authority::visibility::Viewer;
@@ -15,6 +14,7 @@ use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
 use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
 use bailiwick_rpc::call::Skipped;
+use futures::future::BoxFuture;
 
 use crate::audit::AuditLog;
 use crate::usage::MarksReply;
@@ -32,10 +32,12 @@ pub struct NodeInfo<'a> {
     pub public_url: Option<&'a str>,
 }
 
+/// What the nodes have reported, and the IDs of those that did not respond.
+type Collected<T> = Result<(T, Vec<u64>), Error>;
+
 /// The inputs of one request, whose caller has been authenticated and admitted.
 ///
 /// Methods that ask all nodes also return the IDs of those that did not reply in time.
-#[async_trait]
 pub trait Host: Send + Sync + 'static {
     /// The caller.
     fn viewer(&self) -> &Viewer;
@@ -46,56 +48,59 @@ pub trait Host: Send + Sync + 'static {
     fn now(&self) -> Tick;
 
     /// The time that a majority's clocks agree on.
-    async fn cluster_time(&self) -> Tick;
+    fn cluster_time(&self) -> BoxFuture<'_, Tick>;
 
     /// The latest view, without waiting.
     fn latest(&self) -> Arc<PolicyView>;
 
     /// Returns a view that satisfies `at`, provided that the credential is still valid then.
-    async fn read(&self, at: &At) -> Result<ReadView, Error>;
+    fn read<'a>(&'a self, at: &'a At) -> BoxFuture<'a, Result<ReadView, Error>>;
 
     /// The state at a past revision, without the cost of an index.
-    async fn state_at(&self, revision: Revision) -> Result<State, Error>;
+    fn state_at(&self, revision: Revision) -> BoxFuture<'_, Result<State, Error>>;
 
     /// Runs a job to its end, on a thread that may block.
-    async fn run(&self, job: Job) -> Result<(), Error>;
+    fn run(&self, job: Job) -> BoxFuture<'_, Result<(), Error>>;
 
     /// Runs a job that reads the audit log to its end, on a thread that may block.
-    async fn run_with_audit(&self, job: AuditJob) -> Result<(), Error>;
+    fn run_with_audit(&self, job: AuditJob) -> BoxFuture<'_, Result<(), Error>>;
 
     /// The recent denials of each node. With `seen_by`, a node may omit the rows that are hidden
     /// from this credential.
-    async fn denials(
+    fn denials(
         &self,
         request: DenialsRequest,
         seen_by: Option<CredentialId>,
-    ) -> Result<Vec<DenialsReply>, Error>;
+    ) -> BoxFuture<'_, Result<Vec<DenialsReply>, Error>>;
 
     /// What each node knows about the use of some grants.
-    async fn marks(
-        &self,
-        org: &OrgCode,
-        grants: &[Used],
-    ) -> Result<(Vec<MarksReply>, Vec<u64>), Error>;
+    fn marks<'a>(
+        &'a self,
+        org: &'a OrgCode,
+        grants: &'a [Used],
+    ) -> BoxFuture<'a, Collected<Vec<MarksReply>>>;
 
     /// The recent checks on all nodes, of one organisation or of all.
-    async fn traffic(&self, org: Option<OrgCode>) -> Result<(Traffic, Vec<u64>), Error>;
+    fn traffic(&self, org: Option<OrgCode>) -> BoxFuture<'_, Collected<Traffic>>;
 
     /// Sets when each directory last sent a request to any node.
-    async fn add_last_requests(
-        &self,
+    fn add_last_requests<'a>(
+        &'a self,
         org: OrgCode,
-        rows: &mut [DirectoryRow],
-    ) -> Result<Vec<u64>, Error>;
+        rows: &'a mut [DirectoryRow],
+    ) -> BoxFuture<'a, Result<Vec<u64>, Error>>;
 
     /// What any node last heard from each of an organisation's followers.
-    async fn contacts(&self, org: &OrgCode) -> Result<(Contacts, Vec<u64>), Error>;
+    fn contacts<'a>(&'a self, org: &'a OrgCode) -> BoxFuture<'a, Collected<Contacts>>;
 
     /// What the nodes have skipped in the recent requests of an organisation's directories.
-    async fn skipped(&self, org: OrgCode) -> Result<Vec<Skipped>, Error>;
+    fn skipped(&self, org: OrgCode) -> BoxFuture<'_, Result<Vec<Skipped>, Error>>;
 
     /// Makes listed credentials show the expiry of their certificates, as seen by any node.
-    async fn add_certificate_expiries(&self, items: &mut [Item]) -> Result<(), Error>;
+    fn add_certificate_expiries<'a>(
+        &'a self,
+        items: &'a mut [Item],
+    ) -> BoxFuture<'a, Result<(), Error>>;
 
     /// The problems that this node has with fetching the keys of an organisation's issuers.
     fn key_set_findings(&self, state: &State, org: &OrgState) -> Vec<Finding>;

@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant, SystemTime};
 
-use async_trait::async_trait;
 use bailiwick_pdp::admission::Permit;
 use bailiwick_pdp::consistency::ReadError;
 use bailiwick_policy::ids::{CredentialId, Revision, Tick};
@@ -15,105 +14,115 @@ use bailiwick_rpc::api::{
 };
 use bailiwick_rpc::peer::PeerFault;
 use bytes::Bytes;
+use futures::future::BoxFuture;
 
 use super::versions::{self, Upgrader};
 use super::{Alarm, Cluster, PeerHealth, peer_health, status};
 
 /// What the service layer needs from the cluster. No method authorizes or applies quotas.
-#[async_trait]
 pub trait ClusterApi: Send + Sync + 'static {
     /// Fails if this node was removed or its state is wrong, so that the client tries another.
     fn ensure_member(&self) -> Result<(), ApiError>;
 
     /// The leader, waiting up to `wait` for an election.
-    async fn leader(&self, wait: Duration) -> Option<Leader>;
+    fn leader(&self, wait: Duration) -> BoxFuture<'_, Option<Leader>>;
 
     /// Appends a change to the log as the leader, and waits until it is applied. Also returns what
     /// the change cost each node, in bytes of log and audit log.
-    async fn propose(&self, write: Write<'_>) -> Result<(WriteResult, usize), ApiError>;
+    fn propose<'a>(
+        &'a self,
+        write: Write<'a>,
+    ) -> BoxFuture<'a, Result<(WriteResult, usize), ApiError>>;
 
     /// Sends a change to the leader, once.
-    async fn forward(
-        &self,
+    fn forward<'a>(
+        &'a self,
         leader: u64,
-        credential: &CredentialId,
-        request: &SubmitRequest,
+        credential: &'a CredentialId,
+        request: &'a SubmitRequest,
         wait: Duration,
-    ) -> Result<SubmitReply, ApiError>;
+    ) -> BoxFuture<'a, Result<SubmitReply, ApiError>>;
 
     /// The time that a majority's clocks agree on, or `None` if they have never been read.
-    async fn timestamp(&self) -> Option<Tick>;
+    fn timestamp(&self) -> BoxFuture<'_, Option<Tick>>;
 
     /// The state at a past revision, without an index.
-    async fn state_at(&self, revision: Revision) -> Result<State, ReadError>;
+    fn state_at(&self, revision: Revision) -> BoxFuture<'_, Result<State, ReadError>>;
 
     /// Sends a read-only request to [`PeerRequests::answer`] on every other member. A member that
     /// does not reply within `wait` has `None`.
-    async fn ask_members(
-        &self,
-        topic: &str,
+    fn ask_members<'a>(
+        &'a self,
+        topic: &'a str,
         request: Bytes,
         wait: Duration,
-    ) -> Vec<(u64, Option<Bytes>)>;
+    ) -> BoxFuture<'a, Vec<(u64, Option<Bytes>)>>;
 
     /// This node's status, without the alarms and the counts of checks and writes.
-    async fn node_status(&self, hashes: bool) -> NodeStatus;
+    fn node_status(&self, hashes: bool) -> BoxFuture<'_, NodeStatus>;
 
     /// The active alarms of the cluster layer.
     fn alarms(&self) -> Vec<Alarm>;
 
     /// Probes every other member.
-    async fn peer_health(&self) -> Vec<PeerHealth>;
+    fn peer_health(&self) -> BoxFuture<'_, Vec<PeerHealth>>;
 
     /// Adds the status of every other member to this node's own.
-    async fn cluster_status(&self, own: NodeStatus, hashes: bool) -> ClusterStatus;
+    fn cluster_status(&self, own: NodeStatus, hashes: bool) -> BoxFuture<'_, ClusterStatus>;
 
     /// The figures for the metrics that the status does not have.
     fn counters(&self) -> Counters;
 
     /// Changes the members, through the leader. The change continues if the caller is cancelled.
-    async fn change_members(
-        &self,
-        credential: &CredentialId,
+    fn change_members<'a>(
+        &'a self,
+        credential: &'a CredentialId,
         request: MemberChangeRequest,
-    ) -> Result<MemberChangeReply, ApiError>;
+    ) -> BoxFuture<'a, Result<MemberChangeReply, ApiError>>;
 
     /// Looks up a member by its name or ID, as of the latest committed membership.
-    async fn member(&self, member: &MemberRef) -> Result<MemberDetails, ApiError>;
+    fn member<'a>(
+        &'a self,
+        member: &'a MemberRef,
+    ) -> BoxFuture<'a, Result<MemberDetails, ApiError>>;
 
     /// The name, the build and the cluster version of every member.
-    async fn version_report(&self) -> VersionReport;
+    fn version_report(&self) -> BoxFuture<'_, VersionReport>;
 
     /// Raises the cluster version, through the leader. It continues if the caller is cancelled.
-    async fn upgrade(
-        &self,
-        credential: &CredentialId,
+    fn upgrade<'a>(
+        &'a self,
+        credential: &'a CredentialId,
         request: UpgradeRequest,
-    ) -> Result<UpgradeReply, ApiError>;
+    ) -> BoxFuture<'a, Result<UpgradeReply, ApiError>>;
 
     /// Starts a backup for a credential, reads its next chunk, or confirms it.
-    async fn backup(
-        &self,
-        credential: &CredentialId,
+    fn backup<'a>(
+        &'a self,
+        credential: &'a CredentialId,
         request: BackupRequest,
-    ) -> Result<BackupReply, ApiError>;
+    ) -> BoxFuture<'a, Result<BackupReply, ApiError>>;
 }
 
 /// The requests from other members that the service layer answers.
-#[async_trait]
 pub trait PeerRequests: Send + Sync + 'static {
     /// Submits a change whose credential the forwarding node has authenticated.
-    async fn submit_forwarded(
+    fn submit_forwarded(
         &self,
         credential: CredentialId,
         request: SubmitRequest,
-    ) -> Result<SubmitReply, ApiError>;
+    ) -> BoxFuture<'_, Result<SubmitReply, ApiError>>;
 
     /// The full status of this node.
-    async fn local_status(&self, hashes: bool) -> NodeStatus;
+    fn local_status(&self, hashes: bool) -> BoxFuture<'_, NodeStatus>;
 
     /// Answers a request on a topic that the cluster itself does not handle.
-    async fn answer(&self, from: u64, topic: &str, request: &[u8]) -> Result<Bytes, PeerFault>;
+    fn answer<'a>(
+        &'a self,
+        from: u64,
+        topic: &'a str,
+        request: &'a [u8],
+    ) -> BoxFuture<'a, Result<Bytes, PeerFault>>;
 }
 
 /// Which node is the leader.
@@ -168,7 +177,6 @@ pub struct Counters {
     pub certificate_seconds_left: u64,
 }
 
-#[async_trait]
 impl ClusterApi for Cluster {
     fn ensure_member(&self) -> Result<(), ApiError> {
         match self.membership.exclusion().or_else(|| self.divergence.corruption()) {
@@ -179,59 +187,64 @@ impl ClusterApi for Cluster {
         }
     }
 
-    async fn leader(&self, wait: Duration) -> Option<Leader> {
-        if self.consensus.is_leader() {
-            return Some(Leader::Local);
-        }
-        let (id, _) = self.consensus.leader_within(wait).await?;
-        Some(if id == self.consensus.id { Leader::Local } else { Leader::Remote(id) })
+    fn leader(&self, wait: Duration) -> BoxFuture<'_, Option<Leader>> {
+        Box::pin(async move {
+            if self.consensus.is_leader() {
+                return Some(Leader::Local);
+            }
+            let (id, _) = self.consensus.leader_within(wait).await?;
+            Some(if id == self.consensus.id { Leader::Local } else { Leader::Remote(id) })
+        })
     }
 
-    async fn propose(&self, write: Write<'_>) -> Result<(WriteResult, usize), ApiError> {
-        self.writer.propose(write).await
+    fn propose<'a>(
+        &'a self,
+        write: Write<'a>,
+    ) -> BoxFuture<'a, Result<(WriteResult, usize), ApiError>> {
+        Box::pin(self.writer.propose(write))
     }
 
-    async fn forward(
-        &self,
+    fn forward<'a>(
+        &'a self,
         leader: u64,
-        credential: &CredentialId,
-        request: &SubmitRequest,
+        credential: &'a CredentialId,
+        request: &'a SubmitRequest,
         wait: Duration,
-    ) -> Result<SubmitReply, ApiError> {
-        self.writer.forward(leader, credential, request, wait).await
+    ) -> BoxFuture<'a, Result<SubmitReply, ApiError>> {
+        Box::pin(self.writer.forward(leader, credential, request, wait))
     }
 
-    async fn timestamp(&self) -> Option<Tick> {
-        self.clock.timestamp().await
+    fn timestamp(&self) -> BoxFuture<'_, Option<Tick>> {
+        Box::pin(self.clock.timestamp())
     }
 
-    async fn state_at(&self, revision: Revision) -> Result<State, ReadError> {
-        self.replica.past.state_at(revision).await
+    fn state_at(&self, revision: Revision) -> BoxFuture<'_, Result<State, ReadError>> {
+        Box::pin(self.replica.past.state_at(revision))
     }
 
-    async fn ask_members(
-        &self,
-        topic: &str,
+    fn ask_members<'a>(
+        &'a self,
+        topic: &'a str,
         request: Bytes,
         wait: Duration,
-    ) -> Vec<(u64, Option<Bytes>)> {
-        self.consensus.ask_members(topic, request, wait).await
+    ) -> BoxFuture<'a, Vec<(u64, Option<Bytes>)>> {
+        Box::pin(self.consensus.ask_members(topic, request, wait))
     }
 
-    async fn node_status(&self, hashes: bool) -> NodeStatus {
-        status::node(self, hashes).await
+    fn node_status(&self, hashes: bool) -> BoxFuture<'_, NodeStatus> {
+        Box::pin(status::node(self, hashes))
     }
 
     fn alarms(&self) -> Vec<Alarm> {
         status::alarms(self)
     }
 
-    async fn peer_health(&self) -> Vec<PeerHealth> {
-        peer_health::probe_all(self).await
+    fn peer_health(&self) -> BoxFuture<'_, Vec<PeerHealth>> {
+        Box::pin(peer_health::probe_all(self))
     }
 
-    async fn cluster_status(&self, own: NodeStatus, hashes: bool) -> ClusterStatus {
-        status::cluster(&self.consensus, own, hashes).await
+    fn cluster_status(&self, own: NodeStatus, hashes: bool) -> BoxFuture<'_, ClusterStatus> {
+        Box::pin(status::cluster(&self.consensus, own, hashes))
     }
 
     fn counters(&self) -> Counters {
@@ -255,47 +268,59 @@ impl ClusterApi for Cluster {
         }
     }
 
-    async fn change_members(
-        &self,
-        credential: &CredentialId,
+    fn change_members<'a>(
+        &'a self,
+        credential: &'a CredentialId,
         request: MemberChangeRequest,
-    ) -> Result<MemberChangeReply, ApiError> {
-        self.ensure_member()?;
-        if let MemberChange::Remove { id } = request.change {
-            self.audit_transfer.ensure_dispensable(id).await?;
-        }
-        self.membership.clone().submit(credential.clone(), request).await
+    ) -> BoxFuture<'a, Result<MemberChangeReply, ApiError>> {
+        Box::pin(async move {
+            self.ensure_member()?;
+            if let MemberChange::Remove { id } = request.change {
+                self.audit_transfer.ensure_dispensable(id).await?;
+            }
+            self.membership.clone().submit(credential.clone(), request).await
+        })
     }
 
-    async fn member(&self, member: &MemberRef) -> Result<MemberDetails, ApiError> {
-        self.ensure_member()?;
-        super::membership::look_up(self, member).await
+    fn member<'a>(
+        &'a self,
+        member: &'a MemberRef,
+    ) -> BoxFuture<'a, Result<MemberDetails, ApiError>> {
+        Box::pin(async move {
+            self.ensure_member()?;
+            super::membership::look_up(self, member).await
+        })
     }
 
-    async fn version_report(&self) -> VersionReport {
-        let mut report = versions::report(&self.consensus, &self.views).await;
-        for node in &mut report.nodes {
-            let logged = self.consensus.member(node.id);
-            let entry = logged.and_then(|logged| self.config.listed_member(node.id, &logged.peer));
-            node.name = entry.and_then(|entry| entry.name.clone());
-        }
-        report
+    fn version_report(&self) -> BoxFuture<'_, VersionReport> {
+        Box::pin(async move {
+            let mut report = versions::report(&self.consensus, &self.views).await;
+            for node in &mut report.nodes {
+                let logged = self.consensus.member(node.id);
+                let entry =
+                    logged.and_then(|logged| self.config.listed_member(node.id, &logged.peer));
+                node.name = entry.and_then(|entry| entry.name.clone());
+            }
+            report
+        })
     }
 
-    async fn upgrade(
-        &self,
-        credential: &CredentialId,
+    fn upgrade<'a>(
+        &'a self,
+        credential: &'a CredentialId,
         request: UpgradeRequest,
-    ) -> Result<UpgradeReply, ApiError> {
-        self.ensure_member()?;
-        Upgrader::new(self).submit(credential.clone(), request).await
+    ) -> BoxFuture<'a, Result<UpgradeReply, ApiError>> {
+        Box::pin(async move {
+            self.ensure_member()?;
+            Upgrader::new(self).submit(credential.clone(), request).await
+        })
     }
 
-    async fn backup(
-        &self,
-        credential: &CredentialId,
+    fn backup<'a>(
+        &'a self,
+        credential: &'a CredentialId,
         request: BackupRequest,
-    ) -> Result<BackupReply, ApiError> {
-        self.backups.read(credential, &request).await
+    ) -> BoxFuture<'a, Result<BackupReply, ApiError>> {
+        Box::pin(async move { self.backups.read(credential, &request).await })
     }
 }

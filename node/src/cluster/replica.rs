@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use bailiwick_pdp::StateSource;
 use bailiwick_pdp::consistency::{ReadError, ReadView};
 use bailiwick_pdp::freshness::{Freshness, Timestamp};
@@ -13,6 +12,7 @@ use bailiwick_pdp::task::ticker;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_storage::{Planted, Views};
+use futures::future::BoxFuture;
 use tokio::time::timeout;
 
 use super::clock::Clock;
@@ -83,7 +83,6 @@ impl Replica {
     }
 }
 
-#[async_trait]
 impl StateSource for Replica {
     fn view(&self) -> Arc<PolicyView> {
         self.views.policy()
@@ -118,30 +117,39 @@ impl StateSource for Replica {
         if self.is_confirmed() { now } else { now.max(self.last_known.time()) }
     }
 
-    async fn read_barrier(&self) -> Option<ReadView> {
-        let start = Timestamp::now();
-        let index = self.consensus.read_index().await;
-        self.membership.observe_read_index(&index);
-        let (index, round_trip) = (index.ok()?, start.elapsed());
-        if !self.is_confirmed() {
-            self.last_known.leader_replied();
-        }
-        if !self.has_joined.load(Ordering::Relaxed) && self.consensus.is_leader() {
-            self.note_joined();
-        }
-        let mut progress = self.views.subscribe();
-        progress.wait_for(|(applied, _)| *applied >= Some(index)).await.ok()?;
-        let start = if Planted::LateFreshness.is_active() { Timestamp::now() } else { start };
-        self.freshness.record(start, round_trip);
-        Some(ReadView { view: self.view(), staleness: start.elapsed_max() })
+    fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>> {
+        Box::pin(async move {
+            let start = Timestamp::now();
+            let index = self.consensus.read_index().await;
+            self.membership.observe_read_index(&index);
+            let (index, round_trip) = (index.ok()?, start.elapsed());
+            if !self.is_confirmed() {
+                self.last_known.leader_replied();
+            }
+            if !self.has_joined.load(Ordering::Relaxed) && self.consensus.is_leader() {
+                self.note_joined();
+            }
+            let mut progress = self.views.subscribe();
+            progress.wait_for(|(applied, _)| *applied >= Some(index)).await.ok()?;
+            let start = if Planted::LateFreshness.is_active() { Timestamp::now() } else { start };
+            self.freshness.record(start, round_trip);
+            Some(ReadView { view: self.view(), staleness: start.elapsed_max() })
+        })
     }
 
-    async fn wait_for(&self, revision: Revision) -> bool {
-        self.view().revision >= revision
-            || self.views.subscribe().wait_for(|(_, reached)| *reached >= revision).await.is_ok()
+    fn wait_for(&self, revision: Revision) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            self.view().revision >= revision
+                || self
+                    .views
+                    .subscribe()
+                    .wait_for(|(_, reached)| *reached >= revision)
+                    .await
+                    .is_ok()
+        })
     }
 
-    async fn view_at(&self, revision: Revision) -> Result<Arc<PolicyView>, ReadError> {
-        self.past.view_at(revision).await
+    fn view_at(&self, revision: Revision) -> BoxFuture<'_, Result<Arc<PolicyView>, ReadError>> {
+        Box::pin(self.past.view_at(revision))
     }
 }

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bailiwick_pdp::StateSource;
 use bailiwick_pdp::consistency::{ReadError, ReadView};
 use bailiwick_pdp::freshness::{Freshness, Timestamp, wall_clock};
@@ -12,6 +11,7 @@ use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::state::State;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 
 use super::clock::Anchor;
@@ -93,7 +93,6 @@ impl Source {
     }
 }
 
-#[async_trait]
 impl StateSource for Source {
     fn view(&self) -> Arc<PolicyView> {
         let Ok((Held { copy, anchor }, _)) = self.usable() else { return self.empty.clone() };
@@ -127,18 +126,20 @@ impl StateSource for Source {
         self.present().map_or_else(|_| wall_clock(), |(held, _)| held.anchor.time())
     }
 
-    async fn read_barrier(&self) -> Option<ReadView> {
-        None
+    fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>> {
+        Box::pin(async move { None })
     }
 
-    async fn wait_for(&self, revision: Revision) -> bool {
-        let mut held = self.held.subscribe();
-        held.wait_for(|it| it.as_ref().is_ok_and(|it| it.copy.view.revision >= revision))
-            .await
-            .is_ok()
+    fn wait_for(&self, revision: Revision) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let mut held = self.held.subscribe();
+            held.wait_for(|it| it.as_ref().is_ok_and(|it| it.copy.view.revision >= revision))
+                .await
+                .is_ok()
+        })
     }
 
-    async fn view_at(&self, _: Revision) -> Result<Arc<PolicyView>, ReadError> {
-        Err(ReadError::Indeterminate(Reason::Compacted))
+    fn view_at(&self, _: Revision) -> BoxFuture<'_, Result<Arc<PolicyView>, ReadError>> {
+        Box::pin(async move { Err(ReadError::Indeterminate(Reason::Compacted)) })
     }
 }

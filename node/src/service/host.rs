@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadView;
 use bailiwick_pdp::freshness::wall_clock;
@@ -18,6 +17,7 @@ use bailiwick_reads::usage::MarksReply;
 use bailiwick_reads::{AuditJob, Host, Job, NodeInfo};
 use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
 use bailiwick_rpc::call::Skipped;
+use futures::future::BoxFuture;
 
 use super::access::Context;
 use super::audit::StoredLog;
@@ -31,7 +31,6 @@ impl From<Context> for bailiwick_reads::Context {
 
 struct NodeHost(Context);
 
-#[async_trait]
 impl Host for NodeHost {
     fn viewer(&self) -> &Viewer {
         self.0.viewer()
@@ -47,74 +46,82 @@ impl Host for NodeHost {
         self.0.service.pdp.reader().now()
     }
 
-    async fn cluster_time(&self) -> Tick {
-        self.0.service.cluster.timestamp().await.unwrap_or_else(wall_clock)
+    fn cluster_time(&self) -> BoxFuture<'_, Tick> {
+        Box::pin(async move { self.0.service.cluster.timestamp().await.unwrap_or_else(wall_clock) })
     }
 
     fn latest(&self) -> Arc<PolicyView> {
         self.0.latest()
     }
 
-    async fn read(&self, at: &At) -> Result<ReadView, Error> {
-        self.0.read(at).await
+    fn read<'a>(&'a self, at: &'a At) -> BoxFuture<'a, Result<ReadView, Error>> {
+        Box::pin(self.0.read(at))
     }
 
-    async fn state_at(&self, revision: Revision) -> Result<State, Error> {
-        Ok(self.0.service.cluster.state_at(revision).await?)
+    fn state_at(&self, revision: Revision) -> BoxFuture<'_, Result<State, Error>> {
+        Box::pin(async move { Ok(self.0.service.cluster.state_at(revision).await?) })
     }
 
-    async fn run(&self, job: Job) -> Result<(), Error> {
-        self.0.service.pdp.admission().pool().run_blocking(job).await
+    fn run(&self, job: Job) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(self.0.service.pdp.admission().pool().run_blocking(job))
     }
 
-    async fn run_with_audit(&self, job: AuditJob) -> Result<(), Error> {
-        let audit = &self.0.service.audit;
-        audit
-            .read(|reader| {
-                job(&StoredLog(reader));
-                Ok(())
-            })
-            .await
+    fn run_with_audit(&self, job: AuditJob) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move {
+            let audit = &self.0.service.audit;
+            audit
+                .read(|reader| {
+                    job(&StoredLog(reader));
+                    Ok(())
+                })
+                .await
+        })
     }
 
-    async fn denials(
+    fn denials(
         &self,
         request: DenialsRequest,
         seen_by: Option<CredentialId>,
-    ) -> Result<Vec<DenialsReply>, Error> {
-        denials::collect(&self.0.service, request, seen_by).await
+    ) -> BoxFuture<'_, Result<Vec<DenialsReply>, Error>> {
+        Box::pin(denials::collect(&self.0.service, request, seen_by))
     }
 
-    async fn marks(
-        &self,
-        org: &OrgCode,
-        grants: &[Used],
-    ) -> Result<(Vec<MarksReply>, Vec<u64>), Error> {
-        usage::collect(&self.0.service, org, grants).await
+    fn marks<'a>(
+        &'a self,
+        org: &'a OrgCode,
+        grants: &'a [Used],
+    ) -> BoxFuture<'a, Result<(Vec<MarksReply>, Vec<u64>), Error>> {
+        Box::pin(usage::collect(&self.0.service, org, grants))
     }
 
-    async fn traffic(&self, org: Option<OrgCode>) -> Result<(Traffic, Vec<u64>), Error> {
-        traffic::collect(&self.0.service, org).await
+    fn traffic(&self, org: Option<OrgCode>) -> BoxFuture<'_, Result<(Traffic, Vec<u64>), Error>> {
+        Box::pin(traffic::collect(&self.0.service, org))
     }
 
-    async fn contacts(&self, org: &OrgCode) -> Result<(Contacts, Vec<u64>), Error> {
-        super::followers::contacts(&self.0.service, Some(org)).await
+    fn contacts<'a>(
+        &'a self,
+        org: &'a OrgCode,
+    ) -> BoxFuture<'a, Result<(Contacts, Vec<u64>), Error>> {
+        Box::pin(super::followers::contacts(&self.0.service, Some(org)))
     }
 
-    async fn skipped(&self, org: OrgCode) -> Result<Vec<Skipped>, Error> {
-        directories::skipped(&self.0.service, org).await
+    fn skipped(&self, org: OrgCode) -> BoxFuture<'_, Result<Vec<Skipped>, Error>> {
+        Box::pin(directories::skipped(&self.0.service, org))
     }
 
-    async fn add_last_requests(
-        &self,
+    fn add_last_requests<'a>(
+        &'a self,
         org: OrgCode,
-        rows: &mut [DirectoryRow],
-    ) -> Result<Vec<u64>, Error> {
-        directories::add_last_requests(&self.0.service, org, rows).await
+        rows: &'a mut [DirectoryRow],
+    ) -> BoxFuture<'a, Result<Vec<u64>, Error>> {
+        Box::pin(directories::add_last_requests(&self.0.service, org, rows))
     }
 
-    async fn add_certificate_expiries(&self, items: &mut [Item]) -> Result<(), Error> {
-        credential_expiry::complete(&self.0.service, items.iter_mut()).await
+    fn add_certificate_expiries<'a>(
+        &'a self,
+        items: &'a mut [Item],
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        Box::pin(credential_expiry::complete(&self.0.service, items.iter_mut()))
     }
 
     fn key_set_findings(&self, state: &State, org: &OrgState) -> Vec<Finding> {

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, RequestId, Tick};
@@ -15,6 +14,7 @@ use bailiwick_rpc::api::{ApiError, NodeStatus, SubmitReply, SubmitRequest, encod
 use bailiwick_rpc::identity::Source;
 use bailiwick_rpc::peer::{PeerFault, PeerFaultCode};
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -41,23 +41,27 @@ pub struct OperatorRequest {
     pub lasts_ms: Option<u64>,
 }
 
-#[async_trait]
 impl PeerRequests for Service {
-    async fn submit_forwarded(
+    fn submit_forwarded(
         &self,
         credential: CredentialId,
         request: SubmitRequest,
-    ) -> Result<SubmitReply, ApiError> {
-        Ok(replicate(&self.0, &credential, request, Origin::Peer).await?)
+    ) -> BoxFuture<'_, Result<SubmitReply, ApiError>> {
+        Box::pin(async move { Ok(replicate(&self.0, &credential, request, Origin::Peer).await?) })
     }
 
-    async fn local_status(&self, hashes: bool) -> NodeStatus {
-        status::local(&self.0, hashes).await
+    fn local_status(&self, hashes: bool) -> BoxFuture<'_, NodeStatus> {
+        Box::pin(status::local(&self.0, hashes))
     }
 
-    async fn answer(&self, from: u64, topic: &str, request: &[u8]) -> Result<Bytes, PeerFault> {
-        let reply =
-            match topic {
+    fn answer<'a>(
+        &'a self,
+        from: u64,
+        topic: &'a str,
+        request: &'a [u8],
+    ) -> BoxFuture<'a, Result<Bytes, PeerFault>> {
+        Box::pin(async move {
+            let reply = match topic {
                 denials::TOPIC => wire::encode(&denials::local(&self.0, &wire::decode(request)?)),
                 credential_expiry::TOPIC => {
                     let ids: Vec<CredentialId> = wire::decode(request)?;
@@ -99,7 +103,8 @@ impl PeerRequests for Service {
                     ));
                 }
             };
-        Ok(reply?)
+            Ok(reply?)
+        })
     }
 }
 

@@ -4,7 +4,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bailiwick_pdp::admission::{Admission, Quotas};
 use bailiwick_pdp::authn::jwks::KeySets;
 use bailiwick_pdp::consistency::{ReadError, ReadView, Reader};
@@ -32,6 +31,7 @@ use bailiwick_storage::{
     UsageStore, Views, encode_envelope,
 };
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use openraft::storage::{RaftLogStorageExt, RaftStateMachine};
 use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
@@ -222,7 +222,6 @@ impl MemoryCluster {
     }
 }
 
-#[async_trait]
 impl StateSource for MemoryCluster {
     fn view(&self) -> Arc<PolicyView> {
         self.views.policy()
@@ -241,135 +240,163 @@ impl StateSource for MemoryCluster {
         self.view().state.tick
     }
 
-    async fn read_barrier(&self) -> Option<ReadView> {
-        let commands = std::mem::take(&mut *self.unapplied.lock());
-        for command in commands {
-            self.store.lock().await.commit(command).await;
-        }
-        self.is_connected().then(|| ReadView { view: self.view(), staleness: Duration::ZERO })
+    fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>> {
+        Box::pin(async move {
+            let commands = std::mem::take(&mut *self.unapplied.lock());
+            for command in commands {
+                self.store.lock().await.commit(command).await;
+            }
+            self.is_connected().then(|| ReadView { view: self.view(), staleness: Duration::ZERO })
+        })
     }
 
-    async fn wait_for(&self, revision: Revision) -> bool {
-        self.read_barrier().await.is_some_and(|read| read.view.revision >= revision)
+    fn wait_for(&self, revision: Revision) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            self.read_barrier().await.is_some_and(|read| read.view.revision >= revision)
+        })
     }
 
-    async fn view_at(&self, revision: Revision) -> Result<Arc<PolicyView>, ReadError> {
-        self.views
-            .at(revision)
-            .map(|view| view.policy.clone())
-            .ok_or(ReadError::Indeterminate(Reason::Compacted))
+    fn view_at(&self, revision: Revision) -> BoxFuture<'_, Result<Arc<PolicyView>, ReadError>> {
+        Box::pin(async move {
+            self.views
+                .at(revision)
+                .map(|view| view.policy.clone())
+                .ok_or(ReadError::Indeterminate(Reason::Compacted))
+        })
     }
 }
 
-#[async_trait]
 impl ClusterApi for MemoryCluster {
     fn ensure_member(&self) -> Result<(), ApiError> {
         Ok(())
     }
 
-    async fn leader(&self, _: Duration) -> Option<Leader> {
-        self.is_connected().then_some(Leader::Local)
+    fn leader(&self, _: Duration) -> BoxFuture<'_, Option<Leader>> {
+        Box::pin(async move { self.is_connected().then_some(Leader::Local) })
     }
 
-    async fn propose(&self, write: Write<'_>) -> Result<(WriteResult, usize), ApiError> {
-        let command = decode_command(&write.request.command)?;
-        let name = command.name();
-        let mut store = self.store.lock().await;
-        let racing = std::mem::take(&mut *self.racing.lock());
-        for command in racing {
-            store.commit(command).await;
-        }
-        let SubmitRequest { request_id, reads, expect, reason, job, .. } = write.request.clone();
-        let mut envelope = store.envelope(Actor::Credential(write.credential.clone()), command);
-        (envelope.reads, envelope.reason) = (reads, reason.map(Into::into));
-        envelope.job = job;
-        // Tests that don't care about the request ID send one that has expired.
-        if request_id.made_at() >= Tick(EPOCH_MS) {
-            envelope.request_id = request_id;
-        }
-        let state = store.view().state.clone();
-        let is_outdated = expect.is_some_and(|digest| {
-            compare_preview(&state, &envelope, &digest) == Verdict::Differs
-                && !is_retry(&state, &envelope)
-        });
-        let outcome = if is_outdated {
-            Outcome::Rejected(preview_outdated())
-        } else {
-            store.execute(&envelope).await.unwrap()
-        };
-        if self.loses_reply.swap(false, Ordering::Relaxed) {
-            return Ok((WriteResult::Unknown("the reply was lost".to_owned()), write.size));
-        }
-        Ok((WriteResult::Done { command: name, outcome }, write.size))
+    fn propose<'a>(
+        &'a self,
+        write: Write<'a>,
+    ) -> BoxFuture<'a, Result<(WriteResult, usize), ApiError>> {
+        Box::pin(async move {
+            let command = decode_command(&write.request.command)?;
+            let name = command.name();
+            let mut store = self.store.lock().await;
+            let racing = std::mem::take(&mut *self.racing.lock());
+            for command in racing {
+                store.commit(command).await;
+            }
+            let SubmitRequest { request_id, reads, expect, reason, job, .. } =
+                write.request.clone();
+            let mut envelope = store.envelope(Actor::Credential(write.credential.clone()), command);
+            (envelope.reads, envelope.reason) = (reads, reason.map(Into::into));
+            envelope.job = job;
+            // Tests that don't care about the request ID send one that has expired.
+            if request_id.made_at() >= Tick(EPOCH_MS) {
+                envelope.request_id = request_id;
+            }
+            let state = store.view().state.clone();
+            let is_outdated = expect.is_some_and(|digest| {
+                compare_preview(&state, &envelope, &digest) == Verdict::Differs
+                    && !is_retry(&state, &envelope)
+            });
+            let outcome = if is_outdated {
+                Outcome::Rejected(preview_outdated())
+            } else {
+                store.execute(&envelope).await.unwrap()
+            };
+            if self.loses_reply.swap(false, Ordering::Relaxed) {
+                return Ok((WriteResult::Unknown("the reply was lost".to_owned()), write.size));
+            }
+            Ok((WriteResult::Done { command: name, outcome }, write.size))
+        })
     }
 
-    async fn forward(
-        &self,
+    fn forward<'a>(
+        &'a self,
         _: u64,
-        _: &CredentialId,
-        _: &SubmitRequest,
+        _: &'a CredentialId,
+        _: &'a SubmitRequest,
         _: Duration,
-    ) -> Result<SubmitReply, ApiError> {
-        unreachable!("the only node is the leader")
+    ) -> BoxFuture<'a, Result<SubmitReply, ApiError>> {
+        Box::pin(async move { unreachable!("the only node is the leader") })
     }
 
-    async fn timestamp(&self) -> Option<Tick> {
-        Some(self.now())
+    fn timestamp(&self) -> BoxFuture<'_, Option<Tick>> {
+        Box::pin(async move { Some(self.now()) })
     }
 
-    async fn state_at(
+    fn state_at(
         &self,
         revision: Revision,
-    ) -> Result<bailiwick_policy::state::State, ReadError> {
-        Ok(self.view_at(revision).await?.state.clone())
+    ) -> BoxFuture<'_, Result<bailiwick_policy::state::State, ReadError>> {
+        Box::pin(async move { Ok(self.view_at(revision).await?.state.clone()) })
     }
 
-    async fn ask_members(&self, _: &str, _: Bytes, _: Duration) -> Vec<(u64, Option<Bytes>)> {
-        Vec::new()
+    fn ask_members<'a>(
+        &'a self,
+        _: &'a str,
+        _: Bytes,
+        _: Duration,
+    ) -> BoxFuture<'a, Vec<(u64, Option<Bytes>)>> {
+        Box::pin(async move { Vec::new() })
     }
 
-    async fn node_status(&self, _: bool) -> NodeStatus {
-        NodeStatus { id: 1, revision: self.view().revision, ..NodeStatus::default() }
+    fn node_status(&self, _: bool) -> BoxFuture<'_, NodeStatus> {
+        Box::pin(async move {
+            NodeStatus { id: 1, revision: self.view().revision, ..NodeStatus::default() }
+        })
     }
 
-    async fn cluster_status(&self, own: NodeStatus, _: bool) -> ClusterStatus {
-        ClusterStatus { answered_by: 1, nodes: vec![own], ..ClusterStatus::default() }
+    fn cluster_status(&self, own: NodeStatus, _: bool) -> BoxFuture<'_, ClusterStatus> {
+        Box::pin(async move {
+            ClusterStatus { answered_by: 1, nodes: vec![own], ..ClusterStatus::default() }
+        })
     }
 
     fn alarms(&self) -> Vec<Alarm> {
         Vec::new()
     }
 
-    async fn peer_health(&self) -> Vec<PeerHealth> {
-        Vec::new()
+    fn peer_health(&self) -> BoxFuture<'_, Vec<PeerHealth>> {
+        Box::pin(async move { Vec::new() })
     }
 
     fn counters(&self) -> Counters {
         Counters::default()
     }
 
-    async fn change_members(
-        &self,
-        _: &CredentialId,
+    fn change_members<'a>(
+        &'a self,
+        _: &'a CredentialId,
         _: MemberChangeRequest,
-    ) -> Result<MemberChangeReply, ApiError> {
-        Err(ApiError::new(ApiError::LAST_VOTER, "the only node"))
+    ) -> BoxFuture<'a, Result<MemberChangeReply, ApiError>> {
+        Box::pin(async move { Err(ApiError::new(ApiError::LAST_VOTER, "the only node")) })
     }
 
-    async fn member(&self, _: &MemberRef) -> Result<MemberDetails, ApiError> {
-        Ok(MemberDetails::default())
+    fn member<'a>(&'a self, _: &'a MemberRef) -> BoxFuture<'a, Result<MemberDetails, ApiError>> {
+        Box::pin(async move { Ok(MemberDetails::default()) })
     }
 
-    async fn version_report(&self) -> VersionReport {
-        VersionReport::default()
+    fn version_report(&self) -> BoxFuture<'_, VersionReport> {
+        Box::pin(async move { VersionReport::default() })
     }
 
-    async fn upgrade(&self, _: &CredentialId, _: UpgradeRequest) -> Result<UpgradeReply, ApiError> {
-        Ok(UpgradeReply::default())
+    fn upgrade<'a>(
+        &'a self,
+        _: &'a CredentialId,
+        _: UpgradeRequest,
+    ) -> BoxFuture<'a, Result<UpgradeReply, ApiError>> {
+        Box::pin(async move { Ok(UpgradeReply::default()) })
     }
 
-    async fn backup(&self, _: &CredentialId, _: BackupRequest) -> Result<BackupReply, ApiError> {
-        Ok(BackupReply::default())
+    fn backup<'a>(
+        &'a self,
+        _: &'a CredentialId,
+        _: BackupRequest,
+    ) -> BoxFuture<'a, Result<BackupReply, ApiError>> {
+        Box::pin(async move { Ok(BackupReply::default()) })
     }
 }
 

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::{ReadError, ReadView};
 use bailiwick_policy::authority::visibility::Viewer;
@@ -21,6 +20,7 @@ use bailiwick_reads::usage::MarksReply;
 use bailiwick_reads::{AuditJob, Context, Host, Job, NodeInfo};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::Skipped;
+use futures::future::BoxFuture;
 
 use super::{CLUSTER, Fake};
 use crate::api::CallError;
@@ -75,7 +75,6 @@ impl FakeHost {
     }
 }
 
-#[async_trait]
 impl Host for FakeHost {
     fn viewer(&self) -> &Viewer {
         &self.viewer
@@ -89,117 +88,140 @@ impl Host for FakeHost {
         self.now
     }
 
-    async fn cluster_time(&self) -> Tick {
-        self.now
+    fn cluster_time(&self) -> BoxFuture<'_, Tick> {
+        Box::pin(async move { self.now })
     }
 
     fn latest(&self) -> Arc<PolicyView> {
         self.latest.clone()
     }
 
-    async fn read(&self, at: &At) -> Result<ReadView, Error> {
-        let view = match (at, &self.behind) {
-            (At::Local, Some(behind)) => Arc::new(PolicyView::new(behind.clone())),
-            (At::AtExactly(revision), _) if *revision != self.latest.revision => {
-                Arc::new(PolicyView::new(self.state_at(*revision).await?))
+    fn read<'a>(&'a self, at: &'a At) -> BoxFuture<'a, Result<ReadView, Error>> {
+        Box::pin(async move {
+            let view = match (at, &self.behind) {
+                (At::Local, Some(behind)) => Arc::new(PolicyView::new(behind.clone())),
+                (At::AtExactly(revision), _) if *revision != self.latest.revision => {
+                    Arc::new(PolicyView::new(self.state_at(*revision).await?))
+                }
+                _ => self.latest.clone(),
+            };
+            Ok(ReadView { view, staleness: STALENESS })
+        })
+    }
+
+    fn state_at(&self, revision: Revision) -> BoxFuture<'_, Result<State, Error>> {
+        Box::pin(async move {
+            if revision > self.latest.revision {
+                return Err(ReadError::Indeterminate(Reason::Behind).into());
             }
-            _ => self.latest.clone(),
-        };
-        Ok(ReadView { view, staleness: STALENESS })
+            if revision.0 + 1 < self.audit.floor.0 {
+                return Err(ReadError::Indeterminate(Reason::Compacted).into());
+            }
+            let mut state = self.latest.state.clone();
+            for row in self.audit.rows.iter().rev().take_while(|row| row.revision > revision) {
+                row.changes.iter().rev().for_each(|change| state.apply(&change.inverse()));
+            }
+            state.revision = revision;
+            Ok(state)
+        })
     }
 
-    async fn state_at(&self, revision: Revision) -> Result<State, Error> {
-        if revision > self.latest.revision {
-            return Err(ReadError::Indeterminate(Reason::Behind).into());
-        }
-        if revision.0 + 1 < self.audit.floor.0 {
-            return Err(ReadError::Indeterminate(Reason::Compacted).into());
-        }
-        let mut state = self.latest.state.clone();
-        for row in self.audit.rows.iter().rev().take_while(|row| row.revision > revision) {
-            row.changes.iter().rev().for_each(|change| state.apply(&change.inverse()));
-        }
-        state.revision = revision;
-        Ok(state)
+    fn run(&self, job: Job) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move {
+            job();
+            Ok(())
+        })
     }
 
-    async fn run(&self, job: Job) -> Result<(), Error> {
-        job();
-        Ok(())
+    fn run_with_audit(&self, job: AuditJob) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(async move {
+            job(&self.audit);
+            Ok(())
+        })
     }
 
-    async fn run_with_audit(&self, job: AuditJob) -> Result<(), Error> {
-        job(&self.audit);
-        Ok(())
-    }
-
-    async fn denials(
+    fn denials(
         &self,
         request: DenialsRequest,
         _: Option<CredentialId>,
-    ) -> Result<Vec<DenialsReply>, Error> {
-        let is_selected = |row: &&Denial| {
-            let fields = [&row.subject, &row.path, &row.reason, &row.method];
-            fields.iter().any(|field| field.contains(&request.text))
-                && request.observed.is_none_or(|observed| row.observed == observed)
-        };
-        Ok(vec![DenialsReply {
-            rows: self.refused.iter().filter(is_selected).cloned().collect(),
-            answered_by: (1..=3).filter(|id| !self.dead.contains(id)).collect(),
-            silent: self.dead.clone(),
-            since: self.ago(3_540_000),
-            ..DenialsReply::default()
-        }])
+    ) -> BoxFuture<'_, Result<Vec<DenialsReply>, Error>> {
+        Box::pin(async move {
+            let is_selected = |row: &&Denial| {
+                let fields = [&row.subject, &row.path, &row.reason, &row.method];
+                fields.iter().any(|field| field.contains(&request.text))
+                    && request.observed.is_none_or(|observed| row.observed == observed)
+            };
+            Ok(vec![DenialsReply {
+                rows: self.refused.iter().filter(is_selected).cloned().collect(),
+                answered_by: (1..=3).filter(|id| !self.dead.contains(id)).collect(),
+                silent: self.dead.clone(),
+                since: self.ago(3_540_000),
+                ..DenialsReply::default()
+            }])
+        })
     }
 
-    async fn marks(
-        &self,
-        org: &OrgCode,
-        grants: &[Used],
-    ) -> Result<(Vec<MarksReply>, Vec<u64>), Error> {
-        let mark = |(index, grant): (u64, &Used)| {
-            let (_, at) = self.used.iter().find(|(text, _)| *text == grant.to_string())?;
-            Some((index, *at, *at))
-        };
-        let window =
-            |node, ms, missed| UsageWindow { node, since: self.ago(ms), missed, pending: 0 };
-        let marks = (0..).zip(grants).filter_map(mark).collect();
-        if self.is_usage_complete {
-            let since = self.latest.state.orgs[org].org.meta.created_at;
-            let window = UsageWindow { since, ..window(1, 0, 0) };
-            return Ok((vec![MarksReply { window, marks }], Vec::new()));
-        }
-        let first = MarksReply { window: window(1, 1_000, 3), marks };
-        Ok((vec![first, MarksReply { window: window(2, 2_000, 0), marks: Vec::new() }], vec![3]))
+    fn marks<'a>(
+        &'a self,
+        org: &'a OrgCode,
+        grants: &'a [Used],
+    ) -> BoxFuture<'a, Result<(Vec<MarksReply>, Vec<u64>), Error>> {
+        Box::pin(async move {
+            let mark = |(index, grant): (u64, &Used)| {
+                let (_, at) = self.used.iter().find(|(text, _)| *text == grant.to_string())?;
+                Some((index, *at, *at))
+            };
+            let window =
+                |node, ms, missed| UsageWindow { node, since: self.ago(ms), missed, pending: 0 };
+            let marks = (0..).zip(grants).filter_map(mark).collect();
+            if self.is_usage_complete {
+                let since = self.latest.state.orgs[org].org.meta.created_at;
+                let window = UsageWindow { since, ..window(1, 0, 0) };
+                return Ok((vec![MarksReply { window, marks }], Vec::new()));
+            }
+            let first = MarksReply { window: window(1, 1_000, 3), marks };
+            Ok((
+                vec![first, MarksReply { window: window(2, 2_000, 0), marks: Vec::new() }],
+                vec![3],
+            ))
+        })
     }
 
     /// Five minutes of traffic that rises and falls.
-    async fn traffic(&self, _: Option<OrgCode>) -> Result<(Traffic, Vec<u64>), Error> {
-        let wave = |n: u64| 900 + 60 * (n % 40).abs_diff(20) + 45 * (n * 7 % 5);
-        let (checks, denied) = (0..100).map(|n| (wave(n), n * n % 23)).unzip();
-        Ok((Traffic { interval_s: 3, checks, denied }, self.dead.clone()))
+    fn traffic(&self, _: Option<OrgCode>) -> BoxFuture<'_, Result<(Traffic, Vec<u64>), Error>> {
+        Box::pin(async move {
+            let wave = |n: u64| 900 + 60 * (n % 40).abs_diff(20) + 45 * (n * 7 % 5);
+            let (checks, denied) = (0..100).map(|n| (wave(n), n * n % 23)).unzip();
+            Ok((Traffic { interval_s: 3, checks, denied }, self.dead.clone()))
+        })
     }
 
     /// No directory sends requests to this cluster.
-    async fn contacts(&self, _: &OrgCode) -> Result<(Contacts, Vec<u64>), Error> {
-        Ok((Contacts::new(), self.dead.clone()))
+    fn contacts<'a>(
+        &'a self,
+        _: &'a OrgCode,
+    ) -> BoxFuture<'a, Result<(Contacts, Vec<u64>), Error>> {
+        Box::pin(async move { Ok((Contacts::new(), self.dead.clone())) })
     }
 
-    async fn skipped(&self, _: OrgCode) -> Result<Vec<Skipped>, Error> {
-        Ok(Vec::new())
+    fn skipped(&self, _: OrgCode) -> BoxFuture<'_, Result<Vec<Skipped>, Error>> {
+        Box::pin(async move { Ok(Vec::new()) })
     }
 
-    async fn add_last_requests(
-        &self,
+    fn add_last_requests<'a>(
+        &'a self,
         _: OrgCode,
-        _: &mut [DirectoryRow],
-    ) -> Result<Vec<u64>, Error> {
-        Ok(self.dead.clone())
+        _: &'a mut [DirectoryRow],
+    ) -> BoxFuture<'a, Result<Vec<u64>, Error>> {
+        Box::pin(async move { Ok(self.dead.clone()) })
     }
 
     /// No caller presents a certificate to this cluster.
-    async fn add_certificate_expiries(&self, _: &mut [Item]) -> Result<(), Error> {
-        Ok(())
+    fn add_certificate_expiries<'a>(
+        &'a self,
+        _: &'a mut [Item],
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        Box::pin(async move { Ok(()) })
     }
 
     /// This cluster fetches no keys.

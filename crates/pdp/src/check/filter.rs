@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
-use async_trait::async_trait;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::identity::CallerIdentity;
+use futures::future::BoxFuture;
 
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use crate::authzen::{SearchReply, SearchRequest};
@@ -13,30 +13,34 @@ use crate::consistency::ReadError;
 use crate::http::authzen::Searcher;
 use crate::{Error, Pdp};
 
-#[async_trait]
 impl Searcher for Pdp {
-    async fn search(
-        &self,
-        caller: &CallerIdentity,
+    fn search<'a>(
+        &'a self,
+        caller: &'a CallerIdentity,
         request: SearchRequest,
-    ) -> Result<SearchReply, Error> {
-        let caller = self.admit_checks(caller, 1)?;
-        if !request.is_filter() {
-            let message = "a follower has only a part of the policy: send searches to a node";
-            return Err(Error::Forbidden(message.to_owned()));
-        }
-        let org = request.org().or(caller.org()).cloned().ok_or_else(Error::org_required)?;
-        let (at, pinned) = match request.at() {
-            At::AtExactly(revision) => (At::Local, Some(revision)),
-            other => (other, None),
-        };
-        let _permit =
-            self.acquire(Tenant::from_viewer(&caller), Work::Query, QUEUE_WAIT_MAX).await?;
-        let read = self.read_for_check(&caller, &at, Instant::now() + QUEUE_WAIT_MAX).await?;
-        if pinned.is_some_and(|revision| revision != read.view.revision) {
-            return Err(ReadError::Indeterminate(Reason::Compacted).into());
-        }
-        let now = self.reader().now();
-        self.admission().pool().run_blocking(move || request.run(&read, &caller, &org, now)).await?
+    ) -> BoxFuture<'a, Result<SearchReply, Error>> {
+        Box::pin(async move {
+            let caller = self.admit_checks(caller, 1)?;
+            if !request.is_filter() {
+                let message = "a follower has only a part of the policy: send searches to a node";
+                return Err(Error::Forbidden(message.to_owned()));
+            }
+            let org = request.org().or(caller.org()).cloned().ok_or_else(Error::org_required)?;
+            let (at, pinned) = match request.at() {
+                At::AtExactly(revision) => (At::Local, Some(revision)),
+                other => (other, None),
+            };
+            let _permit =
+                self.acquire(Tenant::from_viewer(&caller), Work::Query, QUEUE_WAIT_MAX).await?;
+            let read = self.read_for_check(&caller, &at, Instant::now() + QUEUE_WAIT_MAX).await?;
+            if pinned.is_some_and(|revision| revision != read.view.revision) {
+                return Err(ReadError::Indeterminate(Reason::Compacted).into());
+            }
+            let now = self.reader().now();
+            self.admission()
+                .pool()
+                .run_blocking(move || request.run(&read, &caller, &org, now))
+                .await?
+        })
     }
 }

@@ -7,7 +7,6 @@ mod tests;
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use axum::Router;
 use axum::extract::{Extension, State};
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
@@ -20,6 +19,7 @@ use bailiwick_pdp::http::authzen::{self, Searcher};
 use bailiwick_pdp::http::{Connection, plain_text, router, router_without_checks};
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_rpc::identity::CallerIdentity;
+use futures::future::BoxFuture;
 use tokio::sync::Mutex;
 
 use super::{rest, scim};
@@ -65,14 +65,13 @@ pub fn plain_routers(pdp: &Pdp, service: &Service, public_url: Option<&str>) -> 
     )
 }
 
-#[async_trait]
 impl Searcher for Service {
-    async fn search(
-        &self,
-        caller: &CallerIdentity,
+    fn search<'a>(
+        &'a self,
+        caller: &'a CallerIdentity,
         request: SearchRequest,
-    ) -> Result<SearchReply, Error> {
-        Service::search(self, caller, request).await
+    ) -> BoxFuture<'a, Result<SearchReply, Error>> {
+        Box::pin(Service::search(self, caller, request))
     }
 }
 

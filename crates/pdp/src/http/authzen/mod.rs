@@ -9,7 +9,6 @@ mod selection;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use axum::body::Body;
 use axum::extract::{Extension, Request, State};
 use axum::http::request::Parts;
@@ -19,6 +18,7 @@ use axum::routing::any;
 use axum::{Json, Router};
 use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::identity::CallerIdentity;
+use futures::future::BoxFuture;
 use serde::Serialize;
 
 pub use discovery::{discovery, is_base_url};
@@ -58,14 +58,13 @@ enum Api {
 }
 
 /// Serves searches, which are reports and have the authorization and quotas of reports.
-#[async_trait]
 pub trait Searcher: Send + Sync + 'static {
     /// Authenticates and admits the caller, and runs the search.
-    async fn search(
-        &self,
-        caller: &CallerIdentity,
+    fn search<'a>(
+        &'a self,
+        caller: &'a CallerIdentity,
         request: SearchRequest,
-    ) -> Result<SearchReply, Error>;
+    ) -> BoxFuture<'a, Result<SearchReply, Error>>;
 }
 
 #[derive(Clone)]
