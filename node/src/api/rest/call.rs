@@ -39,13 +39,16 @@ const EMPTY_BODY_BYTES: usize = 64;
 /// The paths below which an unknown route is answered with a problem.
 const PREFIXES: [&str; 4] = ["/v1", "/v1/", "/v1/{*rest}", "/ccadmin/{*rest}"];
 
-/// The operations, and their OpenAPI document as JSON.
-static TABLE: LazyLock<(Vec<Operation>, String)> = LazyLock::new(|| {
+static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| table().operations);
+/// The OpenAPI document as JSON. Its first request builds it, so that it does not delay the start.
+static DOCUMENT: LazyLock<String> =
+    LazyLock::new(|| openapi::with_authzen(openapi::document(&mut table())).to_string());
+
+fn table() -> Api {
     let mut api = Api::default();
     routes::register(&mut api);
-    let document = openapi::with_authzen(openapi::document(&mut api)).to_string();
-    (api.operations, document)
-});
+    api
+}
 
 /// An authenticated request. Clones share it.
 #[derive(Clone)]
@@ -127,14 +130,12 @@ struct Backend {
 
 /// All routes. They take keys, so only TLS and loopback clients may reach them.
 pub fn router(pdp: &Pdp, service: &Service) -> Router {
-    let (operations, document) = &*TABLE;
     let mut by_path = BTreeMap::<&str, Vec<&'static Operation>>::new();
-    for operation in operations {
+    for operation in OPERATIONS.iter() {
         by_path.entry(&operation.path).or_default().push(operation);
     }
-    let document = document.as_str();
     let mut router = Router::<Backend>::new()
-        .route("/openapi.json", get(move || async move { ([(CONTENT_TYPE, JSON)], document) }));
+        .route("/openapi.json", get(async || ([(CONTENT_TYPE, JSON)], DOCUMENT.as_str())));
     for (path, operations) in by_path {
         let operations: Arc<[&'static Operation]> = operations.into();
         let handler = move |State(backend): State<Backend>,
