@@ -9,9 +9,9 @@ use bailiwick_storage::{UsageMark, UsageRead, UsageStore, UsageWindow};
 use tracing::{info, warn};
 
 /// The most marks. Each takes about 100 bytes.
-const MARKS_MAX: usize = 1 << 20;
+const MARKS_MAX: usize = if cfg!(test) { 1 << 14 } else { 1 << 20 };
 /// The number of marks at which pruning starts, and how often it runs. Pruning scans all grants.
-const PRUNE_THRESHOLD: usize = 1 << 17;
+const PRUNE_THRESHOLD: usize = MARKS_MAX / 8;
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// The marks of all orgs, and the store that persists them.
