@@ -24,8 +24,14 @@ fn limits_match_the_constants() {
 
 #[test]
 fn values_are_read_as_the_compiler_reads_them() {
-    let constants = source::constants("const DOZEN: u64 = 2 + 2 * 5;");
-    assert_eq!(evaluate("9 - 2 - DOZEN / 2 / 3 << 1", &[&constants[0]]), 10);
+    use bailiwick_policy::limits::{KEY_MS_MAX, REQUESTS_OF_PLATFORM_MAX};
+    let sources = source::read_all(&["crates/"]);
+    let constants = Vec::from_iter(sources.iter().flat_map(|(_, text)| source::constants(text)));
+    let scope = Vec::from_iter(&constants);
+
+    assert_eq!(evaluate("KEY_MS_MAX", &scope), KEY_MS_MAX);
+    assert_eq!(evaluate("REQUESTS_OF_PLATFORM_MAX", &scope), REQUESTS_OF_PLATFORM_MAX as u64);
+    assert_eq!(evaluate("9 - 2 - 12 / 2 / 3 << 1", &[]), 10);
 }
 
 fn table_name(constant: &Item) -> Option<&str> {
