@@ -12,6 +12,7 @@ use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_rpc::api::{At, CheckContext, CheckRequest, Receipt};
 use bailiwick_tests::harness::*;
+use futures::future::join_all;
 
 use crate::support::settings;
 
@@ -288,7 +289,8 @@ async fn each_has_a_question() {
     story.phase("the nodes' answers");
     let mut seen: BTreeSet<Reason> = ELSEWHERE.into_iter().map(|(reason, _)| reason).collect();
     for case in cases() {
-        for node in cluster.nodes() {
+        // Some answers come only at the deadline, so the nodes are asked at the same time.
+        join_all(cluster.nodes().iter().map(async |node| {
             let context =
                 CheckContext { place: case.place.map(str::to_owned), ..CheckContext::default() };
             let request = CheckRequest {
@@ -318,7 +320,8 @@ async fn each_has_a_question() {
                 case.at,
                 node.id
             );
-        }
+        }))
+        .await;
         seen.insert(case.reason);
     }
     story.phase("the same through the command line, its exit code and an explanation that agrees");
