@@ -5,16 +5,6 @@ use std::process::Command;
 
 use crate::support::test_each;
 
-/// The seeds that have found a bug. A change to the nodes or to the simulation gives a seed another
-/// run, so a bug also has a scenario or a unit test where one can reproduce it.
-const SEEDS: [u64; 3] = [
-    // With two voters, one slow clock set the entry time back.
-    1104,
-    // Changes stayed restricted for five seconds after a follower's disk had space again.
-    10114, // A node whose log had failed panicked while it exited.
-    10764,
-];
-
 /// Runs the simulation, and returns whether it passed and what it printed.
 fn simulate(arguments: &[&str], planted: &str) -> (bool, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_simulate"));
@@ -39,15 +29,6 @@ fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
         hash(&["--seed=0", "--scenario=schedules"]),
         hash(&["--seed=1", "--scenario=schedules"])
     );
-}
-
-#[test]
-fn fixed_seeds_keep_the_invariants() {
-    let runs = SEEDS.map(|seed| passes(&[&format!("--seed={seed}")]));
-    for work in ["erasures", "approvals", "schedules"] {
-        let has_it = |run: &String| run.contains(work) && !run.contains(&format!(" 0 {work}"));
-        assert!(runs.iter().any(has_it), "the workload had no {work}: {runs:?}");
-    }
 }
 
 test_each! {
@@ -83,9 +64,28 @@ fn a_failure_prints_its_timeline_and_the_command_that_replays_it() {
 mod slow {
     use bailiwick_storage::Planted;
 
-    use super::simulate;
+    use super::{passes, simulate};
+
+    /// The seeds that have found a bug. A change to the nodes or to the simulation gives a seed another
+    /// run, so a bug also has a scenario or a unit test where one can reproduce it.
+    const SEEDS: [u64; 3] = [
+        // With two voters, one slow clock set the entry time back.
+        1104,
+        // Changes stayed restricted for five seconds after a follower's disk had space again.
+        10114, // A node whose log had failed panicked while it exited.
+        10764,
+    ];
 
     const SEEDS_MAX: u64 = 40;
+
+    #[test]
+    fn fixed_seeds_keep_the_invariants() {
+        let runs = SEEDS.map(|seed| passes(&[&format!("--seed={seed}")]));
+        for work in ["erasures", "approvals", "schedules"] {
+            let has_it = |run: &String| run.contains(work) && !run.contains(&format!(" 0 {work}"));
+            assert!(runs.iter().any(has_it), "the workload had no {work}: {runs:?}");
+        }
+    }
 
     #[test]
     fn random_seeds_catch_every_planted_bug() {
