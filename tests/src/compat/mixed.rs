@@ -1,7 +1,7 @@
 //! Runs every kind of command on a cluster in which old and new nodes must reach the same state.
 
 use bailiwick_client::Client;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::{MemberChange, MemberChangeRequest};
 
 use super::commands::{self, COMMANDS};
@@ -55,13 +55,25 @@ async fn run_every_transcript(sandbox: &Sandbox, version: ClusterVersion) {
     for name in [COMMANDS, PENDING, HTTP, RESOLVE] {
         transfer_leadership(&sandbox.client(), LEADER).await;
         let observed = outcomes(commands::run(sandbox, name, Detail::Shape).await);
-        let recorded = outcomes(sandbox.release.transcript(name));
+        let mut recorded = outcomes(sandbox.release.transcript(name));
+        if version < VersionRange::SUPPORTED.max {
+            expect_refused_upgrade(&mut recorded);
+        }
         sandbox.release.assert_no_differences(recorded.differences(&observed));
         let status = sandbox.client().node_status(LEADER - 1, false).await.expect("a status");
         assert_eq!(status.state, "leader", "leadership moved during `{name}`");
     }
     let report = sandbox.client().version_report().await.expect("a report");
     assert_eq!(report.cluster_version(), Some(version));
+}
+
+/// The release had nothing to upgrade. Here the new node offers a version that the old ones block.
+fn expect_refused_upgrade(transcript: &mut Transcript) {
+    for step in &mut transcript.steps {
+        if step.input.starts_with("bailiwick cluster upgrade") {
+            step.result["exit"] = 1.into();
+        }
+    }
 }
 
 /// Keeps only the exit codes, statuses, errors and audited commands, because other output depends
