@@ -1,7 +1,5 @@
 //! A follower that was down catches up from the log, and after a purge from a snapshot.
 
-use std::sync::Arc;
-
 use bailiwick_tests::harness::*;
 use futures::future::join_all;
 
@@ -39,7 +37,7 @@ async fn by_a_snapshot_once_the_log_is_purged() {
 
     story.phase("establish: snapshots after few bytes of log, of which little is kept");
     let mut few = settings();
-    few.raft.snapshot_log_bytes = 64 * 1024;
+    few.raft.snapshot_log_bytes = 16 * 1024;
     few.raft.log_keep_entries = 10;
     let cluster = Cluster::start(few).await;
     seed::retailer(&cluster.node(1).caller, "acme", 64).await;
@@ -48,25 +46,12 @@ async fn by_a_snapshot_once_the_log_is_purged() {
 
     story.phase("break: the follower is killed, and changes go on until what it lacks is purged");
     cluster.node(follower).process.kill();
-    let stores = Arc::new(seed::codes(64));
-    let mut writes = 0;
-    for group in ["Admin", "Instore"].into_iter().cycle() {
-        let caller = &cluster.node(leader).caller;
-        join_all(stores.iter().map(|store| async move {
-            caller.change(&seed::allocate("acme", &[store], Some(group))).await
-        }))
-        .await;
-        writes += stores.len();
-        let status = caller.status(false).await.expect("the leader's status");
-        if status.purged > had + 1 {
-            story.note(&format!(
-                "{writes} writes: leader has snapshot {} and purged up to {}, follower had {had}",
-                status.snapshot, status.purged
-            ));
-            break;
-        }
-        assert!(writes < 100_000, "nothing is purged after {writes} writes: {status:#?}");
-    }
+    let caller = &cluster.node(leader).caller;
+    let offered = write_until_purged(caller, had + 2).await;
+
+    story.phase("the snapshot that it cannot receive does not hold the log back");
+    let next = write_until_purged(caller, offered + 1).await;
+    write_until_purged(caller, next + 1).await;
 
     story.phase("heal");
     cluster.start_node(follower).await;
@@ -81,9 +66,25 @@ async fn by_a_snapshot_once_the_log_is_purged() {
     cluster.start_node(follower).await;
     cluster.fresh_node(follower).await;
     assert_eq!(cluster.equal().await.1, content);
-    println!(
-        "catch_up by snapshot: writes={writes} revision={revision} snapshot={snapshot} content={content}"
-    );
+    println!("catch_up by snapshot: revision={revision} snapshot={snapshot} content={content}");
+}
+
+/// Writes until the leader has purged its log up to `index`, and returns its snapshot's index.
+async fn write_until_purged(leader: &Caller, index: u64) -> u64 {
+    let stores = seed::codes(64);
+    let mut groups = ["Admin", "Instore"].into_iter().cycle();
+
+    until("the log is purged", BOUND, async || {
+        let group = groups.next();
+        let changes = stores.iter().map(|store| async move {
+            leader.change(&seed::allocate("acme", &[store], group)).await
+        });
+        join_all(changes).await;
+
+        let status = leader.status(false).await.expect("the leader's status");
+        enough(status.purged, index).map(|_| status.snapshot)
+    })
+    .await
 }
 
 async fn leader_and_follower(cluster: &Cluster) -> (u64, u64) {

@@ -177,7 +177,9 @@ impl Link {
             );
             let reply = match sent.await {
                 Ok(reply) => reply.map_err(|fault| fail(PeerError::Fault(fault)))?,
-                Err(error) if last_progress.elapsed() > SNAPSHOT_RETRY_TIMEOUT => {
+                // Before the first chunk there is nothing to resume, and waiting for a node that is
+                // down would keep the log from being purged.
+                Err(error) if offset == 0 || last_progress.elapsed() > SNAPSHOT_RETRY_TIMEOUT => {
                     return Err(fail(error));
                 }
                 Err(_broken) => {
