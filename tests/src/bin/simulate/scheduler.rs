@@ -1,8 +1,8 @@
 //! Runs the threads of all simulated processes one at a time, in virtual time.
 //!
-//! A thread runs until it blocks, sleeps or wakes another thread. The seed chooses which one runs
-//! next, and the clock jumps to the next timer when none can. Only the running thread ever touches
-//! the scheduler, so its lock is never contended.
+//! A thread runs until it blocks, sleeps, wakes another thread or spins. The seed chooses which one
+//! runs next, and the clock jumps to the next timer when none can. Only the running thread ever
+//! touches the scheduler, so its lock is never contended.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +23,8 @@ const SWITCH_TIME: Duration = Duration::from_micros(2);
 const PREEMPTION: (u32, Duration) = (200, Duration::from_millis(1));
 /// The same on an overloaded machine.
 const OVERLOADED_PREEMPTION: (u32, Duration) = (100, Duration::from_millis(600));
+/// After how many readings of the clock in one turn a thread is taken to spin.
+const SPINNING_READINGS: u32 = 10_000;
 
 /// The virtual time in nanoseconds. The allocator reads the clock, so this is outside the lock.
 static NOW: AtomicU64 = AtomicU64::new(0);
@@ -31,6 +33,7 @@ static SCHEDULER: Mutex<Option<Scheduler>> = Mutex::new(None);
 thread_local! {
     static CURRENT: Cell<Option<&'static Thread>> = const { Cell::new(None) };
     static RANDOM: Cell<Option<SmallRng>> = const { Cell::new(None) };
+    static CLOCK_READINGS: Cell<u32> = const { Cell::new(0) };
 }
 
 /// A thread of a simulated process.
@@ -106,11 +109,7 @@ pub fn settle() {
     let thread = current().expect("a simulated thread");
     thread.switch(with(|scheduler| {
         scheduler.settling = Some(thread.id);
-        let preempted =
-            scheduler.timers.iter().filter(|(_, id)| scheduler.threads[*id].1.is_preempted);
-        for id in preempted.map(|(_, id)| *id).collect::<Vec<_>>() {
-            scheduler.unblock(id);
-        }
+        scheduler.resume_preempted();
         scheduler.next()
     }));
 }
@@ -158,6 +157,17 @@ impl Thread {
         woken
     }
 
+    /// Counts a reading of the clock, and ends the turn of a thread that spins, as a time slice
+    /// would. openraft's replication task spins while another thread closes its channels.
+    pub fn yield_if_spinning(&self) {
+        CLOCK_READINGS.set(CLOCK_READINGS.get() + 1);
+
+        if CLOCK_READINGS.get() == SPINNING_READINGS {
+            with(Scheduler::resume_preempted);
+            self.block(None, Some(now() + PREEMPTION.1));
+        }
+    }
+
     /// Fills a buffer from this thread's own sequence of random numbers.
     pub fn fill_random(&self, buffer: &mut [u8]) {
         let mut random = RANDOM.take().unwrap_or_else(|| SmallRng::seed_from_u64(self.seed));
@@ -170,6 +180,7 @@ impl Thread {
     }
 
     fn switch(&self, next: &Self) {
+        CLOCK_READINGS.set(0);
         if next.id != self.id {
             syscalls::open_gate(&next.gate);
             syscalls::pass_gate(&self.gate);
@@ -234,6 +245,13 @@ impl Scheduler {
             self.ready.push(thread.id);
         }
         self.run(next)
+    }
+
+    fn resume_preempted(&mut self) {
+        let preempted = self.timers.iter().filter(|(_, id)| self.threads[*id].1.is_preempted);
+        for id in preempted.map(|(_, id)| *id).collect::<Vec<_>>() {
+            self.unblock(id);
+        }
     }
 
     /// Chooses the thread that runs next, and advances the clock until there is one.

@@ -222,6 +222,8 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
         let arguments = [clock.into(), time as c_long, 0, 0, 0, 0];
         return unsafe { original_syscall(libc::SYS_clock_gettime, arguments) } as c_int;
     };
+    thread.yield_if_spinning();
+
     let read = match clock {
         libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => thread.process.machine.wall_clock(),
         _ => now(),
