@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::evaluate::{self, nearness, people};
-use super::names;
+use super::names::Owner;
 use super::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject, Verdict,
 };
@@ -68,14 +68,6 @@ struct Rows<'a> {
     action: &'a str,
     properties: &'a Properties,
     local_time: Option<MinuteOfWeek>,
-}
-
-/// The creator or the assignee of an instance.
-struct Owner<'a> {
-    /// The name in a [`Context`]. It is empty unless exactly one subject is meant.
-    name: Cow<'a, str>,
-    /// Those whom the caller may mean. `None` if that cannot be told.
-    subjects: Option<Vec<Subject<'a>>>,
 }
 
 /// The request that decides for one subject.
@@ -165,7 +157,7 @@ impl<'a> Target<'a> {
         creator_property: Option<&str>,
     ) -> Self {
         let owner = |given: Option<&'a str>, property: &str| {
-            Some(Owner::new(org, &given.map(Cow::Borrowed).or_else(|| resource.name(property))?))
+            Some(Owner::new(org, given.map(Cow::Borrowed).or_else(|| resource.name(property))?))
         };
         self.creator =
             owner(self.context.created_by, creator_property.unwrap_or(Properties::CREATED_BY));
@@ -315,37 +307,14 @@ impl<'a> Selected<'a> {
     }
 }
 
-impl<'a> Owner<'a> {
-    fn new(org: Option<&'a OrgState>, given: &str) -> Self {
-        let Some(org) = org.filter(|_| !given.trim().is_empty()) else {
-            return Self { name: "".into(), subjects: None };
-        };
-        let exact = names::owners(org, given);
-        if org.may_lack_name(given, !exact.is_empty()) {
-            return Self { name: "".into(), subjects: None };
-        }
-        let name = match names::unique(exact.iter().copied()) {
-            Some(Subject::User(id)) if !id.contains(':') => id.into(),
-            Some(subject) => subject.to_string().into(),
-            None => "".into(),
-        };
-        let subjects = if exact.is_empty() { names::resembling(org, given) } else { exact };
-        Self { name, subjects: Some(subjects) }
-    }
-}
-
 impl Facts for SubjectFacts<'_> {
     fn property(&self, property: &Property) -> Option<&Value> {
         let Asks::Rows(rows) = &self.0.asks else { return None };
         rows.properties.get(property)
     }
 
-    /// A name that nobody has, such as a leaver's, is not the subject's. One that the subject shares
-    /// with someone else, or that only resembles the subject's, fails both tests.
     fn is_creator(&self) -> Option<bool> {
-        let Owner { name, subjects } = self.0.creator.as_ref()?;
-        let is_meant = subjects.as_ref()?.contains(&self.1);
-        (!is_meant || !name.is_empty()).then_some(is_meant)
+        self.0.creator.as_ref()?.is(self.1)
     }
 
     fn local_time(&self) -> Option<MinuteOfWeek> {

@@ -107,7 +107,7 @@ impl OrgState {
     /// Whether this is a copy that cannot tell whether a name means one of its subjects.
     pub(crate) fn may_lack_name(&self, name: &str, is_known: bool) -> bool {
         self.extent.as_ref().is_some_and(|extent| {
-            (!is_known && !extent.has_emails && name.contains('@'))
+            (!is_known && !extent.has_emails && fold(name).contains('@'))
                 || extent.ambiguous_names.iter().any(|it| fold(name).contains(&fold(it)))
         })
     }
