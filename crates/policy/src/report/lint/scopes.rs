@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::{Finding, LintCode, dropped, finding};
 use crate::model::access::Level;
-use crate::model::ids::ScopeId;
+use crate::model::ids::{EntityId, ScopeId};
 use crate::model::object::{Endpoint, Routes};
 use crate::model::platform::ScopeLevel;
 use crate::model::scopes::{find, generated};
@@ -73,11 +73,7 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
         }
     }
     for entity in org.entities.keys() {
-        if !ScopeLevel::ALL
-            .into_iter()
-            .filter_map(|level| generated(entity, level))
-            .any(|scope| used.contains(&scope))
-        {
+        if !is_entity_used(org, entity, &used) {
             found.push(finding(
                 LintCode::ScopeUnused,
                 format!("entity:{entity}"),
@@ -176,6 +172,15 @@ fn reads(state: &State, org: &OrgState, scope: &ScopeId) -> bool {
         Some(ScopeLevel::Manage | ScopeLevel::ManageOwn) => false,
         None => READING.iter().any(|end| scope.as_str().ends_with(end)),
     }
+}
+
+/// Whether something refers to one of an entity's own scopes, or to a scope of its action table.
+fn is_entity_used(org: &OrgState, entity: &EntityId, used: &BTreeSet<&ScopeId>) -> bool {
+    let mut own = ScopeLevel::ALL.into_iter().filter_map(|level| generated(entity, level));
+    let table = org.attachments.action_table(&org.org.org, entity);
+
+    own.any(|scope| used.contains(&scope))
+        || table.is_some_and(|table| table.scopes().any(|scope| used.contains(scope)))
 }
 
 /// Returns every scope that something refers to.
