@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar, Table};
-use bailiwick_policy::condition::parse_all;
+use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar};
+use bailiwick_policy::condition::{is_misleading, parse_all};
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::document::ActionTablePart;
 use serde_json::Value;
@@ -19,8 +19,8 @@ use crate::yaml::{self, Budget, YamlError};
 pub struct RowSyntaxError(String);
 
 /// Parses a file that has the form of an entry of `action-tables` in a policy file.
-pub fn load(bytes: &[u8], budget: Budget) -> Result<Table, YamlError> {
-    yaml::load::<ActionTablePart>(bytes, budget, "an action table").map(Into::into)
+pub fn load(bytes: &[u8], budget: Budget) -> Result<ActionTablePart, YamlError> {
+    yaml::load(bytes, budget, "an action table")
 }
 
 /// Parses `ACTION=SCOPE,…`, `ACTION=SCOPE,… if TESTS` or `ACTION[SOURCE.PROPERTY=VALUE]=SCOPE,…`.
@@ -61,20 +61,24 @@ fn parse_condition(text: &str) -> Result<Condition, RowSyntaxError> {
     let value = value.trim();
     if is_expression(value) {
         return Err(error(
-            "can test only one property for equality; put the value in double quotes to match it",
+            "can test only one property for equality with a constant; put the value in double quotes to match it",
         ));
     }
     Ok(Condition { of, property: property.trim().into(), equals: parse_scalar(value) })
 }
 
-/// Whether an unquoted value looks like a comparison, a range or a second condition.
+/// Whether an unquoted value looks like a keyword, a property, a comparison, a range or a second
+/// condition.
 fn is_expression(value: &str) -> bool {
     let is_bound = |text: &str| text.is_empty() || text.trim().parse::<f64>().is_ok();
-    let is_property = |word: &str| word.starts_with("resource.") || word.starts_with("action.");
+    let is_property = |word: &str| {
+        ["resource.", "action.", "context.", "subject."].iter().any(|it| word.starts_with(it))
+    };
     !value.starts_with('"')
         && (value.starts_with(['<', '>', '=', '!'])
             || value.split_once("..").is_some_and(|(low, high)| is_bound(low) && is_bound(high))
-            || value.split([' ', ',', '&', '|', '[']).skip(1).any(is_property))
+            || value.split([' ', ',', '&', '|', '[']).any(is_property)
+            || is_misleading(value))
 }
 
 /// Reads a JSON boolean, integer or string. Anything else is text as it stands.
@@ -121,6 +125,8 @@ fn format_condition(when: &Condition) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::action_table::Table;
+
     use super::*;
 
     #[test]
@@ -135,6 +141,8 @@ mod tests {
             ("delete[action.soft=\"true\"]=a.manage", text("true")),
             ("read[resource.level=-3]=a.read", Some(Scalar::Integer(-3))),
             ("read[resource.level=\"1..5\"]=a.read", text("1..5")),
+            ("read[resource.owner=\"subject\"]=a.read", text("subject")),
+            ("read=a.read if resource.owner != \"subject\"", None),
             ("read[resource.level=007]=a.read", text("007")),
             ("read[resource.level=\" \"]=a.read", text(" ")),
         ] {
@@ -157,6 +165,10 @@ mod tests {
             ("read[resource.level=..5]=a.read", "only one property for equality"),
             ("read[resource.a=1 && action.b=2]=a.read", "only one property for equality"),
             ("read[resource.a=1][resource.b=2]=a.read", "only one property for equality"),
+            ("read[resource.owner=subject]=a.read", "with a constant"),
+            ("read[resource.owner=subject.id]=a.read", "with a constant"),
+            ("read[resource.paid=resource.due]=a.read", "with a constant"),
+            ("read=a.read if resource.owner != subject", "would be compared as text"),
             ("read[resource.status]=a.read", "has no `=`"),
         ] {
             let error = parse_row(line).unwrap_err().to_string();
@@ -166,7 +178,7 @@ mod tests {
 
     #[test]
     fn a_file_is_yaml_or_json_and_its_errors_have_a_location() {
-        let load = |text: &str| load(text.as_bytes(), Budget::LOCAL);
+        let load = |text: &str| load(text.as_bytes(), Budget::LOCAL).map(Table::from);
         let yaml = "creator-property: ownerID\nrows:\n  - action: write\n    when: {of: resource, \
                     property: locked, equals: true}\n    scopes: [a.unlock]\n";
         let json = r#"{"creator_property": "ownerID", "rows": [{"action": "write", "when":

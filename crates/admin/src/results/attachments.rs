@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bailiwick_policy::action_table::{Condition, Row, Table};
-use bailiwick_policy::condition::{Property, PropertyType, Test};
+use bailiwick_policy::condition::{Property, PropertyType, WrittenTest};
 use bailiwick_policy::ids::{EntityId, IssuerId, Revision, ScopeId};
 use bailiwick_policy::issuer::{EmailVerification, IssuerOptions};
 use bailiwick_policy::labels::Labels;
@@ -183,7 +183,7 @@ pub struct ActionRowRecord {
     pub action: Arc<str>,
     pub when: Option<Condition>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub require: Vec<Test>,
+    pub require: Vec<WrittenTest>,
     pub scopes: Vec<ScopeId>,
     /// The row as `--row` takes it.
     #[serde(skip)]
@@ -210,7 +210,7 @@ impl From<&Row> for ActionRowRecord {
             action: row.action.clone(),
             when: row.when.clone(),
             scopes: row.scopes.clone(),
-            require: row.require.clone(),
+            require: row.require.iter().cloned().map(Into::into).collect(),
             text: format_row(row),
             tests: format_tests(row),
         }

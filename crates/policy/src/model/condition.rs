@@ -1,26 +1,29 @@
 //! The tests that a row of an action table can require, such as `resource.amount <= 50`.
 //!
-//! A test reads one fact of a request, and fails if that fact is missing or has another type. Its
-//! text is stored, so the output of `Display` must never change.
+//! A test reads one fact of a request, and fails if that fact is missing or has another type. It is
+//! stored as [`Test::stored_text`], which must never change.
 
 mod clause;
 mod decimal;
 mod parse;
 mod properties;
 mod window;
+mod written;
 
 use core::net::IpAddr;
 use std::fmt;
 use std::sync::Arc;
 
 use ipnet::IpNet;
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 pub use self::clause::Clause;
 pub use self::decimal::Decimal;
-pub use self::parse::parse_all;
+pub use self::parse::split_tests;
 pub use self::properties::{Properties, PropertyMap};
 pub use self::window::{MinuteOfWeek, Window, is_time_zone};
+pub use self::written::{WrittenTest, is_misleading, parse_all};
 
 /// One test on a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -126,6 +129,11 @@ impl Test {
             Self::Creator { is_subject } => facts.is_creator()? == *is_subject,
             Self::Time(window) => window.contains(facts.local_time()?),
         })
+    }
+
+    /// The released form, which differs from the displayed one in having no quotes around words.
+    pub fn stored_text(&self) -> String {
+        format!("{self:#}")
     }
 
     pub fn property(&self) -> Option<&Property> {
@@ -243,20 +251,22 @@ impl Operand {
     }
 }
 
+/// The alternate form is the stored one.
 impl fmt::Display for Test {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Compare(property, comparison, bound) => {
                 write!(f, "{property} {} {bound}", comparison.as_str())
             }
-            Self::OneOf(property, operands) => match operands.as_slice() {
-                [Operand::Value(only)] => write!(f, "{property} = {only}"),
-                all => {
-                    let all: Vec<String> = all.iter().map(Operand::to_string).collect();
-                    write!(f, "{property} in {}", all.join("|"))
-                }
-            },
-            Self::NotEqual(property, value) => write!(f, "{property} != {value}"),
+            Self::OneOf(property, operands) => {
+                let is_single = matches!(operands.as_slice(), [Operand::Value(_)]);
+                write!(f, "{property} {} ", if is_single { "=" } else { "in" })?;
+                operands.iter().format("|").fmt(f)
+            }
+            Self::NotEqual(property, value) => {
+                write!(f, "{property} != ")?;
+                value.fmt(f)
+            }
             Self::Creator { is_subject: true } => f.write_str("creator = subject"),
             Self::Creator { is_subject: false } => f.write_str("creator != subject"),
             Self::Time(window) => write!(f, "time in {window}"),
@@ -289,7 +299,11 @@ impl fmt::Display for PropertyType {
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Text(text) if !parse::is_word(text) => serde_json::Value::from(&**text).fmt(f),
+            Self::Text(text)
+                if !parse::is_word(text) || (!f.alternate() && is_misleading(text)) =>
+            {
+                write!(f, "{}", serde_json::Value::from(&**text))
+            }
             plain => f.write_str(&plain.to_plain()),
         }
     }

@@ -8,7 +8,7 @@ use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::action_table::Table;
 use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::ids::ScopeId;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
+use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::scopes::entity_id;
 use crate::api::Api;
@@ -26,7 +26,7 @@ pub(super) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a ActionsV
     match verb {
         ActionsVerb::Set { entity, rows, creator_property, file } => Action::command(async move {
             let table = match file {
-                Some(file) => load(file)?,
+                Some(file) => load(context, entity, file).await?,
                 None => {
                     let creator_property =
                         build::text_field(creator_property.as_deref()).value().cloned();
@@ -73,9 +73,24 @@ async fn edit<A: Api>(
     Ok(Plan { reads, ..vec![edit.into_command(org)].into() })
 }
 
-fn load(file: &Path) -> Result<Table, CliError> {
-    action_table::load(&read_document(file)?, Budget::LOCAL)
-        .map_err(|error| file_error(file, error))
+/// Reads the file that replaces an entity's table.
+async fn load<A: Api>(
+    context: &Context<'_, A>,
+    entity: &str,
+    file: &Path,
+) -> Result<Table, CliError> {
+    let written = action_table::load(&read_document(file)?, Budget::LOCAL)
+        .map_err(|error| file_error(file, error))?;
+
+    let target = entity_id(context, entity).await?;
+    let request = attachments::request(&context.org().await?, target, context.at_for_change());
+    let present = match attachments::read_all(context.api, request).await?.pop() {
+        Some(Attachment { value: AttachmentValue::ActionTable(table), .. }) => Some(table.into()),
+        _none => None,
+    };
+
+    written.check_new_tests(present.as_ref()).map_err(|error| file_error(file, error.cause))?;
+    Ok(written.into())
 }
 
 async fn show<A: Api>(context: &Context<'_, A>, entity: &str) -> Result<ActionTableView, CliError> {

@@ -1,6 +1,6 @@
 //! Actions × user groups: the limits of action tables. A cell can be edited in place.
 
-use bailiwick_policy::condition::parse_all;
+use bailiwick_policy::condition::split_tests;
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, GroupActions};
 use bailiwick_rpc::call::ActionMatrixRequest;
 use ratatui::text::Span;
@@ -95,8 +95,7 @@ fn edit(model: &mut Model) {
     let title = format!("Limits of {} {}", right.action, right.entity);
     let note = "All conditions must hold. They apply to everyone who has this row.";
     let words = ["entity", "actions", "edit", right.entity.as_str(), &format!("--row={row}")];
-    let tests: Vec<String> =
-        parse_all(&right.conditions).iter().flatten().map(ToString::to_string).collect();
+    let tests = split_tests(&right.conditions);
     let mut chunks = tests.chunks(tests.len().div_ceil(FORM_LINES).max(1));
     let texts = [(); FORM_LINES].map(|()| chunks.next().unwrap_or_default().join(" and "));
     let lines = texts.each_ref().map(|text| ("--require", text.as_str()));

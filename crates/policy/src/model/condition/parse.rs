@@ -1,11 +1,9 @@
 //! Parses tests, properties and values.
 
 use core::net::IpAddr;
-use std::fmt;
 use std::str::FromStr;
 
 use ipnet::IpNet;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::{Comparison, Operand, Property, PropertyType, Source, Test, Value};
 use crate::limits::{NAME_CHARS_MAX, TEST_OPERANDS_MAX};
@@ -20,24 +18,24 @@ const WINDOW_FORM: &str =
 const COMPARISONS: [Comparison; 4] =
     [Comparison::AtMost, Comparison::AtLeast, Comparison::Below, Comparison::Above];
 
-/// Parses tests that are joined with `and`. An empty text has none.
-pub fn parse_all(text: &str) -> Result<Vec<Test>, String> {
-    if text.trim().is_empty() {
-        return Ok(Vec::new());
-    }
-    split_unquoted(text, " and ").into_iter().map(str::parse).collect()
+/// Splits tests that are joined with `and`. An empty text has none.
+pub fn split_tests(text: &str) -> Vec<&str> {
+    if text.trim().is_empty() { Vec::new() } else { split_unquoted(text, " and ") }
 }
 
-impl FromStr for Test {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        parse_test(text.trim())
-            .map_err(|problem| format!("invalid test `{}`: {problem}", abbreviate(text)))
-    }
+/// Parses any test that can be stored. Also returns its text values that have no quotes.
+pub(super) fn parse_with_bare_words(text: &str) -> Result<(Test, Vec<&str>), String> {
+    let mut bare_words = Vec::new();
+    let test = parse_test(text.trim(), &mut bare_words)
+        .map_err(|problem| format!("invalid test `{}`: {problem}", abbreviate(text)))?;
+    Ok((test, bare_words))
 }
 
-fn parse_test(text: &str) -> Result<Test, String> {
+fn parse_stored(text: &str) -> Result<Test, String> {
+    parse_with_bare_words(text).map(|(test, _)| test)
+}
+
+fn parse_test<'a>(text: &'a str, bare_words: &mut Vec<&'a str>) -> Result<Test, String> {
     let end = text.find([' ', '<', '>', '=', '!']).ok_or(TEST_FORMS)?;
     let (left, rest) = text.split_at(end);
     let after = |operator: &str| rest.trim_start().strip_prefix(operator).map(str::trim_start);
@@ -64,7 +62,7 @@ fn parse_test(text: &str) -> Result<Test, String> {
         }
     }
     if let Some(operand) = after("!=") {
-        let Operand::Value(value) = parse_operand(operand)? else {
+        let Operand::Value(value) = parse_operand(operand, bare_words)? else {
             return Err("an address can only be tested with `in`".to_owned());
         };
         return Ok(Test::NotEqual(property, value));
@@ -77,11 +75,14 @@ fn parse_test(text: &str) -> Result<Test, String> {
     if operands.len() > TEST_OPERANDS_MAX {
         return Err(format!("it has more than {TEST_OPERANDS_MAX} values"));
     }
-    let operands = operands.into_iter().map(|operand| parse_operand(operand.trim()));
+    let operands = operands.into_iter().map(|operand| parse_operand(operand.trim(), bare_words));
     Ok(Test::OneOf(property, operands.collect::<Result<_, _>>()?))
 }
 
-fn parse_operand(text: &str) -> Result<Operand, String> {
+fn parse_operand<'a>(text: &'a str, bare_words: &mut Vec<&'a str>) -> Result<Operand, String> {
+    if is_word(text) {
+        bare_words.push(text);
+    }
     if let Some(network) = parse_network(text) {
         return match network.trunc() {
             exact if exact == network => Ok(Operand::Network(network)),
@@ -97,7 +98,7 @@ fn parse_operand(text: &str) -> Result<Operand, String> {
         }
         Value::Text(value) if *value == *text && !is_word(text) => Err(format!(
             "invalid value `{}`: expected a number, true, false, a network, a word, or text in \
-             double quotes",
+             double quotes; a value cannot be another property",
             abbreviate(text)
         )),
         value => Ok(Operand::Value(value)),
@@ -108,7 +109,7 @@ fn parse_network(text: &str) -> Option<IpNet> {
     text.parse().ok().or_else(|| Some(text.parse::<IpAddr>().ok()?.into()))
 }
 
-/// Whether a text needs no quotes, because it cannot be read as anything else.
+/// Whether a text parses as itself without quotes.
 pub(super) fn is_word(text: &str) -> bool {
     text.starts_with(|c: char| c.is_ascii_alphabetic())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-'))
@@ -183,33 +184,37 @@ impl FromStr for PropertyType {
     }
 }
 
-/// Stores types as their text. The error is raised within the visitor, which gives it a location.
+/// Serialises a type as text, with the given method and parser. The error is raised within the
+/// visitor, which gives it a location.
 macro_rules! as_text {
-    ($($name:ident: $expected:literal),*) => {$(
-        impl Serialize for $name {
-            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                serializer.collect_str(self)
+    ($name:ident, $expected:literal, $to_text:ident, $parse:path) => {
+        impl serde::Serialize for $name {
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(&self.$to_text())
             }
         }
 
-        impl<'de> Deserialize<'de> for $name {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        impl<'de> serde::Deserialize<'de> for $name {
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 struct Text;
 
-                impl de::Visitor<'_> for Text {
+                impl serde::de::Visitor<'_> for Text {
                     type Value = $name;
 
-                    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
                         f.write_str($expected)
                     }
 
-                    fn visit_str<E: de::Error>(self, text: &str) -> Result<$name, E> {
-                        text.parse().map_err(E::custom)
+                    fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<$name, E> {
+                        $parse(text).map_err(E::custom)
                     }
                 }
                 deserializer.deserialize_str(Text)
             }
         }
-    )*};
+    };
 }
-as_text!(Test: "a test such as `resource.amount <= 50`", Property: "a property such as `resource.amount`");
+pub(super) use as_text;
+
+as_text!(Test, "a test such as `resource.amount <= 50`", stored_text, parse_stored);
+as_text!(Property, "a property such as `resource.amount`", to_string, str::parse);

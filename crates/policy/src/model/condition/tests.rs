@@ -57,6 +57,33 @@ fn a_test_is_written_as_it_is_read() {
 }
 
 #[test]
+fn a_value_that_reads_like_a_person_needs_quotes() {
+    for word in ["subject", "Subject", "creator", "time", "subject_id", "creatorEmail", "soldBy"] {
+        for form in ["resource.by != _", "resource.by = _", "context.by in open|_"] {
+            let bare = form.replace('_', word);
+            let quoted = form.replace('_', &format!("\"{word}\""));
+
+            let error = bare.parse::<Test>().unwrap_err();
+            assert!(error.contains("would be compared as text"), "{bare}: {error}");
+            assert_eq!(test(&quoted).to_string(), quoted);
+            assert_eq!(test(&quoted).misleading_value(), Some(word));
+        }
+    }
+    for word in ["subjective", "standby", "timeout", "action_required"] {
+        assert_eq!(test(&format!("resource.state != {word}")).misleading_value(), None);
+    }
+}
+
+#[test]
+fn a_stored_test_decodes_and_encodes_without_quotes() {
+    let stored = serde_json::json!("resource.soldBy != subject");
+    let decoded: Test = serde_json::from_value(stored.clone()).unwrap();
+
+    assert_eq!(decoded, test(r#"resource.soldBy != "subject""#));
+    assert_eq!(serde_json::to_value(&decoded).unwrap(), stored);
+}
+
+#[test]
 fn a_faulty_test_is_rejected_with_the_expected_form() {
     for (text, form) in [
         ("amount <= 50", "expected resource.NAME"),

@@ -12,6 +12,7 @@ use sha2::{Digest, Sha256};
 use super::{LastUse, Note, Review, ReviewedRight, ReviewedUser, RightKey, RightKind, Verdict};
 use crate::limits::{REVIEW_DETAILS_CHARS_MAX, REVIEW_PLACES_MAX};
 use crate::model::bundles::{grants_of_set, rights_of_role};
+use crate::model::condition::Test;
 use crate::model::ids::{ScopeId, UserId};
 use crate::model::moment::moment;
 use crate::model::name::Name;
@@ -219,9 +220,11 @@ impl<'a> ReviewScope<'a> {
         };
         let mut all = Vec::new();
         for (entity, table) in org.tables().filter(|(_, table)| table.is_additive()) {
-            for (row, clause) in table.clauses().filter(|(row, _)| row.scopes.iter().any(is_held)) {
+            for row in table.rows.iter().filter(|row| row.scopes.iter().any(is_held)) {
+                // The text enters the digest, so it must be the stored one.
+                let tests: Vec<String> = row.require.iter().map(Test::stored_text).collect();
                 let joint = if row.require.is_empty() { "" } else { " if " };
-                all.push(format!("{} {entity}{joint}{clause}", row.action));
+                all.push(format!("{} {entity}{joint}{}", row.action, tests.join(" and ")));
             }
         }
         all

@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 use super::convert::{Difference, assigned_sets};
 use super::parts::{Document, Part};
 use super::{BadDocument, bad};
-use crate::model::action_table::{Row, Table};
-use crate::model::condition::{Property, PropertyType};
+use crate::model::action_table::{Condition, Row, Table};
+use crate::model::condition::{Property, PropertyType, WrittenTest};
 use crate::model::exclusion::Exclusion;
 use crate::model::group_sets::normalise;
-use crate::model::ids::ObjectId;
+use crate::model::ids::{ObjectId, ScopeId};
 use crate::model::object::Meta;
 use crate::model::permission::Actions;
 use crate::model::state::OrgState;
@@ -27,27 +27,71 @@ pub struct ActionTablePart {
     pub creator_property: Option<Arc<str>>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub properties: BTreeMap<Property, PropertyType>,
-    pub rows: Vec<Row>,
+    pub rows: Vec<RowPart>,
+}
+
+/// A [`Row`] as people write and read it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[doc(hidden)]
+pub struct RowPart {
+    action: Arc<str>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    when: Option<Condition>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    require: Vec<WrittenTest>,
+    scopes: Vec<ScopeId>,
+}
+
+impl ActionTablePart {
+    /// Refuses a misleading test, unless the table that this one replaces already has it.
+    #[doc(hidden)]
+    pub fn check_new_tests(&self, present: Option<&Self>) -> Result<(), BadDocument> {
+        let present_rows = present.iter().flat_map(|table| &table.rows);
+        let stored = present_rows.flat_map(|row| &row.require).map(WrittenTest::test);
+
+        for (number, row) in (1..).zip(&self.rows) {
+            for test in &row.require {
+                test.check(stored.clone())
+                    .map_err(|problem| bad("rows", format!("row {number}: {problem}")))?;
+            }
+        }
+        Ok(())
+    }
 }
 
 /// `null` removes the table.
 impl Part for ActionTablePart {
     type InFile = Self;
 
-    fn over(said: Option<Self>, _: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
-        Ok(said.unwrap_or_else(|| Table::default().into()))
+    fn over(said: Option<Self>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+        let table = said.unwrap_or_else(|| Table::default().into());
+        table.check_new_tests(present)?;
+        Ok(table)
     }
 }
 
 impl From<Table> for ActionTablePart {
     fn from(Table { creator_property, properties, rows }: Table) -> Self {
-        Self { creator_property, properties, rows }
+        Self { creator_property, properties, rows: rows.into_iter().map(Into::into).collect() }
     }
 }
 
 impl From<ActionTablePart> for Table {
     fn from(ActionTablePart { creator_property, properties, rows }: ActionTablePart) -> Self {
-        Self { creator_property, properties, rows }
+        Self { creator_property, properties, rows: rows.into_iter().map(Into::into).collect() }
+    }
+}
+
+impl From<Row> for RowPart {
+    fn from(Row { action, when, require, scopes }: Row) -> Self {
+        Self { action, when, require: require.into_iter().map(Into::into).collect(), scopes }
+    }
+}
+
+impl From<RowPart> for Row {
+    fn from(RowPart { action, when, require, scopes }: RowPart) -> Self {
+        Self { action, when, require: require.into_iter().map(Into::into).collect(), scopes }
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::condition::{Property, PropertyType, Test};
+use bailiwick_policy::condition::{Property, PropertyType, WrittenTest};
 use bailiwick_policy::ids::{EntityId, ObjectId, OrgCode, ScopeId};
 use bailiwick_policy::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX, ROW_TESTS_MAX};
 use bailiwick_policy::name::Name;
@@ -86,7 +86,7 @@ struct ActionRow {
     /// Tests that must all hold, such as `resource.amount <= 50`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<String>", length(max = ROW_TESTS_MAX))]
-    require: Vec<Test>,
+    require: Vec<WrittenTest>,
     /// Any one of these scopes is sufficient.
     #[schemars(length(min = 1, max = ACTION_SCOPES_MAX))]
     scopes: Vec<Valid<ScopeId>>,
@@ -177,7 +177,7 @@ fn table_of(entry: &Entry) -> Option<ActionTable> {
             when: row.when.clone().map(|model::Condition { of, property, equals }| {
                 ActionCondition { of: of.into(), property, equals }
             }),
-            require: row.require.clone(),
+            require: row.require.iter().cloned().map(Into::into).collect(),
             scopes: valid_list(&row.scopes),
         };
     let rows = table.rows.iter().map(row).collect();
@@ -197,11 +197,14 @@ fn set_table(
             property,
             equals,
         }),
-        require: row.require,
+        require: row.require.into_iter().map(Into::into).collect(),
         scopes: sorted(&row.scopes),
     };
     let stored = current.and_then(table_of);
     let has_conditions = stored.as_ref().is_some_and(|table| table.properties.is_some());
+    if let Some(table) = &body.actions {
+        check_new_tests(table, stored.as_ref())?;
+    }
     let wanted = body.actions.or(stored);
     // A client that predates conditions would send the table back without its limits.
     if has_conditions && wanted.as_ref().is_some_and(|table| table.properties.is_none()) {
@@ -219,5 +222,19 @@ fn set_table(
     });
     let target = ObjectId::Entity(edits.org.clone(), body.id.0);
     edits.attach(&target, current, AttachmentKind::ActionTable, wanted);
+    Ok(())
+}
+
+/// Refuses a misleading test, unless the stored table already has it.
+fn check_new_tests(table: &ActionTable, stored: Option<&ActionTable>) -> Result<(), Problem> {
+    let stored_rows = stored.iter().flat_map(|table| &table.rows);
+    let stored_tests = stored_rows.flat_map(|row| &row.require).map(WrittenTest::test);
+
+    for (index, row) in table.rows.iter().enumerate() {
+        let field = format!("actions.rows[{index}].require");
+        for test in &row.require {
+            test.check(stored_tests.clone()).map_err(|why| Problem::invalid(&field, &why))?;
+        }
+    }
     Ok(())
 }
