@@ -54,6 +54,7 @@ alarm_kinds! {
     LastOwner = "last_owner",
     IssuerKeys = "issuer_keys",
     ScheduleFailed = "schedule_failed",
+    TestMisleading = "test_misleading",
     Clock = "clock",
     OpenFiles = "open_files",
     Quota = "quota",

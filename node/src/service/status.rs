@@ -75,6 +75,12 @@ pub(super) fn alarms(service: &Inner) -> Vec<Alarm> {
              to clear this alarm",
         ));
     }
+    if view.state.has_misleading_tests() {
+        alarms.push(AlarmKind::TestMisleading.alarm(
+            "an action table compares a property with a text such as \"subject\", and may permit \
+             more than it appears to: run `bailiwick lint` in each organisation",
+        ));
+    }
     alarms
 }
 

@@ -110,4 +110,21 @@ async fn every_api_applies_the_same_conditions() {
     let entity = json!({"id": "payback", "name": "Refunds", "actions": {"rows": rows}}).to_string();
     let refusal = send(&deployment, "owner", "PUT /v1/orgs/shop/entities/payback", &entity).await;
     assert_eq!(refusal["field"], "actions.properties", "{refusal}");
+
+    story.phase("a keyword as a value needs quotes, unless it is stored, and raises an alarm");
+    let put = async |test: &str| {
+        let rows = json!([{"action": "issue", "require": [test], "scopes": ["payback.small"]}]);
+        let actions = json!({"properties": {"resource.soldBy": "text"}, "rows": rows});
+        let entity = json!({"id": "payback", "name": "Refunds", "actions": actions}).to_string();
+        send(&deployment, "owner", "PUT /v1/orgs/shop/entities/payback", &entity).await
+    };
+    let bare = "resource.soldBy != subject";
+    let quoted = r#"resource.soldBy != "subject""#;
+    assert_eq!(put(bare).await["field"], "actions.rows[0].require");
+    for test in [quoted, bare] {
+        let reply = put(test).await;
+        assert!(reply.to_string().contains(&json!([quoted]).to_string()), "{reply}");
+    }
+    let status = deployment.shell.output("operator cluster status --json || true");
+    assert!(status.contains("compares a property with a text"), "{status}");
 }

@@ -127,7 +127,7 @@ impl Table {
 }
 
 impl Condition {
-    fn test(&self) -> Test {
+    pub(crate) fn test(&self) -> Test {
         let of = match self.of {
             PropertySource::Resource => Source::Resource,
             PropertySource::Action => Source::Action,

@@ -9,6 +9,7 @@ pub mod access;
 #[doc(hidden)]
 pub mod action_resource;
 pub mod action_table;
+pub(crate) mod action_table_lint;
 #[doc(hidden)]
 pub mod audit_retention;
 pub mod bundles;

@@ -12,7 +12,7 @@ use crate::limits::{
 };
 use crate::model::action_table::{Row, Scalar, Table};
 use crate::model::condition::{Clause, is_time_zone};
-use crate::model::ids::{ObjectId, ScopeId};
+use crate::model::ids::{EntityId, ObjectId, ScopeId};
 use crate::model::name::abbreviate;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::scopes::canonical;
@@ -92,6 +92,30 @@ pub(super) fn check_unused(
                    of these entities first";
     Rejection::new(RejectionCode::ScopeInUse, message)
         .if_any(entities.map(|attachment| &attachment.target))
+}
+
+/// Warns of the flaws of new and changed rows.
+pub(super) fn warn_of_flaws(changes: &[Delta]) -> Vec<Arc<str>> {
+    let mut warnings = Vec::new();
+    for change in changes {
+        let Some((entity, table)) = table_in(change.after.as_ref()) else { continue };
+        let old_rows = table_in(change.before.as_ref()).map_or(&[][..], |(_, old)| &old.rows);
+
+        for (number, row) in (1..).zip(&table.rows).filter(|(_, row)| !old_rows.contains(row)) {
+            for flaw in row.flaws() {
+                warnings.push(format!("row {number} of the table of `{entity}` {flaw}").into());
+            }
+        }
+    }
+    warnings
+}
+
+fn table_in(object: Option<&Stored>) -> Option<(&EntityId, &Table)> {
+    let attachment = object?.attachment()?;
+    match (&attachment.target, &attachment.value) {
+        (ObjectId::Entity(_, entity), AttachmentValue::ActionTable(table)) => Some((entity, table)),
+        _other => None,
+    }
 }
 
 /// Warns where opening hours start to apply in another time zone, or cannot apply at all. The

@@ -172,6 +172,10 @@ codes! {
         ExclusionViolated = "exclusion_violated",
         /// An action table tests the time, but a store has no valid time zone.
         TimeZoneMissing = "time_zone_missing",
+        /// A test compares a property with a text that reads like a person or another property.
+        TestMisleading = "test_misleading",
+        /// A row of an action table has an upper limit, and no lower one.
+        LowerLimitMissing = "lower_limit_missing",
     }
 }
 
@@ -421,6 +425,7 @@ pub fn all(state: &State, of: &OrgState) -> Vec<Finding> {
     found.extend(issuers(state, of));
     found.extend(conditions::violations(state, of));
     found.extend(conditions::time_zones(of));
+    found.extend(conditions::flawed_rows(of));
     found.extend(standard_sets(&state.platform));
     found
 }

@@ -26,6 +26,7 @@ mod attachments;
 mod authority;
 mod catalogue;
 mod compound;
+mod condition_mistakes;
 mod conditions;
 mod credential_terms;
 mod deferred;

@@ -1,6 +1,8 @@
-//! Finds violated exclusions, and stores at which opening hours never hold.
+//! Finds violated exclusions, stores at which opening hours never hold, and rows that permit more
+//! than they appear to.
 
 use super::{Finding, NewerLintCode};
+use crate::model::action_table_lint::RowFlaw;
 use crate::model::condition::is_time_zone;
 use crate::model::state::{OrgState, State};
 
@@ -19,4 +21,20 @@ pub(super) fn time_zones(org: &OrgState) -> impl Iterator<Item = Finding> {
         .flatten()
         .filter(|store| !org.time_zone(store.as_str()).is_some_and(is_time_zone)))
     .map(move |store| NewerLintCode::TimeZoneMissing.at(format!("store:{store}"), text))
+}
+
+pub(super) fn flawed_rows(org: &OrgState) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for (entity, table) in org.tables() {
+        for (number, row) in (1..).zip(&table.rows) {
+            for flaw in row.flaws() {
+                let code = match flaw {
+                    RowFlaw::MisleadingValue(_) => NewerLintCode::TestMisleading,
+                    RowFlaw::LowerLimitMissing(_) => NewerLintCode::LowerLimitMissing,
+                };
+                found.push(code.at(format!("entity:{entity}"), format!("row {number} {flaw}")));
+            }
+        }
+    }
+    found
 }

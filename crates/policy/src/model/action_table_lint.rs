@@ -1,0 +1,74 @@
+//! Finds the rows of an action table that permit more than they appear to. Previews, `lint` and an
+//! alarm report them.
+
+use std::fmt;
+
+use crate::model::action_table::{Condition, Row};
+use crate::model::condition::{Comparison, Property, Test};
+use crate::model::state::State;
+
+/// A valid row that is probably a mistake.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum RowFlaw<'a> {
+    /// A test compares with a text that reads like a person or a property.
+    MisleadingValue(Test),
+    /// A number has an upper limit, and no lower one.
+    LowerLimitMissing(&'a Property),
+}
+
+impl Row {
+    pub(crate) fn flaws(&self) -> Vec<RowFlaw<'_>> {
+        let tests = self.when.iter().map(Condition::test).chain(self.require.iter().cloned());
+        let misleading = tests.filter(|test| test.misleading_value().is_some());
+        let mut flaws: Vec<_> = misleading.map(RowFlaw::MisleadingValue).collect();
+
+        for test in &self.require {
+            if let Test::Compare(property, Comparison::Below | Comparison::AtMost, _) = test
+                && !self.has_lower_limit(property)
+            {
+                flaws.push(RowFlaw::LowerLimitMissing(property));
+            }
+        }
+        flaws
+    }
+
+    fn has_lower_limit(&self, property: &Property) -> bool {
+        self.require.iter().any(|test| match test {
+            Test::Compare(tested, Comparison::Above | Comparison::AtLeast, _)
+            | Test::OneOf(tested, _) => tested == property,
+            Test::Compare(_, Comparison::Below | Comparison::AtMost, _)
+            | Test::NotEqual(..)
+            | Test::Creator { .. }
+            | Test::Time(_) => false,
+        })
+    }
+}
+
+impl State {
+    /// Whether any organisation has a test whose text reads like a person or a property.
+    #[doc(hidden)]
+    pub fn has_misleading_tests(&self) -> bool {
+        let tables = self.orgs.values().flat_map(|org| org.tables());
+        let rows = tables.flat_map(|(_, table)| &table.rows);
+        rows.flat_map(|row| &row.require).any(|test| test.misleading_value().is_some())
+    }
+}
+
+/// Completes a sentence that starts with the row.
+impl fmt::Display for RowFlaw<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::MisleadingValue(test) => write!(
+                f,
+                "has the test `{test}`, which compares with that text and not with a person or a \
+                 property: for the subject's own instances, use `creator = subject` or \
+                 `creator != subject`"
+            ),
+            Self::LowerLimitMissing(property) => write!(
+                f,
+                "has no lower limit for {property}, so any negative number passes: add a test \
+                 such as `{property} >= 0`"
+            ),
+        }
+    }
+}
