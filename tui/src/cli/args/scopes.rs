@@ -88,8 +88,8 @@ pub enum ActionsVerb {
         /// Entity ID
         entity: String,
         /// A row: ACTION=SCOPE, with further scopes after commas if any one is sufficient. Limits
-        /// follow `if`, as in `issue=SCOPE if resource.amount <= 50 and creator != subject`, and any
-        /// row can then permit a request. In a table without them, the first row that matches
+        /// follow `if`, as in `issue=SCOPE if resource.amount >= 0 and resource.amount <= 50`, and
+        /// any row can then permit a request. In a table without them, the first row that matches
         /// applies: `ACTION[resource.PROPERTY=VALUE]=SCOPE`, or the same with `action.PROPERTY`
         /// (repeatable)
         #[arg(long = "row", value_name = "ROW", value_parser = parse_row, required_unless_present_any = ["file", "creator_property"])]
@@ -104,7 +104,7 @@ pub enum ActionsVerb {
     },
     /// Replace the conditions of one row
     #[command(
-        after_help = "Example:\n  bailiwick --dev preview entity actions edit payback --row 1 --require 'resource.amount <= 80 and creator != subject'"
+        after_help = "Example:\n  bailiwick --dev preview entity actions edit payback --row 1 --require 'resource.amount >= 0 and resource.amount <= 80 and creator != subject'"
     )]
     Edit {
         /// Entity ID

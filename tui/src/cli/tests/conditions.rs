@@ -35,7 +35,7 @@ fn a_limit_is_explained_previewed_reviewed_and_undone() {
     let gain = "action payback/issue if resource.amount <= 80";
     assert_has(&done(&fake, &format!("preview {RAISE}")).stdout, gain);
     let promotion = done(&fake, "preview user-group members add managers cashier").stdout;
-    assert_has(&promotion, "action payback/issue if resource.amount <= 500");
+    assert_has(&promotion, "action payback/issue if resource.amount >= 0 and");
 
     done(&fake, "review create spring --place org");
     done(&fake, "review confirm spring cashier");
@@ -74,6 +74,43 @@ fn a_faulty_condition_is_rejected_with_its_line() {
         &format!("apply {} --yes", file(&fake, "new.yaml", POLICY)),
         &["cluster version 3"],
     );
+}
+
+#[test]
+fn a_keyword_as_a_value_is_refused_in_every_input() {
+    let fake = shop();
+    let test = "resource.soldBy != subject";
+    let table = format!(
+        "{{properties: {{resource.soldBy: text}}, rows: [{{action: issue, require: [{test}], \
+         scopes: [payback.small]}}]}}"
+    );
+    let table_file = file(&fake, "table.yaml", &table);
+    let policy_file = file(&fake, "keyword.yaml", &format!("action-tables: {{payback: {table}}}"));
+    let from_files =
+        [format!("entity actions set payback --file {table_file}"), format!("apply {policy_file}")];
+    let typed = [
+        format!("entity actions set payback --row 'issue=payback.small if {test}'"),
+        format!("entity actions edit payback --row 1 --require '{test}'"),
+    ];
+    for line in from_files.iter().chain(&typed) {
+        assert_refused(&fake, &format!("{line} --yes"), &["would be compared as text"]);
+    }
+
+    let quoted = r#"resource.soldBy != "subject""#;
+    done(
+        &fake,
+        &format!("entity actions set payback --row 'issue=payback.small if {quoted}' --yes"),
+    );
+    assert_has(&done(&fake, "entity actions show payback").stdout, quoted);
+    for line in from_files {
+        done(&fake, &format!("{line} --yes"));
+    }
+}
+
+#[test]
+fn the_example_denies_a_negative_refund() {
+    let negative = REFUND.replace("=80", "=-900");
+    assert_refused(&shop(), &format!("check {negative}"), &["requires resource.amount >= 0"]);
 }
 
 #[test]

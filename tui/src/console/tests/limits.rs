@@ -26,10 +26,10 @@ fn a_limit_is_edited_in_its_cell() {
     assert_shows(
         &driver,
         &[
-            "<= 50 +2",
-            "<= 500 +2",
+            ">= 0 <= 50 +2",
+            ">= 0 <= 500 +2",
             "any own",
-            "Cashiers may issue payback if resource.amount <= 20",
+            "Cashiers may issue payback if resource.amount >= 0 and resource.amount <= 20",
         ],
         &[],
     );
@@ -40,7 +40,7 @@ fn a_limit_is_edited_in_its_cell() {
         .type_text("resource.amount <= 30")
         .press("enter enter enter enter");
     apply(&mut driver);
-    assert_shows(&driver, &["<= 50 +2", "<= 30 +2"], &["<= 20"]);
+    assert_shows(&driver, &[">= 0 <= 50 +2", "<= 30 +2"], &["<= 20"]);
     driver.press("W").type_text("issue payback").press("enter");
     assert_shows(&driver, &["Cashier", "resource.amount"], &[]);
 }

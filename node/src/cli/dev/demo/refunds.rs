@@ -12,10 +12,10 @@ use super::script::{OWNER, Script};
 use crate::error::BoxError;
 
 const ROWS: [&str; 5] = [
-    "issue=payback.small if resource.amount <= 50 and creator != subject and time in Mon-Sat 08:00-20:00",
-    "issue=payback.large if resource.amount <= 500 and creator != subject",
+    "issue=payback.small if resource.amount >= 0 and resource.amount <= 50 and creator != subject and time in Mon-Sat 08:00-20:00",
+    "issue=payback.large if resource.amount >= 0 and resource.amount <= 500 and creator != subject",
     "issue=payback.any if context.mfa = true",
-    "void=payback.large if resource.amount <= 100",
+    "void=payback.large if resource.amount >= 0 and resource.amount <= 100",
     "void=payback.any",
 ];
 
