@@ -94,8 +94,8 @@ pub enum Provision {
         add: Vec<UserId>,
         remove: Vec<UserId>,
     },
-    /// Removes a group. One that also has members of other origin only loses the directory's
-    /// members and its link.
+    /// Removes a group. One that also has members of other origin, or that an exclusion names, only
+    /// loses the directory's members and its link.
     RemoveGroup { id: UserGroupId },
 }
 

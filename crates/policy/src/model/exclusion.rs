@@ -1,17 +1,21 @@
 //! Exclusions: permission sets, user groups and roles of which nobody may hold two at a time. Only
 //! planning and reports read them, so they cost a check nothing.
 
+mod extent;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
 use crate::model::ids::{ExclusionId, ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId};
 use crate::model::object::{RoleGrant, User};
-use crate::model::place::{Bounds, Place, cover};
+use crate::model::place::{Bounds, Place};
 use crate::model::reach::Reach;
-use crate::model::scopes::tighter;
 use crate::model::state::OrgState;
 use crate::model::stored::{AttachmentKind, AttachmentValue};
+
+pub(crate) use extent::Extents;
 
 pub type Exclusions = BTreeMap<ExclusionId, Exclusion>;
 
@@ -35,13 +39,37 @@ pub struct Exclusion {
 pub struct Conflict {
     pub exclusion: ExclusionId,
     pub members: [ObjectId; 2],
-    /// Where each member is held, and from when until when both are.
-    places: [Vec<Place>; 2],
-    period: (Tick, Tick),
+}
+
+/// A user or an application. A user need not be stored yet. The default holds nothing.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Holder<'a> {
+    user: Option<&'a User>,
+    roles: &'a [RoleGrant],
 }
 
 /// An assignment of a member. Without places, it holds wherever its holder may act.
-type Holding<'a> = (ObjectId, &'a [Place], Bounds);
+#[derive(Clone)]
+struct Holding<'a> {
+    member: ObjectId,
+    places: &'a [Place],
+    bounds: Bounds,
+}
+
+/// Two assignments that cause a conflict, and the period in which both hold.
+struct Overlap<'a> {
+    conflict: Conflict,
+    is_by_place: bool,
+    holdings: [Holding<'a>; 2],
+    period: Period,
+}
+
+/// A period that is not empty. The end is exclusive.
+#[derive(Clone, Copy)]
+struct Period {
+    start: Tick,
+    end: Tick,
+}
 
 impl Exclusion {
     pub fn members(&self, org: &OrgCode) -> Vec<ObjectId> {
@@ -51,75 +79,134 @@ impl Exclusion {
         sets.chain(groups).chain(roles).collect()
     }
 
-    /// The users and applications that hold any member.
-    pub(crate) fn holders(&self, org: &OrgState) -> BTreeSet<ObjectId> {
-        let code = || org.org.org.clone();
-        let of_sets = self.permission_sets.iter().flat_map(|set| org.set_holders(set));
-        let of_groups = self.user_groups.iter().filter_map(|group| org.group_users.get(group));
-        let of_roles = self.roles.iter().filter_map(|role| org.role_users.get(role));
-        let users = of_sets.chain(of_groups.chain(of_roles).flatten().cloned());
-        let applications = self.roles.iter().filter_map(|role| org.role_applications.get(role));
-        let applications =
-            applications.flatten().map(|id| ObjectId::Application(code(), id.clone()));
-        users.map(|id| ObjectId::User(code(), id)).chain(applications).collect()
+    /// Whether an object is one of the members.
+    pub(crate) fn names(&self, object: &ObjectId) -> bool {
+        match object {
+            ObjectId::Set(_, id) => self.permission_sets.contains(id),
+            ObjectId::UserGroup(_, id) => self.user_groups.contains(id),
+            ObjectId::Role(_, id) => self.roles.contains(id),
+            _other => false,
+        }
     }
 
-    fn holdings<'a>(
-        &self,
-        org: &'a OrgState,
-        user: Option<&'a User>,
-        roles: &[RoleGrant],
-    ) -> Vec<Holding<'a>> {
-        let (code, mut all) = (|| org.org.org.clone(), Vec::<Holding<'a>>::new());
-        for set in user.into_iter().flat_map(|user| org.sets_of(user)) {
+    /// Users and applications, among which are all that hold two members.
+    pub(crate) fn possible_violators(&self, org: &OrgState) -> BTreeSet<ObjectId> {
+        let code = &org.org.org;
+        let of_sets = self.permission_sets.iter().map(|set| org.set_holders(set));
+        let of_groups = self.user_groups.iter().filter_map(|group| org.group_users.get(group));
+        let of_roles = self.roles.iter().filter_map(|role| org.role_users.get(role));
+        let mut by_member: Vec<OrdSet<_>> =
+            of_sets.chain(of_groups.chain(of_roles).cloned()).collect();
+
+        // A violator is in two of the lists, so the longest need not be read.
+        by_member.sort_by_key(OrdSet::len);
+        by_member.pop();
+        let users = by_member.iter().flatten().map(|id| ObjectId::User(code.clone(), id.clone()));
+
+        let applications = self.roles.iter().filter_map(|role| org.role_applications.get(role));
+        let applications =
+            applications.flatten().map(|id| ObjectId::Application(code.clone(), id.clone()));
+        users.chain(applications).collect()
+    }
+
+    fn holdings<'a>(&self, org: &'a OrgState, holder: Holder<'a>) -> Vec<Holding<'a>> {
+        let code = &org.org.org;
+        let mut all = Vec::new();
+        for set in holder.user.into_iter().flat_map(|user| org.sets_of(user)) {
             if self.permission_sets.contains(&set.grant.set) {
-                all.push((
-                    ObjectId::Set(code(), set.grant.set.clone()),
-                    &set.grant.places,
-                    set.bounds,
-                ));
+                let member = ObjectId::Set(code.clone(), set.grant.set.clone());
+                all.push(Holding { member, places: &set.grant.places, bounds: set.bounds });
             }
         }
-        for of in user.into_iter().flat_map(|user| &user.more().groups) {
-            if self.user_groups.contains(&of.group) {
-                all.push((ObjectId::UserGroup(code(), of.group.clone()), &[], of.bounds));
+        for membership in holder.user.into_iter().flat_map(|user| &user.more().groups) {
+            if self.user_groups.contains(&membership.group) {
+                let member = ObjectId::UserGroup(code.clone(), membership.group.clone());
+                all.push(Holding { member, places: &[], bounds: membership.bounds });
             }
         }
-        for grant in roles.iter().filter(|grant| self.roles.contains(&grant.role)) {
-            all.push((ObjectId::Role(code(), grant.role.clone()), &[], grant.bounds));
+        for grant in holder.roles.iter().filter(|grant| self.roles.contains(&grant.role)) {
+            let member = ObjectId::Role(code.clone(), grant.role.clone());
+            all.push(Holding { member, places: &[], bounds: grant.bounds });
         }
         all
     }
 
     /// The period from `now` on in which two assignments conflict, if they do.
-    fn overlap(
+    fn conflict_period(
         &self,
         org: &OrgState,
-        now: Tick,
         one: &Holding<'_>,
         other: &Holding<'_>,
-    ) -> Option<(Tick, Tick)> {
-        let Bounds { not_before, not_after } = tighter(one.2, other.2);
-        let (start, end) =
-            (now.max(not_before.unwrap_or(now)), not_after.unwrap_or(Tick(u64::MAX)));
-        let meet = || Reach::of_grant(one.1).may_meet(org, &Reach::of_grant(other.1));
-        (start < end && (!self.overlapping_places_only || meet())).then_some((start, end))
+        now: Tick,
+    ) -> Option<Period> {
+        let period = Period::starting_at(now).within(one.bounds)?.within(other.bounds)?;
+        let is_separate = self.overlapping_places_only
+            && !Reach::of_grant(one.places).may_meet(org, &Reach::of_grant(other.places));
+        (!is_separate).then_some(period)
     }
 }
 
-impl Conflict {
-    pub(crate) fn is_between_same(&self, other: &Self) -> bool {
-        (&self.exclusion, &self.members) == (&other.exclusion, &other.members)
+impl<'a> Holder<'a> {
+    pub(crate) fn of_user(user: &'a User) -> Self {
+        Self { user: Some(user), roles: &user.more().roles }
     }
 
-    /// Whether this is no more than an earlier conflict, in time or in places.
-    pub(crate) fn is_within(&self, org: &OrgState, earlier: &BTreeSet<Self>) -> bool {
-        earlier.iter().filter(|old| old.is_between_same(self)).any(|old| {
-            let mut sides = self.places.iter().zip(&old.places);
-            old.period.0 <= self.period.0
-                && self.period.1 <= old.period.1
-                && sides.all(|(new, old)| new.iter().all(|place| cover(old, org, place)))
-        })
+    pub(crate) fn find(org: &'a OrgState, subject: &ObjectId) -> Option<Self> {
+        match subject {
+            ObjectId::User(_, id) => Some(Self::of_user(org.users.get(id)?)),
+            ObjectId::Application(_, id) => {
+                Some(Self { user: None, roles: &org.applications.get(id)?.roles })
+            }
+            _other => None,
+        }
+    }
+
+    /// The conflicts that the holder has now or will have later.
+    pub(crate) fn conflicts(
+        self,
+        org: &'a OrgState,
+        all: &Exclusions,
+        now: Tick,
+    ) -> BTreeSet<Conflict> {
+        self.overlaps(org, all, now).into_iter().map(|overlap| overlap.conflict).collect()
+    }
+
+    fn overlaps(self, org: &'a OrgState, all: &Exclusions, now: Tick) -> Vec<Overlap<'a>> {
+        let mut found = Vec::new();
+        for (id, exclusion) in all {
+            let held = exclusion.holdings(org, self);
+            for (one, other) in held.iter().flat_map(|one| held.iter().map(move |it| (one, it))) {
+                if one.member < other.member
+                    && let Some(period) = exclusion.conflict_period(org, one, other, now)
+                {
+                    let members = [one.member.clone(), other.member.clone()];
+                    found.push(Overlap {
+                        conflict: Conflict { exclusion: id.clone(), members },
+                        is_by_place: exclusion.overlapping_places_only,
+                        holdings: [one.clone(), other.clone()],
+                        period,
+                    });
+                }
+            }
+        }
+        found
+    }
+}
+
+impl Period {
+    fn starting_at(start: Tick) -> Self {
+        Self { start, end: Tick(u64::MAX) }
+    }
+
+    /// The part of the period that lies within some time limits, if there is one.
+    fn within(self, bounds: Bounds) -> Option<Self> {
+        let start = bounds.not_before.map_or(self.start, |start| start.max(self.start));
+        let end = bounds.not_after.map_or(self.end, |end| end.min(self.end));
+        (start < end).then_some(Self { start, end })
+    }
+
+    fn contains(self, other: Self) -> bool {
+        self.start <= other.start && other.end <= self.end
     }
 }
 
@@ -133,71 +220,24 @@ impl OrgState {
         }
     }
 
-    /// The conflicts that a user or an application has now or will have later.
-    pub(crate) fn conflicts(
-        &self,
-        all: &Exclusions,
-        subject: &ObjectId,
-        now: Tick,
-    ) -> BTreeSet<Conflict> {
-        let found = match subject {
-            ObjectId::User(_, id) => self.users.get(id).map(|it| self.user_conflicts(all, it, now)),
-            ObjectId::Application(_, id) => {
-                self.applications.get(id).map(|it| self.conflicts_among(all, None, &it.roles, now))
-            }
-            _other => None,
-        };
-        found.unwrap_or_default()
-    }
-
-    /// Like [`Self::conflicts`], for a user who need not be stored yet.
-    pub(crate) fn user_conflicts(
-        &self,
-        all: &Exclusions,
-        user: &User,
-        now: Tick,
-    ) -> BTreeSet<Conflict> {
-        self.conflicts_among(all, Some(user), &user.more().roles, now)
-    }
-
-    fn conflicts_among(
-        &self,
-        all: &Exclusions,
-        user: Option<&User>,
-        roles: &[RoleGrant],
-        now: Tick,
-    ) -> BTreeSet<Conflict> {
-        let mut found = BTreeSet::new();
-        for (id, exclusion) in all {
-            let held = exclusion.holdings(self, user, roles);
-            for (one, other) in held.iter().flat_map(|one| held.iter().map(move |it| (one, it))) {
-                if one.0 < other.0
-                    && let Some(period) = exclusion.overlap(self, now, one, other)
-                {
-                    let members = [one.0.clone(), other.0.clone()];
-                    let places = [one.1, other.1].map(|it| Reach::of_grant(it).places(self));
-                    found.insert(Conflict { exclusion: id.clone(), members, places, period });
-                }
-            }
-        }
-        found
-    }
-
     /// Everyone who violates one of some exclusions.
     pub(crate) fn violations(&self, all: &Exclusions, now: Tick) -> Vec<(ObjectId, Conflict)> {
-        let subjects: BTreeSet<ObjectId> = all.values().flat_map(|it| it.holders(self)).collect();
-        let each = |subject: ObjectId| {
-            let mut conflicts = Vec::from_iter(self.conflicts(all, &subject, now));
-            conflicts.dedup_by(|one, other| one.is_between_same(other));
-            conflicts.into_iter().map(move |it| (subject.clone(), it))
-        };
-        subjects.into_iter().flat_map(each).collect()
+        let subjects: BTreeSet<ObjectId> =
+            all.values().flat_map(|exclusion| exclusion.possible_violators(self)).collect();
+
+        let mut found = Vec::new();
+        for subject in subjects {
+            let Some(holder) = Holder::find(self, &subject) else { continue };
+            let conflicts = holder.conflicts(self, all, now);
+            found.extend(conflicts.into_iter().map(|conflict| (subject.clone(), conflict)));
+        }
+        found
     }
 }
 
 impl std::fmt::Display for Conflict {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self { exclusion, members: [one, other], .. } = self;
+        let Self { exclusion, members: [one, other] } = self;
         write!(f, "exclusion `{exclusion}` forbids holding both `{one}` and `{other}`")
     }
 }

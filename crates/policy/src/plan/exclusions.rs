@@ -1,40 +1,33 @@
 //! The rules for exclusions. They are checked on the resulting objects, so every route is covered.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::invariants::Transition;
 use super::objects::list_names;
 use crate::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
-use crate::model::exclusion::Exclusions;
-use crate::model::ids::{ObjectId, Tick};
+use crate::model::exclusion::{Conflict, Exclusions, Extents, Holder};
+use crate::model::group_sets::group_of_sets;
+use crate::model::ids::{ObjectId, Tick, UserGroupId, UserId};
 use crate::model::outcome::{NewerCode, Rejection};
+use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Grants, Stored};
+use crate::model::stored::{Delta, Stored};
+use crate::model::temporary_places::user_of;
 
 /// Validates the exclusions if they have changed, or if a member may have been removed.
 pub(super) fn validate(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
     let all = org.new.exclusions();
-    let removes_bundle = |change: &Delta| {
-        change.after.is_none()
-            && matches!(
-                change.before,
-                Some(Stored::Set(_) | Stored::UserGroup(_) | Stored::Role(_))
-            )
-    };
-    if all == org.old.exclusions() && !changes.iter().any(removes_bundle) {
-        return Ok(());
-    }
-    let invalid = |message: String| Err(Rejection::new(NewerCode::ExclusionInvalid, message));
     if all.len() > EXCLUSIONS_MAX {
         return invalid(format!("an organisation can have at most {EXCLUSIONS_MAX} exclusions"));
     }
-    let exists = |member: &&ObjectId| match member {
-        ObjectId::Set(_, id) if org.after.platform.set(id.as_str()).is_some() => true,
-        ObjectId::Role(_, id) if org.after.platform.role(id.as_str()).is_some() => true,
-        custom => org.after.get(custom).is_some(),
-    };
+
     for (id, exclusion) in all {
+        let old = org.old.exclusions().get(id);
+        if old == Some(exclusion) {
+            continue;
+        }
+
         let members = exclusion.members(&org.new.org.org);
         if !(2..=EXCLUSION_MEMBERS_MAX).contains(&members.len()) {
             return invalid(format!(
@@ -42,14 +35,44 @@ pub(super) fn validate(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rej
                  sets, user groups or roles"
             ));
         }
-        if let Some(missing) = members.iter().find(|member| !exists(member)) {
+
+        // A member that the platform has dropped may stay.
+        let mut added = members.iter().filter(|member| old.is_none_or(|old| !old.names(member)));
+        if let Some(missing) = added.find(|member| !exists(org.after, member)) {
             return invalid(format!(
                 "exclusion `{id}` names `{missing}`, which would not exist: use the ID of an \
                  existing object, or remove it from the exclusion first"
             ));
         }
     }
+    check_no_member_removed(org, changes)
+}
+
+fn check_no_member_removed(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
+    let all = org.new.exclusions();
+    for removed in changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id) {
+        if let Some((id, _)) = all.iter().find(|(_, exclusion)| exclusion.names(&removed))
+            && !exists(org.after, &removed)
+        {
+            return invalid(format!(
+                "exclusion `{id}` names `{removed}`, which would not exist: take it away from its \
+                 holders instead, or have an owner remove it from the exclusion first"
+            ));
+        }
+    }
     Ok(())
+}
+
+fn exists(state: &State, member: &ObjectId) -> bool {
+    match member {
+        ObjectId::Set(_, id) if state.platform.set(id.as_str()).is_some() => true,
+        ObjectId::Role(_, id) if state.platform.role(id.as_str()).is_some() => true,
+        custom => state.get(custom).is_some(),
+    }
+}
+
+fn invalid(message: String) -> Result<(), Rejection> {
+    Err(Rejection::new(NewerCode::ExclusionInvalid, message))
 }
 
 /// Rejects changes that give anyone a new conflict, or that extend one.
@@ -60,29 +83,70 @@ pub(super) fn check(
     now: Tick,
 ) -> Result<(), Rejection> {
     for (old, new) in orgs(before, after, changes) {
-        let all = new.exclusions();
-        let mut added = Vec::new();
-        for subject in affected(new, changes) {
-            let has = new.conflicts(all, &subject, now);
-            if !has.is_empty() {
-                let had = old.conflicts(all, &subject, now);
-                let fresh = has.into_iter().find(|it| !it.is_within(new, &had));
-                added.extend(fresh.map(|conflict| (subject.clone(), conflict)));
+        let moved = moved_places(changes);
+        let mut subjects = affected_subjects(new, changes);
+        if !moved.is_empty() {
+            subjects.extend(new.exclusions().values().flat_map(|it| it.possible_violators(new)));
+        }
+
+        let mut refused: BTreeMap<Growth, Vec<ObjectId>> = BTreeMap::new();
+        for subject in subjects {
+            if let Some(growth) = find_growth(old, new, &subject, &moved, now) {
+                refused.entry(growth).or_default().push(subject);
             }
         }
-        if let Some((_, first)) = added.first() {
-            let subjects = added
-                .iter()
-                .filter(|(_, it)| it.is_between_same(first))
-                .map(|(subject, _)| subject);
-            let message =
-                format!("{first}: take one away first, or let it end before the other starts");
-            return Err(
-                Rejection::new(NewerCode::ExclusionViolated, message).with_examples(subjects)
-            );
+        if let Some((growth, subjects)) = refused.first_key_value() {
+            return Err(growth.rejection().with_examples(subjects));
         }
     }
     Ok(())
+}
+
+/// What a change does to one subject's violations.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Growth {
+    New(Conflict),
+    Extended(Conflict),
+}
+
+impl Growth {
+    fn rejection(&self) -> Rejection {
+        let message = match self {
+            Self::New(conflict) => {
+                format!("{conflict}: take one away first, or let it end before the other starts")
+            }
+            Self::Extended(conflict) => format!(
+                "{conflict}, and this change extends an existing violation to more places or a \
+                 longer period: take one away first"
+            ),
+        };
+        Rejection::new(NewerCode::ExclusionViolated, message)
+    }
+}
+
+fn find_growth(
+    old: &OrgState,
+    new: &OrgState,
+    subject: &ObjectId,
+    moved: &[Place],
+    now: Tick,
+) -> Option<Growth> {
+    let holder = Holder::find(new, subject)?;
+    let has = Extents::new(new, holder, new.exclusions(), now);
+    if has.is_empty() {
+        return None;
+    }
+    let had =
+        Extents::new(old, Holder::find(old, subject).unwrap_or_default(), new.exclusions(), now);
+
+    // A change that forbids a pair may also bring holders of it, as an export does. Pairs are
+    // compared, because renaming an exclusion forbids nothing new.
+    let forbidden = holder.conflicts(new, old.exclusions(), now);
+    let conflict = has
+        .grown_since(&had, moved)
+        .into_iter()
+        .find(|grown| forbidden.iter().any(|it| it.members == grown.members))?;
+    Some(if had.has(&conflict) { Growth::Extended(conflict) } else { Growth::New(conflict) })
 }
 
 /// Names those who already violate a new or changed exclusion.
@@ -125,29 +189,53 @@ fn orgs<'a>(
     sides.filter(|(_, new)| !new.exclusions().is_empty()).collect()
 }
 
-/// The subjects whose conflicts the changes can add to.
-fn affected(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
-    let (mut subjects, mut has_moves) = (BTreeSet::new(), false);
+/// The users and applications whose assignments, places or rights the changes can add to.
+fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
+    let mut users: BTreeSet<UserId> = BTreeSet::new();
+    let mut groups: BTreeSet<UserGroupId> = BTreeSet::new();
+    let mut applications = BTreeSet::new();
     for change in changes {
         match (&change.before, &change.after) {
-            (_, Some(subject @ (Stored::User(_) | Stored::Application(_)))) => {
-                subjects.insert(subject.id());
+            (_, Some(Stored::User(user))) => _ = users.insert(user.id.clone()),
+            (_, Some(Stored::Application(it))) => _ = applications.insert(it.id.clone()),
+            (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new)))
+                if old.controls != new.controls =>
+            {
+                groups.insert(new.id.clone());
             }
-            (_, Some(Stored::Attachment(attachment))) => {
-                if let Grants::GroupSets(group, _) = attachment.grants() {
-                    let members = org.group_users.get(group).into_iter().flatten();
-                    subjects
-                        .extend(members.map(|id| ObjectId::User(org.org.org.clone(), id.clone())));
-                }
+            (_, Some(object)) | (Some(object), None) => {
+                groups.extend(group_of_sets(object));
+                users.extend(user_of(object));
             }
-            (Some(Stored::Store(old)), Some(Stored::Store(new))) => {
-                has_moves |= (&old.zone, &old.concept) != (&new.zone, &new.concept);
-            }
-            (Some(_), Some(Stored::Zone(_) | Stored::Concept(_))) => has_moves = true,
-            _other => {}
+            (None, None) => {}
         }
     }
-    let by_place = org.exclusions().values().filter(|it| has_moves && it.overlapping_places_only);
-    subjects.extend(by_place.flat_map(|exclusion| exclusion.holders(org)));
-    subjects
+    users.extend(groups.iter().filter_map(|id| org.group_users.get(id)).flatten().cloned());
+
+    let code = &org.org.org;
+    let users = users.into_iter().map(|id| ObjectId::User(code.clone(), id));
+    let applications = applications.into_iter().map(|id| ObjectId::Application(code.clone(), id));
+    users.chain(applications).collect()
+}
+
+/// The places that get another parent, and with it other assignments.
+fn moved_places(changes: &[Delta]) -> Vec<Place> {
+    changes.iter().filter_map(moved_place).collect()
+}
+
+fn moved_place(change: &Delta) -> Option<Place> {
+    match (change.before.as_ref()?, change.after.as_ref()?) {
+        (Stored::Store(old), Stored::Store(new))
+            if old.zone != new.zone || old.concept != new.concept =>
+        {
+            Some(Place::Store(new.code.clone()))
+        }
+        (Stored::Zone(old), Stored::Zone(new)) if old.parent != new.parent => {
+            Some(Place::Zone(new.code.clone()))
+        }
+        (Stored::Concept(old), Stored::Concept(new)) if old.parent != new.parent => {
+            Some(Place::Concept(new.code.clone()))
+        }
+        _unmoved => None,
+    }
 }

@@ -12,6 +12,7 @@ use crate::authority::rights::can_administer;
 use crate::limits::MEMBERS_MAX;
 use crate::model::command::Actor;
 use crate::model::directory::{Directory, DirectoryGroup, DirectoryUser, Link, Provision};
+use crate::model::exclusion::{Extents, Holder};
 use crate::model::ids::{ApplicationId, ObjectId, OrgCode, Tick, UserGroupId, UserId};
 use crate::model::name::{Name, fold};
 use crate::model::not_found;
@@ -233,9 +234,11 @@ impl<'a> Provisioner<'a> {
         }
         let mut more = user.more().clone();
         more.groups.push(Membership { group: group.clone(), bounds: Bounds::ALWAYS });
-        let [before, after] =
-            [user, &user.with_more(more)].map(|user| self.org.user_conflicts(all, user, now));
-        !after.iter().all(|conflict| conflict.is_within(self.org, &before))
+        let member = user.with_more(more);
+
+        let before = Extents::new(self.org, Holder::of_user(user), all, now);
+        let after = Extents::new(self.org, Holder::of_user(&member), all, now);
+        !after.grown_since(&before, &[]).is_empty()
     }
 
     fn remove_group(&self, draft: &mut Draft<'_>, id: &UserGroupId) -> Result<(), Rejection> {
@@ -244,9 +247,13 @@ impl<'a> Provisioner<'a> {
         let members = self.org.group_users.get(id).into_iter().flatten().cloned();
         let (own, others): (Vec<UserId>, Vec<UserId>) =
             members.partition(|member| self.user(member).is_ok());
-        if others.is_empty() {
+
+        // A directory cannot change an exclusion, but its members must lose the group's rights.
+        let is_in_exclusion = self.org.exclusions().values().any(|it| it.names(&target));
+        if others.is_empty() && !is_in_exclusion {
             return removals::remove(draft, &target, true);
         }
+
         draft.remove(&AttachmentKind::Link.id(self.code, &target));
         self.change_members(draft, id, &[], &own)
     }

@@ -1,15 +1,21 @@
 //! Exclusions hold on every route by which someone can gain an assignment.
 
-use bailiwick_policy::command::{Command, Verb};
+use bailiwick_policy::command::{Assign, Command, Verb};
+use bailiwick_policy::directory::Provision;
+use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::lint;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::NewerCode;
+use bailiwick_policy::place::Bounds;
+use bailiwick_policy::temporary_places::Widening;
 use serde_json::{Value, json};
 
 use crate::attachments::compound;
 use crate::conditions::apply;
-use crate::directories::{attributes, create_directory, group_id, hire, link, members};
+use crate::directories::{attributes, create_directory, group_id, hire, link, members, provision};
 use crate::maker::{approve, two_owners};
 use crate::people::*;
+use crate::reassignment::relocate;
 use crate::schedules::{rejection_of_run, schedule};
 use crate::world::*;
 
@@ -137,4 +143,179 @@ fn a_directory_adds_all_members_but_the_conflicting_one() {
         Vec::from_iter(world.acme_state().group_users["payers"].iter().map(|it| it.as_str())),
         ["lou"]
     );
+}
+
+/// `kim` works at `north-1`, and had these assignments before the exclusion `vendors` was set.
+fn with_violator(exclusion: Value, assignments: Value) -> World {
+    let mut world = vendors(false);
+    world.ok(apply(&world, json!({"exclusions": {"vendors": null}})));
+    world.ok(kim(&world, json!({"name": "Kim", "type": "standard", "places": ["store:north-1"]})));
+    world.ok(kim(&world, assignments));
+    world.ok(apply(&world, json!({"exclusions": {"vendors": exclusion}})));
+    world
+}
+
+fn kim(world: &World, fields: Value) -> Command {
+    apply(world, json!({"users": {"kim": fields}}))
+}
+
+fn both_sets(buy_at: &[&str], pay_at: &[&str]) -> Value {
+    json!({"permission-sets": [{"id": "buy", "at": buy_at}, {"id": "pay", "at": pay_at}]})
+}
+
+fn of_sets(by_place: bool) -> Value {
+    json!({"permission-sets": ["buy", "pay"], "overlapping-places-only": by_place})
+}
+
+fn with_member_of_both_groups() -> World {
+    let groups = json!({"groups": [{"id": "buyers"}, {"id": "payers"}]});
+    with_violator(json!({"user-groups": ["buyers", "payers"]}), groups)
+}
+
+#[track_caller]
+fn assert_extends(world: &World, command: Command) {
+    let rejection = world.clone().rejection(command);
+    assert!(rejection.code == NewerCode::ExclusionViolated, "{rejection}");
+    assert!(rejection.message.contains("extends an existing violation"), "{rejection}");
+}
+
+#[track_caller]
+fn assert_warns(warnings: &[std::sync::Arc<str>], parts: &[&str]) {
+    let found = warnings.iter().any(|warning| parts.iter().all(|part| warning.contains(part)));
+    assert!(found, "no warning has {parts:?}: {warnings:?}");
+}
+
+#[test]
+fn a_file_that_creates_an_exclusion_may_hold_violations_of_it() {
+    let mut world = vendors(false);
+    let mut lou = both_sets(&["org"], &["org"]);
+    lou["name"] = json!("Lou");
+    lou["type"] = json!("standard");
+    lou["places"] = json!(["org"]);
+
+    let renames = json!({"vendors": null, "duties": of_sets(false)});
+    let file = apply(&world, json!({"exclusions": renames, "users": {"lou": lou}}));
+    assert_violates(&mut world, file);
+
+    world.ok(apply(&world, json!({"exclusions": {"vendors": null}})));
+    let file = json!({"exclusions": {"duties": of_sets(false)}, "users": {"lou": lou}});
+    let warnings = world.ok(apply(&world, file)).warnings;
+    assert_warns(&warnings, &["`duties` is already violated", "user:lou"]);
+}
+
+#[test]
+fn a_violator_gets_no_own_place_at_which_a_member_would_apply() {
+    let more_places = json!({"places": ["store:north-1", "store:south-1"]});
+    let everywhere = with_violator(of_sets(false), both_sets(&["org"], &["org"]));
+    for world in [everywhere, with_member_of_both_groups()] {
+        assert_extends(&world, kim(&world, more_places.clone()));
+        assert_extends(&world, relocate("kim", "store:north-1", "store:north-2"));
+        assert_extends(&world, kim(&world, json!({"type": "owner"})));
+    }
+
+    let local = both_sets(&["store:north-1"], &["store:north-1"]);
+    let mut world = with_violator(of_sets(false), local);
+    world.ok(kim(&world, more_places));
+}
+
+#[test]
+fn a_violator_gets_no_temporary_place_even_if_it_starts_later() {
+    let world = with_member_of_both_groups();
+    let bounds = Bounds { not_before: Some(Tick(START * 2)), not_after: Some(Tick(START * 3)) };
+    let desk = Assign { places: places(&["store:south-1"]), bounds, ..Assign::new("Desk") };
+    let request = Widening::Sets { user: id("kim"), sets: vec![desk] };
+    assert_extends(&world, Mutation::Widen { org: id("acme"), request }.into_command());
+}
+
+#[test]
+fn a_group_grants_nothing_at_further_places_of_a_violator() {
+    let mut world = vendors(false);
+    let pay_at = |at: &str| json!({"payers": {"permission-sets": [{"id": "pay", "at": [at]}]}});
+    world.ok(apply(
+        &world,
+        json!({"exclusions": {"vendors": null}, "user-groups": pay_at("zone:North")}),
+    ));
+    world.ok(sid(&world, json!({"groups": [{"id": "buyers"}, {"id": "payers"}]})));
+    let exclusion = json!({"user-groups": ["buyers", "payers"]});
+    world.ok(apply(&world, json!({"exclusions": {"vendors": exclusion}})));
+
+    let control_at = |at: &str| json!({"payers": {"controls": [{"id": "stock", "at": [at]}]}});
+    assert_extends(&world, apply(&world, json!({"user-groups": pay_at("org")})));
+    assert_extends(&world, apply(&world, json!({"user-groups": control_at("zone:South")})));
+    world.ok(apply(&world, json!({"user-groups": control_at("store:north-1")})));
+}
+
+#[test]
+fn no_place_moves_into_a_violation_but_a_store_can_open_there() {
+    for by_place in [false, true] {
+        let mut assignments = both_sets(&["zone:North"], &["org"]);
+        assignments["places"] = json!(["org"]);
+        let mut world = with_violator(of_sets(by_place), assignments);
+
+        assert_extends(&world, apply(&world, json!({"stores": {"south-1": {"zone": "North"}}})));
+        assert_extends(&world, apply(&world, json!({"zones": {"South": {"parent": "North"}}})));
+        world.ok(apply(
+            &world,
+            json!({"stores": {
+                "north-1": {"zone": "North-a"},
+                "north-2": {"zone": "South"},
+                "north-3": {"name": "North 3", "zone": "North"},
+            }}),
+        ));
+    }
+}
+
+#[test]
+fn a_violation_can_shrink_in_every_way() {
+    let until = "2030-01-01T00:00:00Z";
+    let with_pay = |pay: &[Value]| {
+        let buy = json!({"id": "buy", "at": ["zone:North"]});
+        json!({"places": ["org"], "permission-sets": ([&[buy], pay].concat())})
+    };
+    let limited = json!({"id": "pay", "at": ["store:north-1"], "until": until});
+    let unlimited = json!({"id": "pay", "at": ["store:north-2", "store:south-1"]});
+    let stores = ["store:north-1", "store:north-2", "store:south-1"];
+    let merged = json!({"id": "pay", "at": stores, "until": until});
+
+    for by_place in [false, true] {
+        let world =
+            with_violator(of_sets(by_place), with_pay(&[limited.clone(), unlimited.clone()]));
+        for revocation in [
+            kim(&world, with_pay(std::slice::from_ref(&merged))),
+            kim(&world, with_pay(std::slice::from_ref(&limited))),
+            kim(&world, json!({"places": ["zone:North"]})),
+            suspend(user_id("kim")),
+            forced(ObjectId::Store(id("acme"), id("north-2"))),
+        ] {
+            assert!(world.clone().ok(revocation).changed);
+        }
+    }
+}
+
+#[test]
+fn a_group_that_a_directory_deletes_loses_its_members_although_an_exclusion_names_it() {
+    let mut world = vendors(false);
+    let exclusion = json!({"user-groups": ["buyers", "payers"]});
+    world.ok(apply(&world, json!({"exclusions": {"teams": exclusion}})));
+    world.ok(create_directory("hr", "org", 90));
+    world.ok(link("hr", group_id("payers")));
+    world.ok_as(by("hr"), hire("lou", attributes("Lou")));
+    world.ok_as(by("hr"), members("payers", &["lou"], &[]));
+
+    world.ok_as(by("hr"), provision(Provision::RemoveGroup { id: id("payers") }));
+
+    let org = world.acme_state();
+    assert!(org.users["lou"].more().groups.is_empty());
+    assert!(org.attachments.link(&group_id("payers")).is_none());
+    assert!(org.user_groups.contains_key("payers") && org.exclusions().len() == 2);
+}
+
+#[test]
+fn a_member_that_the_platform_has_dropped_blocks_no_other_removal() {
+    let mut world = vendors(false);
+    let exclusion = json!({"permission-sets": ["buy", world.state.platform.sets[0].id]});
+    world.ok(apply(&world, json!({"exclusions": {"standard": exclusion}})));
+    std::sync::Arc::make_mut(&mut world.state.platform).sets.remove(0);
+
+    assert!(world.ok(forced(set_id("care"))).changed);
 }

@@ -1,0 +1,196 @@
+//! Where and when a subject violates exclusions. An existing violation is tolerated, but must not
+//! grow, so planning compares its extents before and after a change.
+
+use std::collections::BTreeSet;
+
+use super::{Conflict, Exclusions, Holder, Holding, Overlap, Period};
+use crate::model::ids::{ObjectId, Tick};
+use crate::model::object::UserType;
+use crate::model::place::{Bounds, Place, cover};
+use crate::model::place_set::PlaceSet;
+use crate::model::reach::intersection;
+use crate::model::state::OrgState;
+
+/// The extents of one subject's conflicts in one version of an organisation.
+pub(crate) struct Extents<'a> {
+    org: &'a OrgState,
+    all: Vec<Extent>,
+}
+
+/// Places at which a subject has one member of a conflict, during one period.
+struct Extent {
+    conflict: Conflict,
+    member: ObjectId,
+    kind: Kind,
+    /// A place belongs to the extent if each of these lists covers it.
+    limits: Vec<Vec<Place>>,
+    period: Period,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    /// The member is assigned there, even if that has no effect yet.
+    Assigned,
+    /// The member gives access there.
+    Effective,
+}
+
+/// Places with the time limits during which they apply.
+type TimedPlaces = (Vec<Place>, Bounds);
+
+impl<'a> Extents<'a> {
+    pub(crate) fn new(
+        org: &'a OrgState,
+        holder: Holder<'_>,
+        exclusions: &Exclusions,
+        now: Tick,
+    ) -> Self {
+        let mut extents = Self { org, all: Vec::new() };
+        for overlap in holder.overlaps(org, exclusions, now) {
+            let own = own_places(org, holder);
+            let [one, other] = &overlap.holdings;
+            for (holding, other) in [(one, other), (other, one)] {
+                extents.add_assigned(&overlap, holding, other);
+                extents.add_effective(&overlap, holding, other, &own);
+            }
+        }
+        extents
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    pub(crate) fn has(&self, conflict: &Conflict) -> bool {
+        self.all.iter().any(|extent| extent.conflict == *conflict)
+    }
+
+    /// The conflicts that are new, or have more places or a longer period than earlier. `moved` are
+    /// the places that have got another parent since.
+    pub(crate) fn grown_since(&self, earlier: &Extents<'_>, moved: &[Place]) -> BTreeSet<Conflict> {
+        let grown = self.all.iter().filter(|extent| !self.is_within(extent, earlier, moved));
+        grown.map(|extent| extent.conflict.clone()).collect()
+    }
+
+    fn add_assigned(&mut self, overlap: &Overlap<'_>, holding: &Holding<'_>, other: &Holding<'_>) {
+        let mut places = explicit(holding.places);
+        if overlap.is_by_place {
+            let others = explicit(other.places);
+            let others = PlaceSet::new(self.org, &others);
+            places.retain(|place| others.may_meet(place));
+        }
+
+        self.all.push(Extent {
+            conflict: overlap.conflict.clone(),
+            member: holding.member.clone(),
+            kind: Kind::Assigned,
+            limits: vec![places],
+            period: overlap.period,
+        });
+    }
+
+    fn add_effective(
+        &mut self,
+        overlap: &Overlap<'_>,
+        holding: &Holding<'_>,
+        other: &Holding<'_>,
+        own: &[TimedPlaces],
+    ) {
+        for (granted, grant_bounds) in granted_places(self.org, holding) {
+            for (own_places, own_bounds) in own {
+                let period = overlap.period.within(grant_bounds);
+                let Some(period) = period.and_then(|period| period.within(*own_bounds)) else {
+                    continue;
+                };
+
+                let mut limits = vec![granted.clone(), own_places.clone()];
+                if overlap.is_by_place {
+                    limits.push(explicit(other.places));
+                }
+                self.all.push(Extent {
+                    conflict: overlap.conflict.clone(),
+                    member: holding.member.clone(),
+                    kind: Kind::Effective,
+                    limits,
+                    period,
+                });
+            }
+        }
+    }
+
+    /// Whether each place of an extent was in an earlier one, for the whole period. One change can
+    /// merge assignments, so several earlier extents may be needed.
+    fn is_within(&self, extent: &Extent, earlier: &Extents<'_>, moved: &[Place]) -> bool {
+        // A zone or a concept includes the places that are created in it later.
+        let (mut existing, mut created): (Vec<Place>, Vec<Place>) = extent
+            .places(self.org, moved)
+            .into_iter()
+            .partition(|place| place.is_known(earlier.org));
+
+        for old in earlier.all.iter().filter(|old| old.outlasts(extent)) {
+            old.remove_covered(earlier.org, &mut existing);
+            old.remove_covered(self.org, &mut created);
+        }
+        existing.is_empty() && created.is_empty()
+    }
+}
+
+impl Extent {
+    /// The largest places of the extent, and the moved places inside them.
+    fn places(&self, org: &OrgState, moved: &[Place]) -> Vec<Place> {
+        let mut places = vec![Place::Org];
+        for limit in &self.limits {
+            places = intersection(org, &places, limit);
+        }
+
+        if self.kind == Kind::Effective {
+            let inside = moved.iter().filter(|place| cover(&places, org, place));
+            let inside: Vec<Place> = inside.cloned().collect();
+            places.extend(inside);
+        }
+        places
+    }
+
+    /// Whether both extents describe the same thing, and this one includes the other's period.
+    fn outlasts(&self, other: &Self) -> bool {
+        self.conflict == other.conflict
+            && self.member == other.member
+            && self.kind == other.kind
+            && self.period.contains(other.period)
+    }
+
+    fn remove_covered(&self, org: &OrgState, places: &mut Vec<Place>) {
+        let limits: Vec<PlaceSet<'_>> =
+            self.limits.iter().map(|limit| PlaceSet::new(org, limit)).collect();
+        places.retain(|place| !limits.iter().all(|limit| limit.covers(place)));
+    }
+}
+
+/// Where a holder may act, including the temporary places that start later.
+fn own_places(org: &OrgState, holder: Holder<'_>) -> Vec<TimedPlaces> {
+    let Some(user) = holder.user.filter(|user| user.user_type != UserType::Owner) else {
+        return vec![(vec![Place::Org], Bounds::ALWAYS)];
+    };
+
+    let mut all = vec![(org.permanent_places(user), Bounds::ALWAYS)];
+    all.extend(org.temporary_places(&user.id).iter().map(|it| (vec![it.place.clone()], it.bounds)));
+    all
+}
+
+/// Where an assignment grants something. For a membership, the group's assignments decide that.
+fn granted_places(org: &OrgState, holding: &Holding<'_>) -> Vec<TimedPlaces> {
+    let ObjectId::UserGroup(_, id) = &holding.member else {
+        return vec![(explicit(holding.places), Bounds::ALWAYS)];
+    };
+
+    let sets = org.attachments.group_sets(id).iter();
+    let controls = org.user_groups.get(id).into_iter().flat_map(|group| group.controls.iter());
+    sets.map(|grant| (explicit(&grant.places), grant.bounds))
+        .chain(controls.map(|grant| (explicit(&grant.places), grant.bounds)))
+        .collect()
+}
+
+/// An assignment without places holds in the whole organisation.
+fn explicit(places: &[Place]) -> Vec<Place> {
+    if places.is_empty() { vec![Place::Org] } else { places.to_vec() }
+}
