@@ -89,6 +89,17 @@ impl Exclusion {
         }
     }
 
+    pub(crate) fn without(&self, member: &ObjectId) -> Self {
+        let mut rest = self.clone();
+        match member {
+            ObjectId::Set(_, id) => _ = rest.permission_sets.remove(id),
+            ObjectId::UserGroup(_, id) => _ = rest.user_groups.remove(id),
+            ObjectId::Role(_, id) => _ = rest.roles.remove(id),
+            _other => {}
+        }
+        rest
+    }
+
     /// Users and applications, among which are all that hold two members.
     pub(crate) fn possible_violators(&self, org: &OrgState) -> BTreeSet<ObjectId> {
         let code = &org.org.org;

@@ -3,9 +3,9 @@
 use super::draft::Draft;
 use super::{
     Origin, applications, catalogue, compound, controls, credential_terms, credentials, erasure,
-    group_sets, groups, issuers, orgs, places, platform, policy_files, proposals, provision,
-    removals, reviews, roles, schedules, scopes, sets, sign_ins, time, undo, user_groups, users,
-    widening,
+    exclusions, group_sets, groups, issuers, orgs, places, platform, policy_files, proposals,
+    provision, removals, reviews, roles, schedules, scopes, sets, sign_ins, time, undo,
+    user_groups, users, widening,
 };
 use crate::model::command::Command;
 use crate::model::mutation::{Mutation, Submission};
@@ -92,6 +92,9 @@ fn plan_basic(
         }
         Command::Remove { target, force } => {
             removals::remove(draft, target, *force)?;
+            if *force {
+                exclusions::forget_member(draft, submission.actor, target);
+            }
             draft.can_be_undone()?;
         }
         Command::CreateGroup { org, name, description, grants } => {

@@ -3,16 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::draft::Draft;
 use super::invariants::Transition;
 use super::objects::list_names;
+use crate::authority::visibility::Viewer;
 use crate::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
+use crate::model::command::Actor;
 use crate::model::exclusion::{Conflict, Exclusions, Extents, Holder};
 use crate::model::group_sets::group_of_sets;
 use crate::model::ids::{ObjectId, Tick, UserGroupId, UserId};
 use crate::model::outcome::{NewerCode, Rejection};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 use crate::model::temporary_places::user_of;
 
 /// Validates the exclusions if they have changed, or if a member may have been removed.
@@ -56,7 +59,7 @@ fn check_no_member_removed(org: Transition<'_>, changes: &[Delta]) -> Result<(),
         {
             return invalid(format!(
                 "exclusion `{id}` names `{removed}`, which would not exist: take it away from its \
-                 holders instead, or have an owner remove it from the exclusion first"
+                 holders instead, or have an owner edit the exclusion or force the removal"
             ));
         }
     }
@@ -73,6 +76,36 @@ fn exists(state: &State, member: &ObjectId) -> bool {
 
 fn invalid(message: String) -> Result<(), Rejection> {
     Err(Rejection::new(NewerCode::ExclusionInvalid, message))
+}
+
+/// Takes an object that is removed by force out of the exclusions, if the actor may edit them. An
+/// exclusion with only one member left is removed too.
+pub(super) fn forget_member(draft: &mut Draft<'_>, actor: &Actor, member: &ObjectId) {
+    let state = draft.state;
+    let Some(org) = member.org().and_then(|code| state.orgs.get(code)) else { return };
+    let code = &org.org.org;
+    if !Viewer::of_actor(state, actor).is_some_and(|it| it.sees_all(state, code.as_str())) {
+        return;
+    }
+
+    let mut all = org.exclusions().clone();
+    for (id, exclusion) in org.exclusions().iter().filter(|(_, it)| it.names(member)) {
+        let rest = exclusion.without(member);
+        if rest.members(code).len() < 2 {
+            all.remove(id);
+            draft.warn(format!("exclusion `{id}` needs `{member}`, so it is removed too"));
+        } else {
+            all.insert(id.clone(), rest);
+            draft.warn(format!("`{member}` is also removed from exclusion `{id}`"));
+        }
+    }
+
+    let target = ObjectId::Org(code.clone());
+    if all.is_empty() {
+        draft.remove(&AttachmentKind::Exclusions.id(code, &target));
+    } else {
+        draft.attach(code, target, AttachmentValue::Exclusions(all));
+    }
 }
 
 /// Rejects changes that give anyone a new conflict, or that extend one.

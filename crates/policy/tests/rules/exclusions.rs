@@ -7,6 +7,7 @@ use bailiwick_policy::lint;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::NewerCode;
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::temporary_places::Widening;
 use serde_json::{Value, json};
 
@@ -15,7 +16,7 @@ use crate::conditions::apply;
 use crate::directories::{attributes, create_directory, group_id, hire, link, members, provision};
 use crate::maker::{approve, two_owners};
 use crate::people::*;
-use crate::reassignment::relocate;
+use crate::reassignment::{relocate, transfer};
 use crate::schedules::{rejection_of_run, schedule};
 use crate::world::*;
 
@@ -121,7 +122,6 @@ fn an_existing_violation_is_reported_and_cannot_grow() {
     assert!(findings.iter().any(|it| &*it.place == "user:sid" && it.text.contains("`vendors`")));
     world.ok(give("sid", "Desk", "org"));
     assert_violates(&mut world, give("sid", "Pay", "org"));
-    assert!(world.no(forced(set_id("pay"))) == NewerCode::ExclusionInvalid);
 }
 
 #[test]
@@ -318,4 +318,52 @@ fn a_member_that_the_platform_has_dropped_blocks_no_other_removal() {
     std::sync::Arc::make_mut(&mut world.state.platform).sets.remove(0);
 
     assert!(world.ok(forced(set_id("care"))).changed);
+}
+
+#[test]
+fn an_owners_forced_removal_takes_a_member_out_of_its_exclusions() {
+    let mut world = vendors(false);
+    let wider = json!({"permission-sets": ["buy", "pay"], "user-groups": ["keepers"]});
+    world.ok(apply(&world, json!({"exclusions": {"wider": wider}})));
+    let before = world.acme_state().exclusions().clone();
+
+    let warnings = world.clone().ok_as(by("acme-ann"), forced(set_id("buy"))).warnings;
+    assert_warns(&warnings, &["`vendors`", "removed too"]);
+    assert_warns(&warnings, &["removed from exclusion `wider`"]);
+
+    let removal = world.ok_row(forced(set_id("buy")));
+    let org = world.acme_state();
+    assert!(org.users["sid"].more().sets.is_empty());
+    assert_eq!(org.exclusions().len(), 1);
+    assert_eq!(
+        org.exclusions()["wider"].members(&id("acme")),
+        [set_id("pay"), group_id("keepers")]
+    );
+
+    world.ok(undo(&removal));
+    assert_eq!(*world.acme_state().exclusions(), before);
+}
+
+#[test]
+fn nobody_else_weakens_an_exclusion_by_removing_a_member() {
+    let mut world = vendors(false);
+    world.ok(create_set("Groups", &[("Administration/User groups", "VD")]));
+    world.ok(give("adm", "Groups", "org"));
+    let exclusion = json!({"user-groups": ["nobody", "payers"]});
+    world.ok(apply(&world, json!({"exclusions": {"teams": exclusion}})));
+
+    let rejection = world.rejection_as(by("acme-adm"), forced(group_id("nobody")));
+    assert!(rejection.code == NewerCode::ExclusionInvalid, "{rejection}");
+    assert!(rejection.message.contains("take it away from its holders"), "{rejection}");
+}
+
+#[test]
+fn a_transfer_names_the_exclusions_that_its_holders_leave() {
+    let mut world = vendors(false);
+    world.ok(create_set("Browse", CARE));
+    let warnings = world.ok(transfer(Transferable::PermissionSet, "Buy", "Browse", &[])).warnings;
+    assert_warns(&warnings, &["`vendors`", "add `permission-set:browse`"]);
+
+    let back = world.ok(transfer(Transferable::PermissionSet, "Browse", "Buy", &[])).warnings;
+    assert!(back.iter().all(|warning| !warning.contains("exclusion")), "{back:?}");
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::{PlacedSets, merged_period};
 use crate::model::command::Reference;
-use crate::model::ids::{RoleId, SetId, Tick, UserGroupId, UserId};
+use crate::model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
 use crate::model::object::{Application, Membership, RoleGrant, SetGrant, User, UserMore};
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
@@ -73,7 +73,21 @@ pub(super) fn plan<'a>(
     if draft.changes().is_empty() {
         return Err(Rejection::new(NewerCode::RightNotHeld, format!("`{old}` has no holders")));
     }
+    warn_of_exclusions(draft, org, &exchange);
     rows::bounded(draft.changes().len())
+}
+
+/// Exclusions stay with the old bundle.
+fn warn_of_exclusions(draft: &mut Draft<'_>, org: &OrgState, exchange: &Exchange) {
+    let [old, new] = exchange.bundles(&org.org.org);
+    for (id, exclusion) in org.exclusions() {
+        if exclusion.names(&old) && !exclusion.names(&new) {
+            draft.warn(format!(
+                "exclusion `{id}` names `{old}` but not `{new}`, so it no longer restricts the \
+                 transferred holders: add `{new}` to it"
+            ));
+        }
+    }
 }
 
 impl Exchange {
@@ -82,6 +96,16 @@ impl Exchange {
             Self::Sets(from, to) => [from, to].map(|it| PlaceSource::Set(it.clone())),
             Self::Groups(from, to) => [from, to].map(|it| PlaceSource::UserGroup(it.clone())),
             Self::Roles(from, to) => [from, to].map(|it| PlaceSource::Role(it.clone())),
+        }
+    }
+
+    fn bundles(&self, org: &OrgCode) -> [ObjectId; 2] {
+        match self {
+            Self::Sets(from, to) => [from, to].map(|it| ObjectId::Set(org.clone(), it.clone())),
+            Self::Groups(from, to) => {
+                [from, to].map(|it| ObjectId::UserGroup(org.clone(), it.clone()))
+            }
+            Self::Roles(from, to) => [from, to].map(|it| ObjectId::Role(org.clone(), it.clone())),
         }
     }
 
