@@ -22,7 +22,8 @@ pub(super) fn set(draft: &mut Draft<'_>, days: Option<u32>) -> Result<(), Reject
     if let Some(cutoff) = new.cutoff(draft.now()) {
         draft.warn(format!(
             "every organisation's audit log entries from before {} will be deleted permanently, and \
-             later ones as they expire: export them first if you need them",
+             later ones as they expire: export them first if you need them, and erase former \
+             employees first, because an erasure learns their earlier names from these entries",
             moment(cutoff)
         ));
     }

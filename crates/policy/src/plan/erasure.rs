@@ -37,11 +37,14 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
             return Err(Rejection::new(NewerCode::UserActive, message));
         }
         Some(_) => removals::remove(draft, &ObjectId::User(code.clone(), id.clone()), true)?,
-        None if draft.state.retention().floor.is_some() => draft.warn(
-            "the user's name and address are known only from the audit log, which has been pruned: \
-             if all entries about the user are gone, text that mentions them stays",
-        ),
         None => {}
+    }
+    if draft.state.retention().floor.is_some() {
+        draft.warn(
+            "the audit log has been pruned, so a name, address or external ID that the user had \
+             only before its oldest entry is unknown, and stays in text that mentions it: search \
+             the audit log for such values",
+        );
     }
     if draft.state.cluster_version < ClusterVersion::V3 {
         check_no_other_author(draft.state, code, id)?;

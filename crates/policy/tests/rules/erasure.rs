@@ -1,10 +1,11 @@
 //! Erasing a user.
 
+use bailiwick_policy::audit_retention::{DAY_MS, Floor};
 use bailiwick_policy::codec;
-use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
+use bailiwick_policy::command::{Actor, Command, Field, PutMode, UserRow};
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::execute::execute_with;
-use bailiwick_policy::ids::{ObjectId, Revision};
+use bailiwick_policy::ids::{ObjectId, Revision, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, Profile, UserType};
 use bailiwick_policy::outcome::RejectionCode;
@@ -272,4 +273,25 @@ fn an_erasure_names_the_proposal_of_the_same_erasure() {
     world.ok(remove(user_id("jzeb")));
     let proposal = world.proposed("acme-ann", erase("jzeb")).to_string();
     assert!(world.ok(erase("jzeb")).warnings.iter().any(|warning| warning.contains(&proposal)));
+}
+
+#[test]
+fn um_28_an_erasure_warns_once_the_audit_log_has_been_pruned() {
+    let mentions_pruning = |mut world: World| {
+        world.ok(erase("jzeb")).warnings.iter().any(|warning| warning.contains("pruned"))
+    };
+    let mut world = world();
+    world.ok(suspend(user_id("jzeb")));
+    let limited = world.ok(Mutation::SetAuditRetention { days: Some(1) }.into_command());
+    assert!(limited.warnings[0].contains("erasure"), "{limited:?}");
+    assert!(!mentions_pruning(world.clone()));
+
+    let floor = Floor { revision: world.state.revision, head: [0; 32] };
+    let prune = Mutation::PruneAudit { floor, newest: Tick(world.now) };
+    world.now += 2 * DAY_MS;
+    world.ok_as(Actor::System, prune.into_command());
+    assert!(mentions_pruning(world.clone()));
+
+    world.ok(remove(user_id("jzeb")));
+    assert!(mentions_pruning(world));
 }
