@@ -1,9 +1,10 @@
 //! The rules for the sub-modules that an organisation defines.
 
 use super::invariants::Transition;
+use super::names::KnownNames;
 use crate::limits::CUSTOM_MODULES_MAX;
 use crate::model::ids::{ModuleId, ObjectId};
-use crate::model::name::fold;
+use crate::model::name::{abbreviate, check_text, fold, is_visible};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::permission::{ADMINISTRATION, Actions};
 
@@ -34,7 +35,37 @@ pub(super) fn validate(org: Transition<'_>) -> Result<(), Rejection> {
         let message = format!("invalid sub-module `{id}`: {problem}");
         return Err(Rejection::new(RejectionCode::TextInvalid, message));
     }
+
+    // A stored name may be older than these rules.
+    let ids = all.iter().map(|module| module.id.as_str());
+    let known = KnownNames::new(ids.flat_map(|id| [id, module_of(id)]));
+    for id in new.keys().filter(|id| !old.contains_key(*id)) {
+        check_appearance(id.as_str(), &known).map_err(|problem| {
+            let message = format!("invalid sub-module `{}`: {problem}", abbreviate(id.as_str()));
+            Rejection::new(RejectionCode::TextInvalid, message)
+        })?;
+    }
     check_unused(org)
+}
+
+/// Checks that a reader cannot mistake a new sub-module, or its module, for another one.
+fn check_appearance(id: &str, known: &KnownNames<'_>) -> Result<(), String> {
+    check_text(id).map_err(|why| format!("it {why}"))?;
+    if !id.splitn(2, '/').all(is_visible) {
+        return Err("the module and the sub-module must have visible names".to_owned());
+    }
+
+    let original = known.imitated_by(id).or_else(|| known.imitated_by(module_of(id)));
+    original.map_or(Ok(()), |original| {
+        Err(format!(
+            "it looks like `{original}`, but has different characters: retype it, or choose \
+             another name"
+        ))
+    })
+}
+
+fn module_of(id: &str) -> &str {
+    id.split_once('/').map_or(id, |(module, _)| module)
 }
 
 /// Rejects the removal of an action that a permission set or an endpoint still names.

@@ -3,11 +3,11 @@
 //! reference by id or name is never ambiguous.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::limits::CODE_CHARS_MAX;
 use crate::model::ids::BadId;
-use crate::model::name::{Name, confusable, fold, is_visible};
+use crate::model::name::{Name, confusable, fold, is_visible, lookup_keys};
 use crate::model::object::GroupKind;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::platform::Platform;
@@ -261,6 +261,29 @@ pub(super) fn check(after: &State, changes: &[Delta]) -> Result<(), Rejection> {
         }
     }
     Ok(())
+}
+
+/// Names that the state does not index, by their lookup keys.
+pub(super) struct KnownNames<'a>(BTreeMap<String, BTreeSet<&'a str>>);
+
+impl<'a> KnownNames<'a> {
+    pub(super) fn new(names: impl Iterator<Item = &'a str>) -> Self {
+        let mut by_key: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+        for name in names {
+            for key in lookup_keys(name) {
+                by_key.entry(key).or_default().insert(name);
+            }
+        }
+        Self(by_key)
+    }
+
+    /// Finds a name that a new one imitates with letters of another script or with invisible
+    /// characters. A name that differs only in letter case does not count.
+    pub(super) fn imitated_by(&self, name: &str) -> Option<&'a str> {
+        let keys = lookup_keys(name);
+        let mut similar = keys.iter().filter_map(|key| self.0.get(key)).flatten().copied();
+        similar.find(|other| other.to_lowercase() != name.to_lowercase() && confusable(name, other))
+    }
 }
 
 /// Returns the rejection of a name or an e-mail address that another object has. `what` says as

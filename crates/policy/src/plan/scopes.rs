@@ -6,15 +6,17 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::invariants::Transition;
+use super::names::KnownNames;
 use super::org as org_of;
 use crate::model::ids::*;
-use crate::model::name::Name;
+use crate::model::name::{Name, abbreviate};
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::platform::{Platform, ScopeLevel};
-use crate::model::scopes::{canonical, find, generated};
+use crate::model::scopes::{all, canonical, find, generated};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
+use crate::model::version::ClusterVersion;
 
 /// The other spellings of the ends of generated scopes (AC-13).
 const ALIASES: [&str; 2] = ["_read_own", "_manage_own"];
@@ -135,6 +137,7 @@ pub(super) fn validate_use(org: Transition<'_>, changes: &[Delta]) -> Result<(),
     if gone.is_empty() && come.is_empty() {
         return Ok(());
     }
+    check_no_imitation(org, &come)?;
     super::action_tables::check_unused(org, &gone)?;
     named_by(
         org.new,
@@ -146,6 +149,28 @@ pub(super) fn validate_use(org: Transition<'_>, changes: &[Delta]) -> Result<(),
         "these objects still refer to a dropped scope of the same name: remove it from them first"
             .to_owned();
     Rejection::new(RejectionCode::ScopeInUse, message).if_any(holders(org.old, &come))
+}
+
+/// Checks that a reader cannot mistake a new scope for another one.
+fn check_no_imitation(org: Transition<'_>, new: &BTreeSet<ScopeId>) -> Result<(), Rejection> {
+    if org.after.cluster_version < ClusterVersion::V2 {
+        return Ok(());
+    }
+
+    let scopes = all(&org.after.platform, org.new);
+    let known = KnownNames::new(scopes.iter().map(ScopeId::as_str));
+    for id in new {
+        if let Some(original) = known.imitated_by(id.as_str()) {
+            let message = format!(
+                "scope `{}` looks like `{}`, but has different characters: retype it, or choose \
+                 another name",
+                abbreviate(id.as_str()),
+                abbreviate(original)
+            );
+            return Err(Rejection::new(RejectionCode::ScopeExists, message));
+        }
+    }
+    Ok(())
 }
 
 /// The scopes that an entity brings.

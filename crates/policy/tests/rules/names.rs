@@ -10,8 +10,10 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::state::{EMAIL, GROUP, State};
 use bailiwick_policy::stored::{Delta, Stored};
+use serde_json::json;
 
 use crate::ac::{create_control, create_user_group};
+use crate::conditions::apply;
 use crate::people::{create_set, forced, put_users, user_row};
 use crate::world::*;
 
@@ -311,4 +313,47 @@ fn a_name_whose_numbers_are_taken_is_refused() {
         rejection.code == RejectionCode::NameTaken && rejection.message.contains("too many"),
         "{rejection}"
     );
+}
+
+#[test]
+fn a_sub_module_cannot_imitate_another_or_its_module() {
+    let mut world = World::acme();
+    world.state.cluster_version = NEWEST;
+    let add = |world: &World, name: &str| apply(world, json!({"modules": {name: "V"}}));
+    world.ok(add(&world, "Kiosk/Sales"));
+
+    for (name, problem) in [
+        ("\u{410}dministration/Keys", "looks like `Administration`"),
+        ("Member C\u{430}re/Refunds", "looks like `Member Care`"),
+        ("Kiosk/S\u{430}les", "looks like `Kiosk/Sales`"),
+        ("Ki\u{200b}osk/Stock", "looks like `Kiosk`"),
+        ("Kiosk/\u{202e}skcots", "control characters"),
+        ("Kiosk/\u{2800}", "visible names"),
+    ] {
+        let rejection = world.rejection(add(&world, name));
+        assert!(rejection.message.contains(problem), "{name}: {rejection}");
+    }
+    for name in ["Kiosk/Stock", "Касса/Возвраты", "Касса/Продажи", "Kiosk/Café"]
+    {
+        world.ok(add(&world, name));
+    }
+}
+
+#[test]
+fn a_scope_cannot_imitate_another() {
+    let mut world = World::acme();
+    world.state.cluster_version = NEWEST;
+    let create = |name: &str| Command::CreateScope {
+        org: id("acme"),
+        id: id(name),
+        description: "".into(),
+        own: false,
+    };
+    world.ok(create("refund.small"));
+
+    for name in ["refund.sm\u{430}ll", "\u{43e}rder.order_read", "refund.\u{200b}small"] {
+        let rejection = world.rejection(create(name));
+        assert!(rejection.message.contains("looks like"), "{name}: {rejection}");
+    }
+    world.ok(create("возврат.малый"));
 }
