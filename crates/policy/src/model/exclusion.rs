@@ -1,6 +1,7 @@
 //! Exclusions: permission sets, user groups and roles of which nobody may hold two at a time. Only
 //! planning and reports read them, so they cost a check nothing.
 
+mod bypass;
 mod extent;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,7 @@ use crate::model::reach::Reach;
 use crate::model::state::OrgState;
 use crate::model::stored::{AttachmentKind, AttachmentValue};
 
+pub(crate) use bypass::{Bypass, BypassSearch};
 pub(crate) use extent::Extents;
 
 pub type Exclusions = BTreeMap<ExclusionId, Exclusion>;

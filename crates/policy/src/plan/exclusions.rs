@@ -6,10 +6,10 @@ use std::sync::Arc;
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::objects::list_names;
-use crate::authority::visibility::Viewer;
+use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
 use crate::model::command::Actor;
-use crate::model::exclusion::{Conflict, Exclusions, Extents, Holder};
+use crate::model::exclusion::{Bypass, BypassSearch, Conflict, Exclusions, Extents, Holder};
 use crate::model::group_sets::group_of_sets;
 use crate::model::ids::{ObjectId, Tick, UserGroupId, UserId};
 use crate::model::outcome::{NewerCode, Rejection};
@@ -210,6 +210,61 @@ pub(super) fn warn_of_violations(
     warnings
 }
 
+/// Names those to whom the changes give the rights of two members by other means.
+pub(super) fn warn_of_bypasses(
+    before: &State,
+    after: &State,
+    changes: &[Delta],
+    actor: &Actor,
+) -> Vec<Arc<str>> {
+    let mut gained: BTreeMap<Bypass, Vec<ObjectId>> = BTreeMap::new();
+    for (old, new) in orgs(before, after, changes) {
+        let subjects = possible_bypassers(new, changes);
+        if subjects.is_empty() {
+            continue;
+        }
+
+        let mut had = BypassSearch::new(before, old, new.exclusions(), after.tick);
+        let mut has = BypassSearch::new(after, new, new.exclusions(), after.tick);
+        for subject in subjects {
+            let bypasses = has.find(&subject);
+            if bypasses.is_empty() {
+                continue;
+            }
+            for bypass in bypasses.difference(&had.find(&subject)) {
+                gained.entry(bypass.clone()).or_default().push(subject.clone());
+            }
+        }
+    }
+
+    let mut warnings = Vec::new();
+    for (bypass, subjects) in gained {
+        let names = visible_names(after, actor, &subjects);
+        let warning = format!(
+            "{names} will have {bypass}, by other means: take one side away, or add what grants it \
+             to the exclusion"
+        );
+        warnings.push(warning.into());
+    }
+    warnings
+}
+
+/// Lists subjects, without naming those that the actor does not see.
+fn visible_names(state: &State, actor: &Actor, subjects: &[ObjectId]) -> String {
+    const HIDDEN: &str = "subjects that you cannot see";
+    let viewer = Viewer::of_actor(state, actor);
+    let seen =
+        subjects.iter().filter(|id| viewer.as_ref().is_some_and(|it| visible(it, state, id)));
+    let seen: Vec<String> = seen.map(ObjectId::to_string).collect();
+
+    let names = list_names(&Vec::from_iter(seen.iter().map(String::as_str)));
+    match seen.len() {
+        0 => HIDDEN.to_owned(),
+        count if count < subjects.len() => format!("{names}, and {HIDDEN}"),
+        _all => names,
+    }
+}
+
 /// The changed organisations that have exclusions, before and after.
 fn orgs<'a>(
     before: &'a State,
@@ -222,7 +277,7 @@ fn orgs<'a>(
     sides.filter(|(_, new)| !new.exclusions().is_empty()).collect()
 }
 
-/// The users and applications whose assignments, places or rights the changes can add to.
+/// The users and applications whose assignments or places the changes can add to.
 fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
     let mut users: BTreeSet<UserId> = BTreeSet::new();
     let mut groups: BTreeSet<UserGroupId> = BTreeSet::new();
@@ -249,6 +304,40 @@ fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
     let users = users.into_iter().map(|id| ObjectId::User(code.clone(), id));
     let applications = applications.into_iter().map(|id| ObjectId::Application(code.clone(), id));
     users.chain(applications).collect()
+}
+
+/// The users and applications to whom the changes can give further rights.
+fn possible_bypassers(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
+    let code = &org.org.org;
+    let mut subjects = affected_subjects(org, changes);
+    let mut users: BTreeSet<UserId> = BTreeSet::new();
+    for change in changes {
+        match (&change.before, &change.after) {
+            (Some(Stored::Set(old)), Some(Stored::Set(new))) if old.grants != new.grants => {
+                users.extend(org.set_holders(&new.id));
+            }
+            (Some(Stored::Control(old)), Some(Stored::Control(new)))
+                if old.scopes != new.scopes =>
+            {
+                let groups = org.control_groups.get(&new.id).into_iter().flatten();
+                users.extend(groups.filter_map(|id| org.group_users.get(id)).flatten().cloned());
+            }
+            (Some(Stored::Role(old)), Some(Stored::Role(new))) if old.rights != new.rights => {
+                users.extend(org.role_users.get(&new.id).into_iter().flatten().cloned());
+                let holders = org.role_applications.get(&new.id).into_iter().flatten();
+                subjects.extend(holders.map(|id| ObjectId::Application(code.clone(), id.clone())));
+            }
+            _other => {}
+        }
+    }
+
+    // A move can make separate places overlap.
+    let depends_on_places = org.exclusions().values().any(|it| it.overlapping_places_only);
+    if depends_on_places && !moved_places(changes).is_empty() {
+        users.extend(org.users.keys().cloned());
+    }
+    subjects.extend(users.into_iter().map(|id| ObjectId::User(code.clone(), id)));
+    subjects
 }
 
 /// The places that get another parent, and with it other assignments.

@@ -327,6 +327,7 @@ fn warnings(
         all.extend(issuers::warnings(changes));
         all.extend(followers::warnings(changes));
         all.extend(exclusions::warn_of_violations(state, after, changes));
+        all.extend(exclusions::warn_of_bypasses(state, after, changes, actor));
         all.extend(action_tables::warn_of_flaws(changes));
         all.extend(action_tables::warn_of_time_zones(state, after, changes));
         all.extend(issuer_options::warnings(state, after, changes));

@@ -170,6 +170,8 @@ codes! {
         SetInactive = "set_inactive",
         /// A user or an application holds two members of an exclusion.
         ExclusionViolated = "exclusion_violated",
+        /// A user or an application has the rights of two members of an exclusion by other means.
+        ExclusionBypassed = "exclusion_bypassed",
         /// An action table tests the time, but a store has no valid time zone.
         TimeZoneMissing = "time_zone_missing",
         /// A test compares a property with a text that reads like a person or another property.

@@ -7,6 +7,7 @@ use bailiwick_policy::lint;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::NewerCode;
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::preview::preview;
 use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::temporary_places::Widening;
 use serde_json::{Value, json};
@@ -366,4 +367,86 @@ fn a_transfer_names_the_exclusions_that_its_holders_leave() {
 
     let back = world.ok(transfer(Transferable::PermissionSet, "Browse", "Buy", &[])).warnings;
     assert!(back.iter().all(|warning| !warning.contains("exclusion")), "{back:?}");
+}
+
+fn bypassers(world: &World) -> Vec<String> {
+    let findings = lint::all(&world.state, world.acme_state()).into_iter();
+    findings.filter(|it| &*it.code == "exclusion_bypassed").map(|it| it.place).collect()
+}
+
+/// Asserts whether both the preview of a change and the lint after it point out `sid`.
+#[track_caller]
+fn assert_bypass(world: &World, command: Command, expected: bool) {
+    assert_eq!(bypassers(world), [""; 0]);
+    let commands = std::slice::from_ref(&command);
+    let warnings = preview(&world.state, &operator(), commands, Tick(world.now), false).warnings;
+    let is_warned = warnings.iter().any(|it| it.starts_with("`user:sid` will have the rights"));
+    assert_eq!(is_warned, expected, "{warnings:?}");
+
+    let mut world = world.clone();
+    world.ok(command);
+    assert_eq!(bypassers(&world) == ["user:sid"], expected);
+}
+
+#[test]
+fn every_route_to_the_rights_of_both_sides_is_pointed_out() {
+    let mut world = vendors(false);
+    world.ok(clone_set("Copy", "Pay"));
+    world.ok(give("sid", "Care", "org"));
+    world.ok(apply(
+        &world,
+        json!({"users": {"sam": {"permission-sets": []}, "nor": {"permission-sets": []}}}),
+    ));
+    join(&mut world, "sid", "nobody");
+    let copy = json!({"permission-sets": [{"id": "copy", "at": ["org"]}]});
+
+    for route in [
+        give("sid", "Copy", "zone:North"),
+        edit_set("Care", &[("Purchasing/Vendors", "A")]),
+        edit_set("Buy", &[("Purchasing/Vendors", "CA")]),
+        apply(&world, json!({"user-groups": {"nobody": copy}})),
+        transfer(Transferable::PermissionSet, "Care", "Copy", &[]),
+    ] {
+        assert_bypass(&world, route, true);
+    }
+    assert_bypass(&world, give("sid", "Desk", "org"), false);
+    assert_bypass(&world, give("sam", "Copy", "zone:North"), false);
+}
+
+#[test]
+fn a_transfer_to_a_clone_does_not_hide_a_violation() {
+    let mut world = vendors(true);
+    world.ok(give("sid", "Pay", "zone:North"));
+    world.ok(apply(&world, json!({"exclusions": {"vendors": of_sets(false)}})));
+    world.ok(clone_set("Copy", "Pay"));
+    assert_bypass(&world, transfer(Transferable::PermissionSet, "Pay", "Copy", &[]), true);
+}
+
+#[test]
+fn equivalent_rights_at_another_time_or_place_are_no_bypass() {
+    let mut world = vendors(true);
+    world.ok(clone_set("Copy", "Pay"));
+    let handover = |copy_from: &str| {
+        json!({"permission-sets": [
+            {"id": "buy", "at": ["org"], "until": "2030-01-01T00:00:00Z"},
+            {"id": "copy", "at": ["org"], "from": copy_from},
+        ]})
+    };
+    assert_bypass(&world, sid(&world, handover("2030-01-01T00:00:00Z")), false);
+    assert_bypass(&world, sid(&world, handover("2029-01-01T00:00:00Z")), true);
+    assert_bypass(&world, give("sid", "Copy", "store:north-1"), false);
+
+    world.ok(give("sid", "Copy", "store:north-1"));
+    assert_bypass(&world, apply(&world, json!({"stores": {"north-1": {"zone": "South"}}})), true);
+}
+
+#[test]
+fn an_access_control_can_bypass_an_exclusion_of_groups() {
+    let mut world = vendors(false);
+    let exclusion = json!({"user-groups": ["pickers", "keepers"]});
+    world.ok(apply(&world, json!({"exclusions": {"teams": exclusion}})));
+    join(&mut world, "sid", "keepers");
+
+    let scopes = json!({"scopes": ["acme.stock", "order.order_manage"]});
+    assert_bypass(&world, apply(&world, json!({"access-controls": {"stock": scopes}})), true);
 }

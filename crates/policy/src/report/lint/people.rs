@@ -1,5 +1,6 @@
 //! The lint of users and permission sets: misleading names, Create without View, unused sets,
-//! grants that the catalogue has dropped, and assignments that couldn't be made now (UM-4).
+//! grants that the catalogue has dropped, bypassed exclusions, and assignments that couldn't be made
+//! now (UM-4).
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,8 @@ use crate::authority::delegation::exceeds_now;
 use crate::authority::out_of_reach::inactive_sets;
 use crate::authority::rights::{AdminRights, reserved};
 use crate::model::bundles::grants_of_set;
-use crate::model::ids::UserGroupId;
+use crate::model::exclusion::BypassSearch;
+use crate::model::ids::{ObjectId, UserGroupId};
 use crate::model::name::fold;
 use crate::model::object::{Audience, PermissionSet, Platform, SetGrant, UserType};
 use crate::model::permission::{Action, Actions, ModuleGrant};
@@ -54,6 +56,31 @@ pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
     found.extend(unmakeable(state, org));
     for (group, sets) in org.attachments.all_group_sets() {
         found.extend(of_group_sets(state, org, group, sets));
+    }
+    found.extend(bypassed_exclusions(state, org));
+    found
+}
+
+fn bypassed_exclusions(state: &State, org: &OrgState) -> Vec<Finding> {
+    if org.exclusions().is_empty() {
+        return Vec::new();
+    }
+
+    let code = &org.org.org;
+    let users = org.users.keys().map(|id| ObjectId::User(code.clone(), id.clone()));
+    let applications =
+        org.applications.keys().map(|id| ObjectId::Application(code.clone(), id.clone()));
+
+    let mut search = BypassSearch::new(state, org, org.exclusions(), state.tick);
+    let mut found = Vec::new();
+    for subject in users.chain(applications) {
+        for bypass in search.find(&subject) {
+            let text = format!(
+                "other assignments give {bypass}: take one side away, or add what grants it to \
+                 the exclusion"
+            );
+            found.push(NewerLintCode::ExclusionBypassed.at(subject.to_string(), text));
+        }
     }
     found
 }

@@ -1,0 +1,244 @@
+//! Finds subjects who have the rights of two members of an exclusion without holding both members,
+//! for example through a clone of one. That is pointed out, but not refused.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::rc::Rc;
+
+use super::{Conflict, Exclusion, Exclusions, Holder, Period};
+use crate::model::bundles::{grants_of_set, rights_of_role};
+use crate::model::ids::{
+    ControlId, ObjectId, PrivilegeId, RoleId, ScopeId, SetId, Tick, UserGroupId,
+};
+use crate::model::object::UserType;
+use crate::model::permission::{Action, Permission};
+use crate::model::place::{Bounds, Place};
+use crate::model::reach::Reach;
+use crate::model::scopes::{closure, of_control, tighter};
+use crate::model::state::{OrgState, State};
+
+/// Two members of an exclusion whose rights one subject has by other means.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Bypass(Conflict);
+
+/// Examines subjects in one version of an organisation, and caches the rights of its bundles.
+pub(crate) struct BypassSearch<'a> {
+    state: &'a State,
+    org: &'a OrgState,
+    exclusions: &'a Exclusions,
+    now: Tick,
+    /// The members of each exclusion, in the order of `exclusions`.
+    sides: Vec<Vec<Side>>,
+    rights: BTreeMap<Bundle, Rc<BTreeSet<Right>>>,
+}
+
+/// A member of an exclusion, with the rights that characterise it. They are never empty.
+struct Side {
+    member: ObjectId,
+    rights: BTreeSet<Right>,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Bundle {
+    Set(SetId),
+    Control(ControlId),
+    Role(RoleId),
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Right {
+    Permission(Permission),
+    Scope(ScopeId),
+    Privilege(PrivilegeId),
+}
+
+/// The rights that one assignment gives. Without places, it holds in the whole organisation.
+struct Grant<'a> {
+    rights: Rc<BTreeSet<Right>>,
+    places: &'a [Place],
+    bounds: Bounds,
+}
+
+impl<'a> BypassSearch<'a> {
+    pub(crate) fn new(
+        state: &'a State,
+        org: &'a OrgState,
+        exclusions: &'a Exclusions,
+        now: Tick,
+    ) -> Self {
+        let mut search =
+            Self { state, org, exclusions, now, sides: Vec::new(), rights: BTreeMap::new() };
+        for exclusion in exclusions.values() {
+            let members = exclusion.members(&org.org.org).into_iter();
+            let sides = members.filter_map(|member| search.side(member)).collect();
+            search.sides.push(sides);
+        }
+        search
+    }
+
+    /// The bypasses that a subject has now or will have later. An owner has every right anyway.
+    pub(crate) fn find(&mut self, subject: &ObjectId) -> BTreeSet<Bypass> {
+        let Some(holder) = Holder::find(self.org, subject) else { return BTreeSet::new() };
+        if holder.user.is_some_and(|user| user.user_type == UserType::Owner) {
+            return BTreeSet::new();
+        }
+
+        // Rights are gained only when an assignment starts.
+        let grants = self.grants_of(holder);
+        let starts = grants.iter().filter_map(|grant| grant.bounds.not_before);
+        let mut times: BTreeSet<Tick> = starts.filter(|start| *start > self.now).collect();
+        times.insert(self.now);
+
+        let mut pairs = BTreeSet::new();
+        for time in times {
+            let in_force: Vec<&Grant<'_>> =
+                grants.iter().filter(|grant| grant.bounds.hold(time)).collect();
+            pairs.extend(self.pairs_granted_by(&in_force));
+        }
+        if pairs.is_empty() {
+            return BTreeSet::new();
+        }
+
+        let violated = holder.conflicts(self.org, self.exclusions, self.now);
+        pairs.difference(&violated).cloned().map(Bypass).collect()
+    }
+
+    fn pairs_granted_by(&self, grants: &[&Grant<'_>]) -> Vec<Conflict> {
+        let mut found = Vec::new();
+        for ((id, exclusion), sides) in self.exclusions.iter().zip(&self.sides) {
+            let held: Vec<&Side> = sides.iter().filter(|side| side.is_granted_by(grants)).collect();
+            for (one, other) in held.iter().flat_map(|one| held.iter().map(move |it| (one, it))) {
+                if one.member < other.member && !self.are_separate(exclusion, one, other, grants) {
+                    let members = [one.member.clone(), other.member.clone()];
+                    found.push(Conflict { exclusion: id.clone(), members });
+                }
+            }
+        }
+        found
+    }
+
+    /// Whether the exclusion allows both sides, because they are held at different places.
+    fn are_separate(
+        &self,
+        exclusion: &Exclusion,
+        one: &Side,
+        other: &Side,
+        grants: &[&Grant<'_>],
+    ) -> bool {
+        exclusion.overlapping_places_only
+            && !one.reach(self.org, grants).may_meet(self.org, &other.reach(self.org, grants))
+    }
+
+    /// Returns `None` for a member that grants nothing.
+    fn side(&mut self, member: ObjectId) -> Option<Side> {
+        let grants = match &member {
+            ObjectId::Set(_, id) => vec![self.grant(Bundle::Set(id.clone()), &[], Bounds::ALWAYS)],
+            ObjectId::Role(_, id) => {
+                vec![self.grant(Bundle::Role(id.clone()), &[], Bounds::ALWAYS)]
+            }
+            ObjectId::UserGroup(_, id) => self.grants_of_group(id, Bounds::ALWAYS),
+            _other => Vec::new(),
+        };
+        let remaining = Period::starting_at(self.now);
+        let unexpired = grants.iter().filter(|grant| remaining.within(grant.bounds).is_some());
+        let mut rights: BTreeSet<Right> =
+            unexpired.flat_map(|grant| grant.rights.iter().cloned()).collect();
+
+        // Someone can perform a duty without everything that its bundle lets them view.
+        if !rights.iter().all(Right::is_view) {
+            rights.retain(|right| !right.is_view());
+        }
+        (!rights.is_empty()).then_some(Side { member, rights })
+    }
+
+    fn grants_of(&mut self, holder: Holder<'a>) -> Vec<Grant<'a>> {
+        let mut all = Vec::new();
+        for role in holder.roles {
+            all.push(self.grant(Bundle::Role(role.role.clone()), &[], role.bounds));
+        }
+
+        let Some(user) = holder.user else { return all };
+        for set in &user.more().sets {
+            all.push(self.grant(Bundle::Set(set.set.clone()), &set.places, set.bounds));
+        }
+        for membership in &user.more().groups {
+            all.extend(self.grants_of_group(&membership.group, membership.bounds));
+        }
+        all
+    }
+
+    fn grants_of_group(&mut self, id: &UserGroupId, membership: Bounds) -> Vec<Grant<'a>> {
+        let org = self.org;
+        let mut all = Vec::new();
+        for set in org.attachments.group_sets(id) {
+            let bounds = tighter(set.bounds, membership);
+            all.push(self.grant(Bundle::Set(set.set.clone()), &set.places, bounds));
+        }
+        for control in org.user_groups.get(id).into_iter().flat_map(|it| it.controls.iter()) {
+            let bounds = tighter(control.bounds, membership);
+            all.push(self.grant(Bundle::Control(control.control.clone()), &control.places, bounds));
+        }
+        all
+    }
+
+    fn grant(&mut self, bundle: Bundle, places: &'a [Place], bounds: Bounds) -> Grant<'a> {
+        let cached = self.rights.entry(bundle);
+        let rights = cached.or_insert_with_key(|it| Rc::new(it.rights(self.state, self.org)));
+        Grant { rights: rights.clone(), places, bounds }
+    }
+}
+
+impl Side {
+    fn is_granted_by(&self, grants: &[&Grant<'_>]) -> bool {
+        self.rights.iter().all(|right| grants.iter().any(|grant| grant.rights.contains(right)))
+    }
+
+    /// Where the grants give all of the rights.
+    fn reach(&self, org: &OrgState, grants: &[&Grant<'_>]) -> Reach {
+        let mut of_all = Reach::Everywhere;
+        for right in &self.rights {
+            let giving = grants.iter().filter(|grant| grant.rights.contains(right));
+            let reaches = giving.map(|grant| Reach::of_grant(grant.places));
+            of_all = of_all.and(org, &reaches.fold(Reach::At(Vec::new()), Reach::or));
+        }
+        of_all
+    }
+}
+
+impl Bundle {
+    fn rights(&self, state: &State, org: &OrgState) -> BTreeSet<Right> {
+        match self {
+            Self::Set(id) => {
+                let mut all = BTreeSet::new();
+                for grant in grants_of_set(state, org, id) {
+                    let permission = |action| Permission { module: grant.module.clone(), action };
+                    all.extend(grant.actions.each().map(permission).map(Right::Permission));
+                }
+                all
+            }
+            Self::Control(id) => {
+                let scopes = of_control(&state.platform, org, id).unwrap_or_default();
+                closure(&state.platform, org, scopes).into_keys().map(Right::Scope).collect()
+            }
+            Self::Role(id) => {
+                rights_of_role(state, org, id).cloned().map(Right::Privilege).collect()
+            }
+        }
+    }
+}
+
+impl Right {
+    fn is_view(&self) -> bool {
+        matches!(self, Self::Permission(Permission { action: Action::View, .. }))
+    }
+}
+
+impl fmt::Display for Bypass {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Conflict { exclusion, members: [one, other] } = &self.0;
+        write!(
+            f,
+            "the rights of both `{one}` and `{other}`, which exclusion `{exclusion}` separates"
+        )
+    }
+}
