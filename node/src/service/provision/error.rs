@@ -1,8 +1,11 @@
 //! Why a directory's request failed. No message names an object that is not linked to it.
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::ids::{ApplicationId, UserGroupId};
 use bailiwick_policy::name::abbreviate;
 use bailiwick_rpc::api::RejectionBody;
+
+use super::LinkedUser;
 
 /// Why a directory's request failed.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -43,6 +46,36 @@ impl ProvisionError {
             "another {kind} already has this {attribute}: if both are the same {kind}, have an \
              owner link the existing one with `bailiwick directory link`; otherwise choose another \
              value"
+        ))
+    }
+
+    /// The value belongs to another of the directory's own users, so linking would not help.
+    pub(super) fn held_by_user(
+        holder: &LinkedUser,
+        attribute: &str,
+        directory: &ApplicationId,
+    ) -> Self {
+        let id = &holder.id;
+        Self::Duplicate(if holder.attributes.active {
+            format!(
+                "user `{id}` of this directory already has this {attribute}: update `Users/{id}` \
+                 instead, or choose another value"
+            )
+        } else {
+            format!(
+                "the inactive user `{id}` of this directory still has this {attribute}: to \
+                 reactivate them with their earlier access, update `Users/{id}` with `active` set \
+                 to true; to start without access, first delete `Users/{id}`, or have an owner run \
+                 `bailiwick directory unlink {directory} --user {id}` and `bailiwick user remove {id}`"
+            )
+        })
+    }
+
+    /// The value belongs to another of the directory's own groups.
+    pub(super) fn held_by_group(id: &UserGroupId, attribute: &str) -> Self {
+        Self::Duplicate(format!(
+            "group `{id}` of this directory already has this {attribute}: update or delete \
+             `Groups/{id}`, or choose another value"
         ))
     }
 

@@ -55,6 +55,13 @@ impl GroupEdit {
         let name = self.name.as_deref().or(before.map(|group| group.name.as_str()));
         let name = name.unwrap_or_default().parse::<Name>();
         let name = name.map_err(|why| ProvisionError::Invalid(format!("invalid name: {why}")))?;
+        if let Some(holder) = view.group_named(name.as_str())
+            && current.is_none_or(|group| group.id != holder.id)
+            && before.is_none_or(|group| group.name != name)
+        {
+            return Err(ProvisionError::held_by_group(&holder.id, "name"));
+        }
+
         let Some(external_id) = &self.external_id else {
             let external_id = before.and_then(|group| group.external_id.clone());
             return Ok(DirectoryGroup { name, external_id });
@@ -63,9 +70,10 @@ impl GroupEdit {
         let external_id = external_id.map_err(|why| ProvisionError::Invalid(why.to_string()))?;
         if let Some(id) = &external_id
             && before.is_none_or(|group| group.external_id != external_id)
-            && view.find_groups(&[Condition::ExternalId(id.to_string())], 0, 0).0 > 0
+            && let Some(holder) =
+                view.find_groups(&[Condition::ExternalId(id.to_string())], 0, 1).1.pop()
         {
-            return Err(ProvisionError::duplicate("group", "external ID"));
+            return Err(ProvisionError::held_by_group(&holder.id, "external ID"));
         }
         Ok(DirectoryGroup { name, external_id })
     }

@@ -22,7 +22,12 @@ impl DirectorySession {
         };
         let view = match create(&user).await {
             Err(ProvisionError::Duplicate(taken)) => {
-                let skipped = skip_shared_address(&self.read().await?, &id, &mut user);
+                let view = self.read().await?;
+                let skipped = skip_shared_address(&view, &id, &mut user);
+                if let Some(error) = self.find_linked_duplicate(&view, &id, &user) {
+                    return Err(error);
+                }
+
                 let skipped = skipped.ok_or(ProvisionError::Duplicate(taken))?;
                 let view = create(&user).await?;
                 self.report_skipped(skipped);
@@ -57,8 +62,11 @@ impl DirectorySession {
             let refusal = match edited {
                 Err(invalid) => invalid,
                 Ok(()) if after == *before => return Ok(view),
-                Ok(()) => match self.replace(&user.id, before, after).await {
+                Ok(()) => match self.replace(&user.id, before, after.clone()).await {
                     Err(ProvisionError::Conflict) => continue,
+                    Err(error @ ProvisionError::Duplicate(_)) => {
+                        self.find_linked_duplicate(&view, &user.id, &after).unwrap_or(error).into()
+                    }
                     Err(error) if error.is_refusal() => error.into(),
                     result => return result.map_err(E::from),
                 },
@@ -85,6 +93,31 @@ impl DirectorySession {
     pub async fn remove_user(&self, id: &str) -> Result<(), ProvisionError> {
         let id = self.read().await?.user(id)?.id;
         self.commit_for(&id, Provision::RemoveUser { id: id.clone() }).await.map(drop)
+    }
+
+    /// The error for a unique value that another of the directory's users has, if there is one.
+    fn find_linked_duplicate(
+        &self,
+        view: &DirectoryView,
+        id: &UserId,
+        user: &DirectoryUser,
+    ) -> Option<ProvisionError> {
+        let unique = [
+            (
+                "external ID",
+                user.external_id.as_ref().map(|it| Condition::ExternalId(it.to_string())),
+            ),
+            ("user name", Some(Condition::UserName(user.user_name.to_string()))),
+            ("email address", user.email.as_ref().map(|it| Condition::Email(it.to_string()))),
+        ];
+        for (attribute, condition) in unique {
+            let Some(condition) = condition else { continue };
+            let (_, holders) = view.find_users(&[condition], 0, 1);
+            if let Some(holder) = holders.iter().find(|holder| holder.id != *id) {
+                return Some(ProvisionError::held_by_user(holder, attribute, &self.directory));
+            }
+        }
+        None
     }
 
     async fn replace(

@@ -80,7 +80,7 @@ async fn a_request_without_a_difference_submits_nothing() {
 async fn a_refused_request_removes_no_member() {
     let node = Node::new().await;
     let eve = node.hire("eve").await;
-    node.create("Groups", json!({"displayName": "South", "externalId": "s"})).await;
+    let south = node.create("Groups", json!({"displayName": "South", "externalId": "s"})).await;
     let north = node.create("Groups", json!({"displayName": "North"})).await;
     let put = format!("PUT Groups/{north}");
     for (group, status, scim_type) in [
@@ -91,7 +91,8 @@ async fn a_refused_request_removes_no_member() {
         node.send(&put, json!({"displayName": "North", "members": [{"value": eve}]}))
             .await
             .expect(200);
-        node.send(&put, group).await.error(status, scim_type);
+        let detail = node.send(&put, group).await.error(status, scim_type);
+        assert_eq!(detail.contains(&format!("`Groups/{south}`")), status == 409, "{detail}");
         assert_eq!(node.members(&north).await, [eve.as_str()]);
     }
 }

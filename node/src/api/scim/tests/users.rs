@@ -2,6 +2,7 @@
 
 use bailiwick_policy::command::{Command, PutMode, UserRow};
 use bailiwick_policy::object::UserType;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind};
 use serde_json::{Value, json};
 
 use super::super::USER_SCHEMA;
@@ -193,4 +194,42 @@ async fn a_long_name_is_truncated_and_a_search_by_manager_finds_nobody() {
     assert_eq!(node.stored(&eve).unwrap().name.as_str(), "é".repeat(100));
     let found = node.search("Users", &format!(r#"id eq "{eve}" and manager eq "u-1""#)).await;
     assert_eq!(found.expect(200).ids(), Vec::<String>::new());
+}
+
+#[tokio::test]
+async fn a_rehire_is_told_of_the_inactive_user_and_each_remedy_works() {
+    for remedy in ["reactivate", "delete", "unlink"] {
+        let node = Node::new().await;
+        let eve = node.hire("eve").await;
+        let path = format!("Users/{eve}");
+        let emails = json!([{"value": "eve@acme.example"}]);
+        let rehire =
+            json!({"userName": "hart", "externalId": "x-eve", "emails": emails, "active": true});
+
+        let detail = node.send("POST Users", rehire.clone()).await.error(409, "uniqueness");
+        assert!(detail.starts_with(&format!("user `{eve}`")), "{detail}");
+
+        node.patch(&path, json!([set("active", json!(false))])).await.expect(200);
+        for user in [rehire.clone(), json!({"userName": "EVE"})] {
+            let detail = node.send("POST Users", user).await.error(409, "uniqueness");
+            assert!(detail.starts_with(&format!("the inactive user `{eve}`")), "{detail}");
+            assert!(detail.contains(&format!("unlink staff --user {eve}")), "{detail}");
+        }
+
+        match remedy {
+            "reactivate" => {
+                node.send(&format!("PUT {path}"), rehire).await.expect(200);
+                assert!(node.stored(&eve).unwrap().active);
+                continue;
+            }
+            "delete" => drop(node.call(&format!("DELETE {path}")).await.expect(204)),
+            _unlink => {
+                let unlink =
+                    AttachmentEdit::Clear { target: user_id(&eve), kind: AttachmentKind::Link };
+                node.fixture.commit(unlink.into_command(id("acme"))).await;
+                node.fixture.commit(Command::Remove { target: user_id(&eve), force: false }).await;
+            }
+        }
+        assert_ne!(node.create("Users", rehire).await, eve);
+    }
 }
