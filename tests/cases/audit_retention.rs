@@ -100,6 +100,7 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
         let ran = shell.expect(1, &format!("operator --org acme --json {query}"));
         assert!(ran.to_string().contains("compacted"), "{query}: {ran}");
     }
+    shell.output("operator --org acme --as-of 12h store list; operator audit list --until 12h");
     let restored = shell.output("bailiwick-node backup restore pruned --config restored.toml");
     assert!(restored.contains("audit retention 1d"), "{restored}");
     cluster.node(1).process.kill();

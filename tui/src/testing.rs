@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
+use bailiwick_policy::audit_retention::Floor;
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::{Request, Subject, Verdict};
@@ -258,6 +259,17 @@ impl Fake {
         let command = Mutation::Provision { org: org.clone(), request: change }.into_command();
         let outcome = self.execute(Actor::Credential(key), id, command, Vec::new(), None);
         assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+    }
+
+    /// Prunes all entries so far, which must have expired.
+    #[track_caller]
+    pub fn prune_audit_log(&self) {
+        let newest = self.rows.borrow().last().expect("an entry").at;
+        let floor = Floor { revision: Revision(self.revision().0 + 1), head: [0; 32] };
+        let command = Mutation::PruneAudit { floor, newest }.into_command();
+        let outcome = self.execute(Actor::System, self.new_request_id(), command, Vec::new(), None);
+        assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+        self.floor.set(floor.revision);
     }
 
     /// Applies the time limits that have passed.

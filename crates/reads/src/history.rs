@@ -15,7 +15,8 @@ use bailiwick_policy::state::State;
 use bailiwick_rpc::api::*;
 
 use crate::audit::{
-    AuditLog, AuditPage, AuditSubject, Order, find_first_not_before, restrict_to_org, weight,
+    AuditLog, AuditPage, AuditSubject, Order, find_first_not_before, history_start,
+    restrict_to_org, weight,
 };
 use crate::{Context, Read, Snapshot, redact};
 
@@ -88,19 +89,25 @@ fn last_by(
     if after > floor {
         return Ok((Revision(after.0 - 1), next));
     }
-    let (time, start) = (moment(time), next.map(|row| moment(row.at)));
-    let start = start.unwrap_or_else(|| "the next change".to_owned());
-    Err(if floor == Revision(1) {
-        Error::NotFound(format!("{time} is before the cluster was created, at {start}"))
-    } else {
-        Error::Other(ApiError::new(
+
+    let describe = |start: Option<Tick>| start.map_or_else(|| "the next change".to_owned(), moment);
+    match history_start(audit)? {
+        Some(start) if start <= time => Ok((Revision(floor.0 - 1), next)),
+        Some(start) => Err(Error::Other(ApiError::new(
             ApiError::COMPACTED,
             format!(
-                "{time} is before the retained history, which starts at {start}: specify a later \
-                 time, or restore a backup to a separate cluster"
+                "{} is before the retained history, which starts at {}: specify a later time, or \
+                 restore a backup to a separate cluster",
+                moment(time),
+                describe(next.map(|row| row.at.min(start)))
             ),
-        ))
-    })
+        ))),
+        None => Err(Error::NotFound(format!(
+            "{} is before the cluster was created, at {}",
+            moment(time),
+            describe(next.map(|row| row.at))
+        ))),
+    }
 }
 
 fn decision_history(

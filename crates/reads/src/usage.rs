@@ -3,12 +3,13 @@
 use bailiwick_pdp::Error;
 use bailiwick_pdp::usage::MINUTE_MS;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_policy::object::Cluster;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::usage::{self, Used};
 use bailiwick_rpc::api::*;
 use serde::{Deserialize, Serialize};
 
-use crate::audit::{AuditPage, AuditSubject, BATCH_ROWS, Order};
+use crate::audit::{AuditPage, AuditSubject, BATCH_ROWS, Order, history_start};
 use crate::{Context, Read};
 
 /// The grants that are examined for one page of unused ones, which bounds the request to the peers.
@@ -87,7 +88,14 @@ pub(super) async fn collect(cx: &Context, org: &OrgCode, grants: &[Used]) -> Res
     let subjects = [AuditSubject::Object(ObjectId::Cluster)];
     let rows: Vec<_> =
         cx.read_audit(move |audit| audit.about(&subjects, latest)?.collect()).await?;
-    let removed = last_removal(rows.into_iter().map(|row| (row.at, row.changes)));
+    let mut removed = last_removal(rows.into_iter().map(|row| (row.at, row.changes)));
+    if removed == Tick(0) {
+        removed = cx
+            .read_audit(history_start)
+            .await?
+            .map_or(removed, |start| pruned_removal(cx.latest().state.cluster.as_deref(), start));
+    }
+
     let (replies, silent) = cx.marks(org, grants).await?;
     let since = replies.iter().map(|reply| reply.window.since).fold(removed, Tick::max);
     Ok(Marks { replies, silent, since })
@@ -152,11 +160,17 @@ fn last_removal(entries: impl IntoIterator<Item = (Tick, Vec<Delta>)>) -> Tick {
     entries.into_iter().find(removes).map(|(at, _)| at).unwrap_or_default()
 }
 
+/// The latest time at which a node may have been removed before the retained history starts.
+fn pruned_removal(cluster: Option<&Cluster>, history_start: Tick) -> Tick {
+    let shrunk = cluster.filter(|cluster| !cluster.retired_nodes.is_empty());
+    shrunk.map(|cluster| cluster.meta.updated_at.min(history_start)).unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
-    use bailiwick_policy::object::{Cluster, Meta};
+    use bailiwick_policy::object::Meta;
 
     use super::*;
 
@@ -187,6 +201,18 @@ mod tests {
         };
         assert_eq!(last_removal([entry(12, &[3], &[3]), entry(9, &[], &[3])]), Tick(9));
         assert_eq!(last_removal([entry(12, &[3], &[3])]), Tick(0));
+    }
+
+    #[test]
+    fn a_node_removal_whose_entry_is_pruned_still_limits_the_period() {
+        let meta = Meta { updated_at: Tick(9), ..Meta::default() };
+        let mut cluster =
+            Cluster { id: "c".into(), incarnation: 1, catalogue: 1, meta, retired_nodes: vec![3] };
+        assert_eq!(pruned_removal(Some(&cluster), Tick(20)), Tick(9));
+        assert_eq!(pruned_removal(Some(&cluster), Tick(5)), Tick(5));
+
+        cluster.retired_nodes.clear();
+        assert_eq!(pruned_removal(Some(&cluster), Tick(20)), Tick(0));
     }
 
     #[test]

@@ -42,6 +42,7 @@ macro_rules! with_calls {
                 "faults": FaultsRequest => FaultsReply,
                 "followers": FollowersRequest => FollowersReply,
                 "get": GetRequest => GetReply,
+                "history_start": HistoryStartRequest => Option<bailiwick_policy::ids::Tick>,
                 "holders": HoldersRequest => HoldersReply,
                 "holdings": HoldingsRequest => HoldingsReply,
                 "inverse": InverseRequest => ByteBuf,

@@ -19,6 +19,7 @@ use bailiwick_rpc::api::At;
 pub use entry::{entry, inverse};
 pub use feed::read_feed;
 pub use log::{AuditLog, AuditPage, AuditRows, AuditSubject, MemoryLog, Order};
+pub(super) use retention::history_start;
 pub(super) use search::find_first_not_before;
 
 use crate::{Context, redact};

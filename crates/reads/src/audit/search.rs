@@ -19,8 +19,8 @@ use bailiwick_rpc::api::*;
 use super::entry::find_undo;
 use super::history::{self, event_size, truncate_events};
 use super::{
-    AuditLog, AuditPage, AuditSubject, Order, REPLY_BYTES_MAX, encoded_size, restrict_to_org,
-    subjects_of, take_fitting, weight,
+    AuditLog, AuditPage, AuditSubject, Order, REPLY_BYTES_MAX, encoded_size, history_start,
+    restrict_to_org, subjects_of, take_fitting, weight,
 };
 use crate::{Callers, Context, Read, Snapshot, redact};
 
@@ -172,14 +172,14 @@ impl Search {
             high = high.min(Revision(
                 find_first_not_before(audit, floor, head, until)?.0.saturating_sub(1),
             ));
-            if high < floor && floor > Revision(1) {
+            if high < floor && history_start(audit)?.is_some_and(|start| until <= start) {
                 let message = format!(
                     "the period ends before the oldest retained audit log entry, {floor}: specify a \
                      later time, or restore a backup to a separate cluster"
                 );
                 return Err(ApiError::new(ApiError::COMPACTED, message).into());
             }
-            in_force = Some(high).filter(|last| *last >= floor);
+            in_force = Some(high).filter(|last| *last > Revision(0));
         }
         match (self.cursor, self.order) {
             (None, _) => {}

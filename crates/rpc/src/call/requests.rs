@@ -63,6 +63,9 @@ requests! {
     GetRequest { id: ObjectId, at: At }
     /// Reads a page of the audit log, with the entries that changed the relations of its object.
     HistoryRequest { query: AuditQuery }
+    /// Returns the earliest time that queries can ask about, if older entries have been deleted.
+    #[derive(Default)]
+    HistoryStartRequest {}
     /// Returns the encoded command that would undo an audit log entry.
     InverseRequest { of: Revision }
     /// Finds likely mistakes in an organisation's policy.

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::report::holders::period::Tenure;
 use bailiwick_policy::report::relations::HistoryEvent;
-use bailiwick_rpc::api::{AuditQuery, AuditReply, HistoryReply, HoldersRequest};
-use bailiwick_rpc::call::AuditEntryRequest;
+use bailiwick_rpc::api::{ApiError, AuditQuery, AuditReply, HistoryReply, HoldersRequest};
+use bailiwick_rpc::call::{AuditEntryRequest, HistoryStartRequest};
 use futures::future::try_join_all;
 
 use crate::api::{Api, CallError};
@@ -29,7 +29,6 @@ pub(crate) async fn read(
         Some((action, resource)) if !action.contains([':', '/']) => (action, resource.trim()),
         _ => ("", right.trim()),
     };
-    // The oldest entry tells from when the history is retained.
     let oldest = api
         .call(AuditQuery {
             org: query.org.clone(),
@@ -38,8 +37,7 @@ pub(crate) async fn read(
             ..AuditQuery::default()
         })
         .await?;
-    let retained =
-        oldest.entries.first().filter(|_| oldest.floor > Revision(1)).map(|entry| entry.at);
+    let retained = history_start(api, &oldest).await?;
     let since =
         query.since.map(|since| Tick(since.0.saturating_sub(1))).max(retained).unwrap_or_default();
     let request = HoldersRequest {
@@ -77,6 +75,19 @@ pub(crate) async fn read(
         AuditReply { entries, next, floor: oldest.floor, revision: found.revision, in_force: None };
     let events = by_entry.into_iter().flat_map(|(_, events)| events).collect();
     Ok(HistoryReply { object: None, page, events })
+}
+
+/// The time from which the history is retained, unless it is complete. `oldest` is its first page.
+async fn history_start(api: &impl Api, oldest: &AuditReply) -> Result<Option<Tick>, CallError> {
+    if oldest.floor <= Revision(1) {
+        return Ok(None);
+    }
+    match api.call(HistoryStartRequest::new()).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => {
+            Ok(oldest.entries.first().map(|entry| entry.at))
+        }
+        result => result,
+    }
 }
 
 /// The starts and ends of tenures after `since`, by entry.

@@ -1,5 +1,6 @@
 //! `who-can`, `--as-of`, and the explanation of past denials.
 
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
 use serde_json::json;
 
@@ -234,4 +235,27 @@ fn a_period_lists_a_right_that_has_ended_and_the_audit_log_is_searched_by_it() {
     let log = super::in_acme::done(&fake, &format!("audit list --right '{right}'")).stdout;
     assert!(log.contains("Kit Arden got it at Hexham through Care"), "{log}");
     assert!(log.contains("Kit Arden lost it at Hexham"), "{log}");
+}
+
+#[test]
+fn the_whole_retained_period_can_be_queried_although_its_oldest_entry_is_recent() {
+    let fake = staffed();
+    fake.state.borrow_mut().cluster_version = ClusterVersion::V3;
+    done(&fake, "audit retention 30d --yes");
+    let fake = fake.later(100 * DAY_MS);
+    fake.prune_audit_log();
+    fake.apply_time_limits();
+    let fake = fake.later(1_000);
+    done(&fake, "--org acme user sets remove lee Care --yes");
+
+    assert!(subjects(&fake, "--as-of 29d").contains(&"user:lee".to_owned()));
+    assert!(subjects(&fake, "--during 29d..").contains(&"user:lee".to_owned()));
+    assert!(done(&fake, "--org acme audit list --until 29d --json").stdout.contains("in_force"));
+    let right = "edit module:Member Care/Customer Profile";
+    let log = super::in_acme::done(&fake, &format!("audit list --right '{right}'")).stdout;
+    assert!(log.contains("Kit Arden lost it") && log.contains("Lee lost it"), "{log}");
+
+    for query in [format!("{WHO_CAN} --as-of 31d"), "audit list --until 31d".to_owned()] {
+        assert_eq!(bailiwick(&fake, &format!("{query} --json")).field("code"), "compacted");
+    }
 }
