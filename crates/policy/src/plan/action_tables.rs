@@ -124,32 +124,39 @@ pub(super) fn warn_of_time_zones(
     before: &State,
     after: &State,
     changes: &[Delta],
-) -> Option<Arc<str>> {
-    let code = changes.iter().find_map(Delta::org)?;
-    let (old, new) = (before.orgs.get(code)?, after.orgs.get(code)?);
-    let reads_time = |org: &OrgState| org.tables().any(|(_, table)| table.reads_time());
-    let (stores, problem): (Vec<&str>, _) = match (reads_time(old), reads_time(new)) {
-        (_, false) => return None,
-        (false, true) => {
-            let lacking = new
-                .stores
-                .keys()
-                .filter(|it| !new.time_zone(it.as_str()).is_some_and(is_time_zone));
-            (lacking.map(|it| it.as_str()).collect(), "never hold at stores without a time zone")
-        }
-        (true, true) => {
-            let stores = changes.iter().filter_map(|change| match &change.after {
-                Some(Stored::Store(store)) if change.before.is_some() => Some(&store.code),
-                _other => None,
-            });
-            let moved = stores
-                .filter(|store| old.time_zone(store.as_str()) != new.time_zone(store.as_str()));
-            (moved.map(|it| it.as_str()).collect(), "change with the time zones of these stores")
-        }
+) -> Vec<Arc<str>> {
+    let code = changes.iter().find_map(Delta::org);
+    let orgs = code.and_then(|code| before.orgs.get(code).zip(after.orgs.get(code)));
+    let Some((old, new)) = orgs.filter(|(_, new)| has_opening_hours(new)) else {
+        return Vec::new();
     };
-    (!stores.is_empty()).then(|| {
-        format!("the opening hours in action tables {problem}: {}", list_names(&stores)).into()
-    })
+
+    let (mut lacking, mut moved): (Vec<&str>, Vec<&str>) = if has_opening_hours(old) {
+        let changed = changes.iter().filter_map(|change| match &change.after {
+            Some(Stored::Store(store)) => Some(store.code.as_str()),
+            _other => None,
+        });
+        changed.partition(|store| !old.stores.contains_key(*store))
+    } else {
+        (new.stores.keys().map(|store| store.as_str()).collect(), Vec::new())
+    };
+    lacking.retain(|store| !new.time_zone(store).is_some_and(is_time_zone));
+    moved.retain(|store| old.time_zone(store) != new.time_zone(store));
+
+    let problems = [
+        (lacking, "never hold at stores without a time zone"),
+        (moved, "change with the time zones of these stores"),
+    ];
+    let found = problems.into_iter().filter(|(stores, _)| !stores.is_empty());
+    found
+        .map(|(stores, problem)| {
+            format!("the opening hours in action tables {problem}: {}", list_names(&stores)).into()
+        })
+        .collect()
+}
+
+fn has_opening_hours(org: &OrgState) -> bool {
+    org.tables().any(|(_, table)| table.reads_time())
 }
 
 /// `amount>=500` would otherwise be stored as a test whether the property `amount>` is 500.
