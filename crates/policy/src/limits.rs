@@ -347,6 +347,23 @@ pub const ACTION_SCOPES_MAX: usize = 20;
 // limits.md: policy
 pub const ACTION_PROPERTIES_MAX: usize = 16;
 
+/// Maximum size of the value of a property in a request.
+///
+/// The same as for any other string in an AuthZEN request.
+// limits.md: requests
+pub const PROPERTY_BYTES_MAX: usize = 8 * 1_024;
+
+/// Maximum number of nested members that are read from the properties of a resource, an action or a
+/// context. Further ones count as missing.
+// limits.md: requests
+pub const NESTED_PROPERTIES_MAX: usize = 1_000;
+
+/// Maximum size of an action and its percent-encoded properties in a check.
+///
+/// As large as the body of an AuthZEN request.
+// limits.md: requests
+pub const ACTION_RESOURCE_BYTES_MAX: usize = 1_024 * 1_024;
+
 /// Maximum number of rows per action in an action table with conditions.
 ///
 /// A preview compares each row with the union of the others.

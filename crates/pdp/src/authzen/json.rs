@@ -19,7 +19,7 @@ const DEPTH_MAX: usize = 32;
 ///
 /// A path of the maximum size, and as much again for its query.
 // limits.md: gateways
-pub(super) const STRING_BYTES_MAX: usize = 8 * 1_024;
+const STRING_BYTES_MAX: usize = 8 * 1_024;
 /// Maximum number of evaluations in one AuthZEN request.
 ///
 /// Applies to every known array.

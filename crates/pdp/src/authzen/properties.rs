@@ -1,17 +1,19 @@
 //! Decodes the properties of a resource, an action and a context. Only strings, numbers and booleans
-//! are kept, because no decision depends on any other value.
+//! are kept, also from nested objects, because no decision depends on any other value.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use bailiwick_policy::condition::{Properties, PropertyMap, Value};
+use bailiwick_policy::condition::{
+    Properties, PropertyMap, Value, is_object, nested_properties, read_scalar,
+};
 use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 use super::OBLIGATION_TYPE;
-use super::json::{Array, STRING_BYTES_MAX, Text};
+use super::json::{Array, Text};
 
 /// Maximum number of properties of one resource or action in an AuthZEN request.
 ///
@@ -29,9 +31,35 @@ pub(super) struct ContextFields {
     pub properties: PropertyMap,
 }
 
-/// The memory that properties take in addition to their text.
+/// The members of one JSON object, as they are read.
+#[derive(Default)]
+struct Members<'de> {
+    values: BTreeMap<Arc<str>, Option<Value>>,
+    objects: BTreeMap<Arc<str>, &'de RawValue>,
+}
+
+impl<'de> Members<'de> {
+    fn insert(&mut self, name: Arc<str>, json: &'de RawValue) {
+        if is_object(json) {
+            self.objects.insert(name.clone(), json);
+        }
+        self.values.insert(name, read_scalar(json));
+    }
+
+    /// A member whose own name has dots takes precedence over a nested one.
+    fn into_values(mut self) -> BTreeMap<Arc<str>, Option<Value>> {
+        for (name, value) in nested_properties(self.objects) {
+            self.values.entry(name).or_insert(Some(value));
+        }
+        self.values
+    }
+}
+
+/// The memory that properties take in addition to their text, in which nested ones share a part of
+/// their names.
 pub(super) fn overhead(PropertyMap(map): &PropertyMap) -> usize {
-    map.as_ref().map_or(0, |map| map.len() * PROPERTY_OVERHEAD_BYTES)
+    let names = map.iter().flat_map(|map| map.keys());
+    names.map(|name| name.len() + PROPERTY_OVERHEAD_BYTES).sum()
 }
 
 /// Decodes the properties of a resource. Those that every check reads must be strings, because
@@ -76,22 +104,22 @@ impl<'de> Visitor<'de> for MapVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<PropertyMap, A::Error> {
-        let mut map = BTreeMap::new();
+        let mut members = Members::default();
         while let Some(Text(name)) = object.next_key()? {
-            if map.len() == PROPERTIES_MAX {
+            if members.values.len() == PROPERTIES_MAX {
                 return Err(A::Error::custom(format!("more than {PROPERTIES_MAX} properties")));
             }
-            if map.contains_key(&name) {
+            if members.values.contains_key(&name) {
                 return Err(A::Error::custom(format!("duplicate field `{}`", name.escape_debug())));
             }
-            let value = if self.strings.contains(&&*name) {
-                object.next_value::<Option<Text>>()?.map(|Text(text)| Value::Text(text))
+            if self.strings.contains(&&*name) {
+                let text = object.next_value::<Option<Text>>()?;
+                members.values.insert(name, text.map(|Text(text)| Value::Text(text)));
             } else {
-                scalar(object.next_value()?)
-            };
-            map.insert(name, value);
+                members.insert(name, object.next_value()?);
+            }
         }
-        Ok(PropertyMap(Some(Arc::new(map))))
+        Ok(PropertyMap(Some(Arc::new(members.into_values()))))
     }
 }
 
@@ -113,7 +141,8 @@ impl<'de> Visitor<'de> for ContextVisitor {
     /// Callers may put anything in a context, so a repeated or excess member counts as missing
     /// instead of failing the request.
     fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<ContextFields, A::Error> {
-        let (mut map, mut types) = (BTreeMap::new(), None);
+        let mut members = Members::default();
+        let mut types = None;
         while let Some(name) = object.next_key::<String>()? {
             if name == SUPPORTED_OBLIGATIONS {
                 if types.replace(object.next_value::<Option<Array<Text>>>()?).is_some() {
@@ -121,13 +150,16 @@ impl<'de> Visitor<'de> for ContextVisitor {
                 }
                 continue;
             }
-            let value = scalar(object.next_value()?);
-            if let Some(repeated) = map.get_mut(name.as_str()) {
+            let json = object.next_value()?;
+            if let Some(repeated) = members.values.get_mut(name.as_str()) {
                 *repeated = None;
-            } else if map.len() < PROPERTIES_MAX {
-                map.insert(Arc::<str>::from(name), value);
+                members.objects.remove(name.as_str());
+            } else if members.values.len() < PROPERTIES_MAX {
+                members.insert(name.into(), json);
             }
         }
+
+        let map = members.into_values();
         let mut types = types.iter().flatten().flat_map(|types| &types.0);
         Ok(ContextFields {
             accepts_obligations: types.any(|kind| &**kind == OBLIGATION_TYPE),
@@ -136,14 +168,9 @@ impl<'de> Visitor<'de> for ContextVisitor {
     }
 }
 
-fn scalar(json: &RawValue) -> Option<Value> {
-    Value::from_json(json.get())
-        .filter(|it| !matches!(it, Value::Text(text) if text.len() > STRING_BYTES_MAX))
-}
-
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::condition::Decimal;
+    use bailiwick_policy::limits::PROPERTY_BYTES_MAX;
 
     use super::*;
 
@@ -153,20 +180,18 @@ mod tests {
 
     #[test]
     fn only_values_that_a_test_can_read_are_kept() {
-        let long = format!("\"{}\"", "a".repeat(STRING_BYTES_MAX + 1));
+        let long = format!("\"{}\"", "a".repeat(PROPERTY_BYTES_MAX + 1));
         for (value, expected) in [
             ("true", Some(Value::Boolean(true))),
             (r#""true""#, Some(Value::Text("true".into()))),
-            ("-2", Some(Value::Number(Decimal::from(-2)))),
-            ("2.0", Some(Value::Number(Decimal::from(2)))),
-            ("2e3", Some(Value::Number(Decimal::from(2_000)))),
+            ("-2", Some(Value::Number((-2).into()))),
+            ("2.0", Some(Value::Number(2.into()))),
+            ("2e3", Some(Value::Number(2_000.into()))),
             (
                 "50.000000000000000001",
                 Some(Value::Number("50000000000000000001e-18".parse().unwrap())),
             ),
-            ("50.0000000000000000001", None),
-            ("1e30", None),
-            ("18446744073709551615", None),
+            ("1e30", Some(Value::Number("1e30".parse().unwrap()))),
             ("null", None),
             (r#"[1,{"a":2}]"#, None),
             (r#"{"a":[1]}"#, None),
@@ -175,6 +200,17 @@ mod tests {
             let map = parse(&format!(r#"{{"a":{value}}}"#)).unwrap();
             assert_eq!(map.get("a"), expected.as_ref(), "{value}");
         }
+    }
+
+    #[test]
+    fn nested_members_have_dotted_names() {
+        let text = r#"{"a": {"b": {"c": 1}, "d": 2, "e": 3, "e": 3}, "a.d": 4}"#;
+        let context = |text: &str| serde_json::from_str::<ContextFields>(text).unwrap().properties;
+        for map in [parse(text).unwrap(), context(text)] {
+            let found = ["a.b.c", "a.d", "a.e", "a"].map(|name| map.get(name).cloned());
+            assert_eq!(found, [Some(Value::parse("1")), Some(Value::parse("4")), None, None]);
+        }
+        assert_eq!(context(r#"{"a": {"b": 1}, "a": {"b": 2}}"#).get("a.b"), None);
     }
 
     #[test]

@@ -5,12 +5,14 @@
 
 mod clause;
 mod decimal;
+mod nested;
 mod parse;
 mod properties;
 mod window;
 mod written;
 
 use core::net::IpAddr;
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -19,11 +21,14 @@ use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 pub use self::clause::Clause;
-pub use self::decimal::Decimal;
+pub use self::decimal::{Decimal, Number};
+pub use self::nested::{is_object, nested_properties, read_scalar};
 pub use self::parse::split_tests;
 pub use self::properties::{Properties, PropertyMap};
 pub use self::window::{MinuteOfWeek, Window, is_time_zone};
 pub use self::written::{WrittenTest, is_misleading, parse_all};
+use crate::limits::PROPERTY_BYTES_MAX;
+use crate::model::name::abbreviate;
 
 /// One test on a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -76,7 +81,7 @@ pub enum Comparison {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Value {
     Boolean(bool),
-    Number(Decimal),
+    Number(Number),
     Text(Arc<str>),
 }
 
@@ -116,7 +121,8 @@ impl Test {
     pub fn result(&self, facts: &impl Facts) -> Option<bool> {
         Some(match self {
             Self::Compare(property, comparison, bound) => {
-                matches!(facts.property(property)?, Value::Number(it) if comparison.holds(it, bound))
+                let value = facts.property(property)?;
+                matches!(value, Value::Number(it) if comparison.holds(it.compare(*bound)))
             }
             Self::OneOf(property, operands) => {
                 let value = facts.property(property)?;
@@ -163,6 +169,17 @@ impl Test {
         }
     }
 
+    /// Whether the test says which requests its row is for, as `resource.currency = USD` does.
+    /// Other tests set a limit, or a requirement on the caller such as `context.mfa = true`.
+    pub(crate) fn is_selector(&self) -> bool {
+        let (Self::OneOf(property, _) | Self::NotEqual(property, _)) = self else { return false };
+        match self.kind() {
+            Some(PropertyType::Number | PropertyType::Text) => true,
+            Some(PropertyType::Boolean) => property.of != Source::Context,
+            Some(PropertyType::Address) | None => false,
+        }
+    }
+
     /// How far a number is from its bound. Zero for any other test.
     pub fn distance(&self, facts: &impl Facts) -> u128 {
         match (self, self.property().and_then(|property| facts.property(property))) {
@@ -173,11 +190,10 @@ impl Test {
 
     /// Says what a request has instead of what the test requires.
     pub fn describe_failure(&self, facts: &impl Facts) -> String {
-        let found = match (self.property(), self) {
-            (Some(property), _) => match facts.property(property) {
-                Some(value) => format!("{property} is {value}"),
-                None => format!("{property} is missing or unreadable"),
-            },
+        let found = match (self.property().zip(self.kind()), self) {
+            (Some((property, expected)), _) => {
+                format!("{property} is {}", describe_value(facts.property(property), expected))
+            }
             (None, Self::Time(_)) => match facts.local_time() {
                 Some(time) => format!("it is {time} at the store"),
                 None => "the request names no store that has a time zone".to_owned(),
@@ -192,13 +208,41 @@ impl Test {
     }
 }
 
+/// Describes what a request has for a property, and names its type if that is wrong.
+fn describe_value(value: Option<&Value>, expected: PropertyType) -> String {
+    let noun = match expected {
+        PropertyType::Number => "a number",
+        PropertyType::Text => "text",
+        PropertyType::Boolean => "a boolean",
+        PropertyType::Address => "an address",
+    };
+    let Some(value) = value else { return format!("missing or cannot be read as {noun}") };
+
+    let shown = abbreviate(&value.to_string());
+    if expected.admits(value) {
+        return shown;
+    }
+    format!("the {} {shown}, not {noun}", value.kind())
+}
+
+impl PropertyType {
+    /// Whether a value has this type.
+    pub fn admits(self, value: &Value) -> bool {
+        match (self, value) {
+            (Self::Address, Value::Text(text)) => text.parse::<IpAddr>().is_ok(),
+            _other => value.kind() == self,
+        }
+    }
+}
+
 impl Comparison {
-    fn holds(self, number: &Decimal, bound: &Decimal) -> bool {
+    /// `order` is that of the number relative to the bound.
+    fn holds(self, order: Ordering) -> bool {
         match self {
-            Self::Below => number < bound,
-            Self::AtMost => number <= bound,
-            Self::Above => number > bound,
-            Self::AtLeast => number >= bound,
+            Self::Below => order.is_lt(),
+            Self::AtMost => order.is_le(),
+            Self::Above => order.is_gt(),
+            Self::AtLeast => order.is_ge(),
         }
     }
 
@@ -218,6 +262,14 @@ impl Value {
             Self::Boolean(_) => PropertyType::Boolean,
             Self::Number(_) => PropertyType::Number,
             Self::Text(_) => PropertyType::Text,
+        }
+    }
+
+    pub(crate) fn is_within_size_limit(&self) -> bool {
+        match self {
+            Self::Boolean(_) => true,
+            Self::Number(number) => number.text_bytes() <= PROPERTY_BYTES_MAX,
+            Self::Text(text) => text.len() <= PROPERTY_BYTES_MAX,
         }
     }
 

@@ -9,7 +9,7 @@ use std::fmt;
 
 use ipnet::IpNet;
 
-use super::{Facts, MinuteOfWeek, Operand, Property, Test, Value};
+use super::{Decimal, Facts, MinuteOfWeek, Operand, Property, Test, Value};
 
 /// The work after which a comparison gives up. No table with conditions reaches it within its
 /// limits, unless its rows also have own scopes.
@@ -136,7 +136,7 @@ fn samples<'a>(tests: impl Iterator<Item = &'a Test>, dimension: Dimension<'_>) 
     }
     for test in tests {
         let values = match test {
-            Test::Compare(_, _, bound) => around(&Operand::Value(Value::Number(*bound))),
+            Test::Compare(_, _, bound) => bound.with_neighbours().map(Value::Number).into(),
             Test::OneOf(_, operands) => operands.iter().flat_map(around).collect(),
             Test::NotEqual(_, value) => around(&Operand::Value(value.clone())),
             Test::Time(window) => {
@@ -156,7 +156,10 @@ fn samples<'a>(tests: impl Iterator<Item = &'a Test>, dimension: Dimension<'_>) 
 fn around(operand: &Operand) -> Vec<Value> {
     match operand {
         Operand::Value(Value::Boolean(_)) => [false, true].map(Value::Boolean).into(),
-        Operand::Value(Value::Number(number)) => number.with_neighbours().map(Value::Number).into(),
+        Operand::Value(Value::Number(number)) => {
+            let neighbours = number.to_decimal().into_iter().flat_map(Decimal::with_neighbours);
+            neighbours.map(Value::Number).collect()
+        }
         // No operand has a control character.
         Operand::Value(text) => vec![text.clone(), Value::Text("\0".into())],
         Operand::Network(network) => {

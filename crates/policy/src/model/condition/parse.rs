@@ -101,6 +101,9 @@ fn parse_operand<'a>(text: &'a str, bare_words: &mut Vec<&'a str>) -> Result<Ope
              double quotes; a value cannot be another property",
             abbreviate(text)
         )),
+        Value::Number(number) if number.to_decimal().is_none() => {
+            Err("a number has more than 19 digits before the point or 18 after it".to_owned())
+        }
         value => Ok(Operand::Value(value)),
     }
 }

@@ -91,6 +91,8 @@ fn a_faulty_test_is_rejected_with_the_expected_form() {
         ("resource.amount ~ 5", "PROPERTY OPERATOR VALUE"),
         ("resource.amount == 5", "invalid value `= 5`"),
         ("resource.amount <= 1e30", "a decimal number"),
+        ("resource.amount = 1e30", "more than 19 digits"),
+        ("resource.amount != 1e-30", "18 after it"),
         ("resource.amount <= 1,000", "a decimal number"),
         ("resource.code = 007", "double quotes"),
         ("resource.a = b or resource.c = d", "double quotes"),
