@@ -2,9 +2,7 @@
 //! are caused by a mistake in it.
 
 use bailiwick_policy::action_resource::{ActionResource, parse_time};
-use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::request::Ask;
-use serde::de::IgnoredAny;
 
 use crate::parse::ParseError;
 
@@ -82,13 +80,7 @@ impl Target<'_> {
                 resource.action
             ));
         }
-        // As in AuthZEN, JSON that no test can read, such as `null`, counts as missing.
-        let is_readable = |text: &str| {
-            Value::from_json(text).is_some() || serde_json::from_str::<IgnoredAny>(text).is_err()
-        };
-        for (name, value) in self.properties.iter().filter(|(_, value)| is_readable(value)) {
-            resource.insert(name, Value::parse(value))?;
-        }
+        resource.insert_written(self.properties)?;
         resource.time = self.time.map(parse_time).transpose()?.or(resource.time);
         Ok(Some(resource))
     }

@@ -6,13 +6,16 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use bailiwick_policy::decide::request::{Decision, Reason, Verdict};
+use bailiwick_policy::action_resource::failed_test;
+use bailiwick_policy::decide::reason::DecisionReason;
+use bailiwick_policy::decide::request::Verdict;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::name::fold;
 use bailiwick_rpc::api::*;
 use parking_lot::Mutex;
 
 use crate::authzen::response::OBLIGATIONS_UNSUPPORTED;
+use crate::decision_log::Answered;
 use crate::freshness::wall_clock;
 use crate::gateway::PLACES_TOO_MANY;
 
@@ -118,25 +121,42 @@ impl Default for DenyFeed {
     }
 }
 
+/// The code of every reason for which a caller can be denied.
+pub(crate) fn denial_codes() -> impl Iterator<Item = &'static str> {
+    let of_policy = DecisionReason::all().filter(|reason| reason.verdict() == Verdict::Deny);
+    of_policy.map(DecisionReason::as_str).chain([PLACES_TOO_MANY, OBLIGATIONS_UNSUPPORTED])
+}
+
+/// Gives a row the reason that followers report, because older nodes drop a row with any other.
+fn with_released_reason(mut row: Denial) -> Denial {
+    if let Some(reason) = DecisionReason::from_code(&row.reason) {
+        reason.to_released().as_str().clone_into(&mut row.reason);
+    }
+    row
+}
+
+/// The reason of a row from a follower or an older node. Their code for a failed condition is the
+/// released one, but the resource names the test.
+fn restored_reason(row: &Denial) -> &str {
+    let failed = DecisionReason::ConditionFailed;
+    if row.reason == failed.to_released().as_str() && failed_test(&row.path).is_some() {
+        return failed.as_str();
+    }
+    &row.reason
+}
+
 /// Truncates `text` to at most `bytes`, at a character boundary.
 fn truncate(text: &str, bytes: usize) -> &str {
     text.get(..text.floor_char_boundary(bytes)).unwrap_or(text)
 }
 
 impl DenyFeed {
-    /// Records a denial. `refused` is the reason why a call was refused despite a permit. Plain
-    /// permits are ignored, and so are denials for an unknown org, whose feed nobody could read.
-    pub(crate) fn record(
-        &self,
-        request: DeniedRequest<'_>,
-        (decision, refused): (Decision, Option<&'static str>),
-    ) {
-        let (reason, observed) = match (decision.verdict(), refused, decision.would_deny) {
-            (Verdict::Deny, ..) if decision.reason == Reason::OrgUnknown => return,
-            (Verdict::Deny, ..) => (decision.reason.as_str(), false),
-            (Verdict::Permit, Some(refused), _) => (refused, false),
-            (Verdict::Permit, None, Some(denied)) => (denied.as_str(), true),
-            (Verdict::Permit, None, None) | (Verdict::Indeterminate, ..) => return,
+    /// Records a denial. Plain permits and indeterminate answers are ignored.
+    pub(crate) fn record(&self, request: DeniedRequest<'_>, answer: &Answered) {
+        let (reason, observed) = match (answer.decision, answer.would_deny) {
+            (Verdict::Deny, _) => (answer.reason, false),
+            (Verdict::Permit, Some(denied)) => (denied.as_str(), true),
+            (Verdict::Permit, None) | (Verdict::Indeterminate, _) => return,
         };
         self.add(Key::new(request, reason, observed), wall_clock(), request.revision);
     }
@@ -155,21 +175,18 @@ impl DenyFeed {
         self.shards.get(usize::try_from(hash % SHARDS as u64).ok()?)
     }
 
-    /// Removes and returns all rows.
+    /// Removes all rows, and returns them as a follower reports them.
     pub fn drain(&self) -> Vec<Denial> {
         let rows = self.shards.iter().flat_map(|shard| std::mem::take(&mut shard.lock().rows));
-        rows.map(|row| to_denial(&row)).collect()
+        rows.map(|row| with_released_reason(to_denial(&row))).collect()
     }
 
     /// Adds the rows that a follower has drained. Rows with an unknown reason are dropped.
     pub fn import(&self, org: &str, rows: &[Denial]) {
         let now = wall_clock();
         for row in rows {
-            let mut known = Reason::ALL
-                .iter()
-                .map(|it| it.as_str())
-                .chain([PLACES_TOO_MANY, OBLIGATIONS_UNSUPPORTED]);
-            let Some(reason) = known.find(|it| *it == row.reason) else { continue };
+            let code = restored_reason(row);
+            let Some(reason) = denial_codes().find(|known| *known == code) else { continue };
             let Denial { subject, method, path, place, .. } = row;
             let revision = row.revision.unwrap_or_default();
             let request =
@@ -320,7 +337,8 @@ pub fn merge(replies: impl IntoIterator<Item = DenialsReply>, max: usize) -> Den
         merged.silent.extend(reply.silent);
         merged.since = merged.since.max(reply.since);
         merged.dropped = merged.dropped.saturating_add(reply.dropped);
-        for row in reply.rows {
+        for mut row in reply.rows {
+            row.reason = restored_reason(&row).to_owned();
             let key = (
                 row.subject.clone(),
                 row.method.clone(),
@@ -352,7 +370,21 @@ pub fn merge(replies: impl IntoIterator<Item = DenialsReply>, max: usize) -> Den
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::decide::request::{Obligations, Reason};
+
     use super::*;
+
+    fn answer(reason: impl Into<DecisionReason>) -> Answered {
+        let reason = reason.into();
+        Answered {
+            decision: reason.verdict(),
+            reason: reason.as_str(),
+            obligations: Obligations::empty(),
+            would_deny: None,
+            revision: Revision(1),
+            stale_ms: None,
+        }
+    }
 
     fn key<'a>(org: &'a str, path: &'a str) -> Key<'a> {
         Key {
@@ -389,30 +421,52 @@ mod tests {
     fn identical_denials_share_a_row_and_permits_are_ignored() {
         let feed = DenyFeed::default();
         for _ in 0..3 {
-            feed.record(get("acme", "till:s1/t1", "/v1/x"), (Reason::NeedsRead.into(), None));
+            feed.record(get("acme", "till:s1/t1", "/v1/x"), &answer(Reason::NeedsRead));
         }
         feed.record(
             get("acme", "till:s1/t1", "/v1/x"),
-            (Decision { would_deny: Some(Reason::NeedsRead), ..Reason::PermitGroup.into() }, None),
+            &Answered { would_deny: Some(Reason::NeedsRead), ..answer(Reason::PermitGroup) },
         );
-        feed.record(get("acme", "till:s1/t1", "/v1/x"), (Reason::PermitGroup.into(), None));
-        feed.record(get("acme", "till:s1/t1", "/v1/x"), (Reason::Behind.into(), None));
-        feed.record(get("nowhere", "till:s1/t1", "/v1/x"), (Reason::OrgUnknown.into(), None));
+        feed.record(get("acme", "till:s1/t1", "/v1/x"), &answer(Reason::PermitGroup));
+        feed.record(get("acme", "till:s1/t1", "/v1/x"), &answer(Reason::Behind));
         let rows = feed.query("acme", "", None, |_| true).rows;
         let seen: Vec<(bool, u64)> = rows.iter().map(|row| (row.observed, row.count)).collect();
         assert_eq!(seen, [(false, 3), (true, 1)]);
-        assert!(feed.query("nowhere", "", None, |_| true).rows.is_empty());
         assert_eq!(feed.query("acme", "NEEDS", None, |_| true).rows.len(), 2);
         assert!(feed.query("acme", "v2", None, |_| true).rows.is_empty());
         feed.record(
             get("acme", "user:ann", "/v1/x"),
-            (Reason::PermitSet.into(), Some("places_too_many")),
+            &Answered {
+                decision: Verdict::Deny,
+                reason: PLACES_TOO_MANY,
+                ..answer(Reason::PermitSet)
+            },
         );
         assert_eq!(
             feed.query("acme", "places_too_many", Some(false), |_| true).rows.len(),
             1,
             "a call that was refused despite a permit"
         );
+    }
+
+    #[test]
+    fn a_followers_report_has_released_reasons_and_the_node_restores_them() {
+        let follower = DenyFeed::default();
+        let limited = get("acme", "user:ann", "action:pay/issue#resource.amount <= 50");
+        follower.record(limited, &answer(DecisionReason::ConditionFailed));
+        follower.record(get("acme", "user:bob", "action:pay/issue"), &answer(Reason::ScopeMissing));
+        let report = follower.drain();
+        let reported = Vec::from_iter(report.iter().map(|row| row.reason.as_str()));
+        assert_eq!(reported, ["scope_missing"; 2]);
+
+        let node = DenyFeed::default();
+        node.import("acme", &report);
+        let from_older_node = DenialsReply { rows: report, ..DenialsReply::default() };
+        for reply in [node.query("acme", "", None, |_| true), merge([from_older_node], 0)] {
+            let reasons = reply.rows.iter().map(|row| (&*row.subject, &*row.reason));
+            let expected = [("user:ann", "condition_failed"), ("user:bob", "scope_missing")];
+            assert_eq!(BTreeMap::from_iter(reasons), BTreeMap::from(expected));
+        }
     }
 
     #[test]
@@ -452,7 +506,7 @@ mod tests {
         let feed = DenyFeed::default();
         feed.record(
             get("acme", &"ü".repeat(500), &format!("/{}", "ü".repeat(500))),
-            (Reason::PathMalformed.into(), None),
+            &answer(Reason::PathMalformed),
         );
         let rows = feed.query("acme", "", None, |_| true).rows;
         assert!(rows[0].path.len() <= PATH_BYTES && rows[0].subject.len() <= SUBJECT_BYTES);

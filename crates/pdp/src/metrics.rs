@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use bailiwick_policy::decide::request::Reason;
+use bailiwick_policy::decide::reason::DecisionReason;
+use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_rpc::accept::Stats;
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -16,6 +17,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
 use crate::Pdp;
+use crate::deny_feed::denial_codes;
 
 /// The upper bounds of the buckets for check latency, in microseconds.
 const LATENCY_BOUNDS_US: [u64; 12] =
@@ -34,6 +36,8 @@ pub(crate) enum Protocol {
 pub struct Metrics {
     /// In the order of [`Reason::ALL`].
     decisions: Vec<Counter>,
+    /// By the code of the reason that the caller is told.
+    denials: BTreeMap<&'static str, Counter>,
     pub(crate) stale_decisions: Counter,
     check_latency: LatencyHistogram,
     /// By protocol, then in the order of [`GATEWAY_STATUSES`].
@@ -45,6 +49,7 @@ impl Default for Metrics {
     fn default() -> Self {
         Self {
             decisions: Reason::ALL.iter().map(|_| Counter::default()).collect(),
+            denials: denial_codes().map(|code| (code, Counter::default())).collect(),
             stale_decisions: Counter::default(),
             check_latency: LatencyHistogram::default(),
             gateway_responses: Default::default(),
@@ -54,7 +59,7 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// The number of decisions for each reason that has occurred.
+    /// The number of decisions for each released reason that has occurred.
     pub fn decisions(&self) -> BTreeMap<String, u64> {
         let counts =
             Reason::ALL.iter().zip(&self.decisions).map(|(reason, count)| (reason, count.get()));
@@ -69,10 +74,21 @@ impl Metrics {
         &self.http_listener
     }
 
-    pub(crate) fn count_decision(&self, reason: Reason) {
+    pub(crate) fn count_decision(&self, reason: DecisionReason) {
+        let released = reason.to_released();
         if let Some((_, count)) =
-            Reason::ALL.iter().zip(&self.decisions).find(|(known, _)| **known == reason)
+            Reason::ALL.iter().zip(&self.decisions).find(|(known, _)| **known == released)
         {
+            count.inc();
+        }
+        if reason.verdict() == Verdict::Deny {
+            self.count_denial(reason.as_str());
+        }
+    }
+
+    /// Counts a denial alone: that of a vetoed permit, or of a request that was never decided.
+    pub(crate) fn count_denial(&self, code: &str) {
+        if let Some(count) = self.denials.get(code) {
             count.inc();
         }
     }
@@ -105,6 +121,16 @@ impl Pdp {
             decisions.get_or_create(&[("reason", reason)]).inc_by(count);
         }
         registry.register("decisions", "Checks answered by this node, by reason", decisions);
+
+        let denials = Family::<_, Counter>::default();
+        for (code, count) in metrics.denials.iter().filter(|(_, count)| count.get() > 0) {
+            denials.get_or_create(&[("reason", *code)]).inc_by(count.get());
+        }
+        registry.register(
+            "denials",
+            "Checks denied by this node, by the reason that the caller was given",
+            denials,
+        );
         registry.register(
             "check_seconds",
             "Latency of single checks",
@@ -237,10 +263,20 @@ mod tests {
     fn decisions_are_counted_by_reason() {
         let metrics = Metrics::default();
         for reason in [Reason::PermitGroup, Reason::NeedsWrite, Reason::PermitGroup] {
-            metrics.count_decision(reason);
+            metrics.count_decision(reason.into());
         }
         let expected = [("permit_group".to_owned(), 2), ("needs_write".to_owned(), 1)];
         assert_eq!(metrics.decisions(), BTreeMap::from(expected));
+    }
+
+    #[test]
+    fn a_failed_condition_has_its_own_reason_only_among_the_denials() {
+        let metrics = Metrics::default();
+        metrics.count_decision(DecisionReason::ConditionFailed);
+        metrics.count_decision(Reason::ScopeMissing.into());
+        assert_eq!(metrics.decisions(), BTreeMap::from([("scope_missing".to_owned(), 2)]));
+        let denials = ["condition_failed", "scope_missing"].map(|code| metrics.denials[code].get());
+        assert_eq!(denials, [1, 1]);
     }
 
     #[test]

@@ -4,7 +4,8 @@
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::{Parsed, build_reply, normalize_action};
 use bailiwick_policy::authority::visibility::Viewer;
-use bailiwick_policy::decide::request::{Decision, Request};
+use bailiwick_policy::decide::reason::DecisionReason;
+use bailiwick_policy::decide::request::Request;
 use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::limits::REQUEST_AHEAD_MS;
@@ -131,16 +132,13 @@ fn decision_history(
         current: build_reply(decide(&read.view.index, &selected.request), read, state, &selected),
         ..DecisionHistoryReply::default()
     };
-    let decide_in = |state: &State| {
+    let denial_in = |state: &State| {
         let decide = |request: &Request<'_>| evaluate::decide(state, request);
-        decide(
-            &parsed
-                .target(state, || snapshot.now)
-                .select(parsed.org, parsed.subject, decide)
-                .request,
-        )
+        let target = parsed.target(state, || snapshot.now);
+        let selected = target.select(parsed.org, parsed.subject, decide);
+        selected.denial(decide(&selected.request))
     };
-    match find_change(audit, state, &org, &decide_in, request.since)? {
+    match find_change(audit, state, &org, &denial_in, request.since)? {
         Search::Found(row) => {
             reply.changed_at = Some(row.revision);
             reply.is_time_limit = advances_clock(&row).is_some();
@@ -180,12 +178,12 @@ fn find_change(
     audit: &dyn AuditLog,
     state: &State,
     org: &OrgCode,
-    decide: &dyn Fn(&State) -> Decision,
+    denial: &dyn Fn(&State) -> Option<DecisionReason>,
     since: Revision,
 ) -> Result<Search, Error> {
     let subjects = deciding_subjects(org);
     let page = AuditPage { from: state.revision, order: Order::Down, max: SEARCHED_ENTRIES + 1 };
-    let (mut rewind, mut read) = (Rewind::new(state, decide), 0);
+    let (mut rewind, mut read) = (Rewind::new(state, denial), 0);
     for row in audit.about(&subjects, page)? {
         let row = row?;
         if row.revision <= since {

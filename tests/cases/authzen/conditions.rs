@@ -35,6 +35,8 @@ async fn every_api_applies_the_same_conditions() {
         ("500", "permit_scope"),
         ("5e2", "permit_scope"),
         ("500.000000000000000001", "condition_failed"),
+        ("5.684341886080802e-14", "permit_scope"),
+        ("1e30", "condition_failed"),
         (r#""5""#, "condition_failed"),
     ] {
         // A `Value` would round the amount.
@@ -81,6 +83,12 @@ async fn every_api_applies_the_same_conditions() {
             && !denials.contains("500.0"),
         "{denials}"
     );
+    assert!(
+        denials.contains("condition_failed") && !denials.contains("scope_missing"),
+        "{denials}"
+    );
+    let explained = deployment.shell.output("operator --org shop denies --explain");
+    assert!(explained.contains("failed the test `resource.amount <= 500`"), "{explained}");
 
     story.phase("a search for stores lists those of the filter, without the suspended one");
     let search = |action: &str, kind: &str| {

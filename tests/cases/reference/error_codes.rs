@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Obligations, Reason, Verdict};
 use bailiwick_policy::model::outcome::{NewerCode, RejectionCode};
 use bailiwick_policy::report::lint::{LintCode, NewerLintCode};
@@ -61,11 +62,11 @@ fn gateway_codes_are_listed() {
 
 #[test]
 fn authzen_reasons_are_listed() {
-    let code = source::read("crates/pdp/src/authzen/response.rs")
-        + &source::read("crates/policy/src/decide/target.rs");
+    let code = source::read("crates/pdp/src/authzen/response.rs");
     let constants = code.lines().filter(|line| line.starts_with("pub") && line.contains(" const "));
-    Page::read(PAGE)
-        .assert_lists("AuthZEN reasons", constants.filter_map(|line| line.split('"').nth(1)));
+    let of_api = constants.filter_map(|line| line.split('"').nth(1));
+    let of_actions = DecisionReason::OF_ACTIONS.map(DecisionReason::as_str);
+    Page::read(PAGE).assert_lists("AuthZEN reasons", of_api.chain(of_actions));
 }
 
 #[test]

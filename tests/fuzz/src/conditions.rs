@@ -2,13 +2,13 @@
 
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::condition::{Clause, Properties, parse_all};
-use bailiwick_policy::limits::{PATH_BYTES_MAX, ROW_TESTS_MAX};
+use bailiwick_policy::limits::{ACTION_RESOURCE_BYTES_MAX, ROW_TESTS_MAX};
 
 pub fn check(input: &[u8]) {
     let Ok(text) = str::from_utf8(input) else { return };
     if let Ok(Some(resource)) = ActionResource::parse(text)
         && let written = resource.to_string()
-        && written.len() <= PATH_BYTES_MAX
+        && written.len() <= ACTION_RESOURCE_BYTES_MAX
     {
         let read = ActionResource::parse(&written).expect("valid").expect("an action");
         assert_eq!(ActionResource { time: resource.time, ..read }, resource);

@@ -7,8 +7,9 @@ use std::error::Error;
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::decide;
+use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::Verdict;
-use bailiwick_policy::decide::target::{Asked, CONDITION_FAILED};
+use bailiwick_policy::decide::target::Asked;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::index::Index;
 use cedar_policy::{Authorizer, Context, Decision, Entities, EntityUid, PolicySet, Request};
@@ -70,7 +71,7 @@ pub fn compare(
         let is_permit = ours.verdict() == Verdict::Permit;
         let (permits, failures) = counts.classes.entry(("user".to_owned(), "action")).or_default();
         *permits += usize::from(is_permit);
-        *failures += usize::from(selected.refusal(ours) == Some(CONDITION_FAILED));
+        *failures += usize::from(selected.reason(ours) == DecisionReason::ConditionFailed);
         counts.asked += 1;
         if is_permit != (response.decision() == Decision::Allow) {
             let (ours, theirs) = (ours.reason.to_string(), format!("{:?}", response.decision()));

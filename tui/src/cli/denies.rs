@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_admin::results::denies::{DeniedCall, DeniesReport};
+use bailiwick_policy::action_resource::failed_test;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{
@@ -118,8 +119,20 @@ pub(crate) async fn read<A: Api>(
     }
 }
 
+/// Says which test a recorded request has failed, if any. Deciding the request again cannot tell,
+/// because its properties are not recorded.
+pub(crate) fn describe_failed_test(path: &str) -> Option<String> {
+    let test = failed_test(path)?;
+    Some(format!("the request failed the test `{test}`; its values are not recorded"))
+}
+
 /// Adds to a row why it was denied at its revision, and the current decision.
 async fn explain<A: Api>(context: &Context<'_, A>, row: &mut DeniedCall) -> Result<(), CliError> {
+    if let Some(sentence) = describe_failed_test(&row.path) {
+        row.sentence = Some(sentence);
+        return Ok(());
+    }
+
     let Some(revision) = row.revision else { return Ok(()) };
     let request = CheckRequest {
         org: context.org.as_ref().map(ToString::to_string),
@@ -131,10 +144,10 @@ async fn explain<A: Api>(context: &Context<'_, A>, row: &mut DeniedCall) -> Resu
         ..CheckRequest::default()
     };
     let answers = async {
-        let then = context.api.call(ExplainRequest::new(request.clone())).await?.explanation;
+        let then = context.api.call(ExplainRequest::new(request.clone())).await?;
         // The recorded request lacks some details, such as an instance's owner, that may matter.
-        let then =
-            then.filter(|then| then.would_deny.unwrap_or(then.reason).as_str() == row.reason);
+        let reason = then.reply.would_deny.as_deref().unwrap_or(then.reply.reason_and_detail().0);
+        let then = then.explanation.filter(|_| reason == row.reason);
         let Some(then) = then else { return Ok((None, None)) };
         Ok::<_, CallError>((Some(then.sentence), current_decision(context, request).await?))
     };

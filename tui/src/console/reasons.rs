@@ -1,16 +1,15 @@
 //! Short descriptions of the reason codes of decisions, for display next to the code.
 
+use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::Reason;
-use bailiwick_policy::decide::target::{ACTION_UNKNOWN, CONDITION_FAILED};
 
 /// Describes a reason code. Returns `None` for an unknown code, which a newer node may send.
 pub fn describe(code: &str) -> Option<&'static str> {
-    match code {
-        CONDITION_FAILED => return Some("a limit or condition is not met"),
-        ACTION_UNKNOWN => return Some("unknown action"),
-        _released => {}
-    }
-    let reason = Reason::ALL.iter().find(|reason| reason.as_str() == code)?;
+    let reason = match DecisionReason::from_code(code)? {
+        DecisionReason::ConditionFailed => return Some("a limit or condition is not met"),
+        DecisionReason::ActionUnknown => return Some("unknown action"),
+        DecisionReason::Access(reason) => reason,
+    };
     Some(match reason {
         Reason::PermitGroup => "granted by the access group",
         Reason::PermitDefaultGroup => "granted by the default group",

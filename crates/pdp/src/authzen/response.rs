@@ -70,7 +70,7 @@ impl Answer {
         Self {
             decision: decision.verdict() == Verdict::Permit,
             context: Context {
-                reason: selected.refusal(decision).or(Some(decision.reason.as_str())),
+                reason: Some(selected.reason(decision).as_str()),
                 detail: selected.detail(decision),
                 would_deny: decision.would_deny.map(Reason::as_str),
                 obligations: Obligation::list(

@@ -104,8 +104,7 @@ pub fn assume_at(
             None => evaluate::decide(&state, &check),
         };
         let reply = build_reply(decision, read, &state, &selected);
-        let is_resource_unknown = decision.reason == Reason::ScopeMissing
-            && selected.refusal(decision).is_none()
+        let is_resource_unknown = selected.reason(decision) == Reason::ScopeMissing.into()
             && owner.is_some_and(|owner| is_resource_unknown(&state, &check, owner));
         answers.push(AssumedAnswer { reply, is_resource_unknown });
     }

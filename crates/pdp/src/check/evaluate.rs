@@ -6,8 +6,8 @@ use std::time::Instant;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
 use bailiwick_policy::decide::decide;
+use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Decision, Reason};
-use bailiwick_policy::decide::target::ACTION_UNKNOWN;
 use bailiwick_policy::ids::OrgCode;
 
 use super::record::{Purpose, hidden_reason};
@@ -64,7 +64,7 @@ impl Pdp {
         let org = resolve_org(authenticated, org.as_ref().map(OrgCode::as_str))?;
         let read = self.read_for_check(authenticated, at, deadline).await.inspect_err(|error| {
             if let ReadError::Indeterminate(reason) = error {
-                request.items.iter().for_each(|_| self.metrics().count_decision(*reason));
+                request.items.iter().for_each(|_| self.metrics().count_decision((*reason).into()));
             }
         })?;
         let viewer = self.viewer_at(authenticated, at, &read.view)?;
@@ -117,9 +117,13 @@ impl Pdp {
         let unresolved = |reason| self.deny_unresolved(org, evaluation, purpose, read, reason);
         let kind = subjects::kind(&subject.kind);
         let Some(subject) = kind.and_then(|kind| subjects::find(stored, kind, &subject.id)) else {
-            return unresolved(Reason::SubjectUnknown.as_str());
+            return unresolved(Reason::SubjectUnknown.into());
         };
-        let unknown = if stored.is_some() { ACTION_UNKNOWN } else { Reason::OrgUnknown.as_str() };
+        let unknown = if stored.is_some() {
+            DecisionReason::ActionUnknown
+        } else {
+            Reason::OrgUnknown.into()
+        };
         let resource = (ResourceType::parse(&resource.kind), &*resource.id);
         let mapped = Mapped::new(&state.platform, stored, action, resource);
         let target = mapped.target(properties, || self.reader().now());
@@ -144,7 +148,10 @@ impl Pdp {
             let decision = self.decide(viewer, &selected, label, purpose, read);
             return Answer::new(decision, &selected, state);
         };
-        self.count(decision, read);
+        self.count(decision.reason.into(), read);
+        if let Some(reason) = vetoed {
+            self.metrics().count_denial(reason);
+        }
         if let Purpose::Enforce(caller) = purpose {
             self.usage().traffic().count(state, org, true);
             self.record(caller, &selected, label, read, decision, vetoed);
@@ -159,8 +166,9 @@ impl Pdp {
         Evaluation { subject, action, resource, properties, .. }: &Evaluation,
         purpose: Purpose<'_>,
         read: &ReadView,
-        reason: &'static str,
+        reason: DecisionReason,
     ) -> Answer {
+        self.metrics().count_denial(reason.as_str());
         if let Purpose::Enforce(caller) = purpose
             && self.decision_log().should_log(true)
         {
@@ -172,10 +180,10 @@ impl Pdp {
                 endpoint: Some("*"),
                 place: properties.resource.text(Properties::PLACE),
             };
-            let answer = self.answered(read, Reason::SubjectUnknown.into(), Some(reason));
+            let answer = self.answered(read, reason.to_released().into(), reason, None);
             self.decision_log().decision(caller, &asked, &answer);
         }
-        Answer::denied(reason)
+        Answer::denied(reason.as_str())
     }
 }
 

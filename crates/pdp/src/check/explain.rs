@@ -4,7 +4,8 @@ use std::time::Instant;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
-use bailiwick_policy::decide::request::{Reason, Request};
+use bailiwick_policy::decide::reason::DecisionReason;
+use bailiwick_policy::decide::request::Request;
 use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::explain::{
     Explanation, Remedy, as_request, explain_selected, without_approval,
@@ -71,7 +72,7 @@ pub fn explain_at(
     request: &CheckRequest,
     read: &ReadView,
     now: Tick,
-    count: impl FnOnce(Reason),
+    count: impl FnOnce(DecisionReason),
 ) -> Result<ExplainReply, Error> {
     let action = normalize_action(&request.action);
     let parsed = parse_request(viewer, request, &action)?;
@@ -85,13 +86,13 @@ pub fn explain_at(
     let target = parsed.target(state, || now);
     let selected = target.select(parsed.org, parsed.subject, decide);
     if let Some(reason) = hidden_reason(viewer, state, &selected.request) {
-        count(reason);
+        count(reason.into());
         let reply = build_reply(reason.into(), read, state, &selected);
         return Ok(ExplainReply { reply, explanation: None });
     }
     let decision = decide(&selected.request);
     if hypothetical.is_none() {
-        count(decision.reason);
+        count(selected.reason(decision));
     }
     let reply = build_reply(decision, read, state, &selected);
     let explanation =

@@ -123,7 +123,7 @@ impl Pdp {
             Ok(read) => read,
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
-                self.metrics().count_decision(reason);
+                self.metrics().count_decision(reason.into());
                 return Ok(self.indeterminate_reply(reason));
             }
         };
@@ -136,7 +136,9 @@ impl Pdp {
         let reply = build_reply(decision, &read, &read.view.state, &selected);
         if let Some(veto) = veto {
             let vetoed = veto(&reply);
-            if vetoed.is_none() {
+            if let Some(reason) = vetoed {
+                self.metrics().count_denial(reason);
+            } else {
                 // Only now is it certain that the grant was used.
                 self.usage().decide(&read.view, &selected.request);
             }
@@ -209,7 +211,7 @@ impl Pdp {
             Ok(read) => read,
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
-                batch.iter().for_each(|_| self.metrics().count_decision(reason));
+                batch.iter().for_each(|_| self.metrics().count_decision(reason.into()));
                 let CheckReply { decision, reason, revision, staleness_ms, .. } =
                     self.indeterminate_reply(reason);
                 let answers = vec![(decision, reason); batch.len()];
@@ -373,18 +375,18 @@ pub fn build_reply(
     state: &State,
     selected: &Selected<'_>,
 ) -> CheckReply {
-    let mut reply = CheckReply {
+    let code = selected.reason(decision).as_str();
+    CheckReply {
+        reason: match selected.detail(decision) {
+            Some(detail) => format!("{code}: {detail}"),
+            None => code.to_owned(),
+        },
         revision: read.view.revision,
         staleness_ms: read.staleness_ms(),
         obligations: decision.obligations.names().map(str::to_owned).collect(),
         places: selected.places(state, decision).iter().map(ToString::to_string).collect(),
         ..decision_reply(decision)
-    };
-    if let Some(code) = selected.refusal(decision) {
-        reply.reason =
-            selected.detail(decision).map_or(code.to_owned(), |it| format!("{code}: {it}"));
     }
-    reply
 }
 
 /// Keeps a large batch from monopolising its thread: Tokio yields after 128 units of budget.

@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::evaluate::MatchedEndpoint;
+use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Ask, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::decide::target::Selected;
 use bailiwick_policy::object::ApplicationType;
@@ -44,12 +45,12 @@ impl Pdp {
             (None, Purpose::Enforce(_)) => self.usage().decide(view, request),
             (None, Purpose::Inspect) => decide(&view.index, request),
         };
-        self.count(decision, read);
+        self.count(selected.reason(decision), read);
         match (purpose, hidden) {
             // The organisation sees probing for places outside one's scope, but no other requests
             // about hidden subjects.
             (Purpose::Enforce(caller), None | Some(Reason::OutOfScope)) => {
-                self.record(caller, selected, resource, read, decision, selected.refusal(decision));
+                self.record(caller, selected, resource, read, decision, None);
             }
             (Purpose::Enforce(caller), Some(_)) => {
                 self.log(caller, selected, resource, read, decision, None);
@@ -60,15 +61,15 @@ impl Pdp {
     }
 
     /// Counts a decision in the metrics.
-    pub(super) fn count(&self, decision: Decision, read: &ReadView) {
-        self.metrics().count_decision(decision.reason);
+    pub(super) fn count(&self, reason: DecisionReason, read: &ReadView) {
+        self.metrics().count_decision(reason);
         if self.stale_ms(read).is_some() {
             self.metrics().stale_decisions.inc();
         }
     }
 
     /// Adds a denial to the deny feed, and a sample of all decisions to the decision log.
-    /// `vetoed` is the reason for a denial that the caller is told instead of the decision's.
+    /// `vetoed` is the reason why the caller is denied although the policy permits the request.
     pub(super) fn record(
         &self,
         caller: &Authenticated,
@@ -79,7 +80,9 @@ impl Pdp {
         vetoed: Option<&'static str>,
     ) {
         let request = &selected.request;
-        if self.answered(read, decision, vetoed).is_denial() {
+        let answer = self.answered(read, decision, selected.reason(decision), vetoed);
+        // Nobody could read the feed of an unknown organisation.
+        if answer.is_denial() && decision.reason != Reason::OrgUnknown {
             let (action, target) = describe(request, selected.label(decision), resource);
             let subject = request.subject.to_string();
             let denied = DeniedRequest {
@@ -90,7 +93,7 @@ impl Pdp {
                 place: request.context.place,
                 revision: read.view.revision,
             };
-            self.deny_feed().record(denied, (decision, vetoed));
+            self.deny_feed().record(denied, &answer);
         }
         self.log(caller, selected, resource, read, decision, vetoed);
     }
@@ -100,11 +103,12 @@ impl Pdp {
         &self,
         read: &ReadView,
         decision: Decision,
+        reason: DecisionReason,
         vetoed: Option<&'static str>,
     ) -> Answered {
         Answered {
             decision: if vetoed.is_some() { Verdict::Deny } else { decision.verdict() },
-            reason: vetoed.unwrap_or(decision.reason.as_str()),
+            reason: vetoed.unwrap_or(reason.as_str()),
             obligations: decision.obligations,
             would_deny: decision.would_deny,
             revision: read.view.revision,
@@ -121,7 +125,8 @@ impl Pdp {
         decision: Decision,
         vetoed: Option<&'static str>,
     ) {
-        let (request, answer) = (&selected.request, self.answered(read, decision, vetoed));
+        let request = &selected.request;
+        let answer = self.answered(read, decision, selected.reason(decision), vetoed);
         if !self.decision_log().should_log(answer.is_denial()) {
             return;
         }

@@ -28,6 +28,8 @@ pub mod evaluate;
 pub mod index;
 #[doc(hidden)]
 pub mod names;
+#[doc(hidden)]
+pub mod reason;
 pub mod recent_uses;
 pub mod request;
 #[doc(hidden)]

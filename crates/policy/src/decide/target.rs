@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use super::evaluate::{self, nearness, people};
 use super::names::Owner;
+use super::reason::DecisionReason;
 use super::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject, Verdict,
 };
@@ -16,11 +17,6 @@ use crate::model::condition::{Clause, Facts, MinuteOfWeek, Properties, Property,
 use crate::model::ids::Tick;
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
-
-/// The reason for denying an action that the resource does not have, or that no row matches.
-pub const ACTION_UNKNOWN: &str = "action_unknown";
-/// The reason for denying a subject that has a row's scope, if a test of that row fails.
-pub const CONDITION_FAILED: &str = "condition_failed";
 
 /// The actions on an entity whose action table has no rows: the name, the action of the check, and
 /// whether it is about a single instance. `view` must not become the check's `view`, which opens a
@@ -37,7 +33,8 @@ pub const STANDARD_ACTIONS: [(&str, EntityAction, bool); 9] = [
     ("manage", EntityAction::Manage, true),
 ];
 
-/// Nobody has this scope, so a refused request is denied even by code that ignores its refusal.
+/// Stands in for a request that no row permits. Nobody has this scope, so the request is denied, and
+/// it is still checked for an unknown or suspended subject or place.
 const NO_SCOPE: Ask<'static> = Ask::Scope { scope: "" };
 
 /// The action and the resource of a request, parsed.
@@ -81,6 +78,17 @@ pub struct Selected<'a> {
     /// A denied request whose permit would be sufficient.
     pub lacking: Option<Request<'a>>,
     target: &'a Target<'a>,
+}
+
+/// How far a request is from meeting a row. The fields are compared in order, so the row for the
+/// request's currency is nearer than any other, however far its limit is exceeded.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Default)]
+struct Gap {
+    failed_selectors: usize,
+    met_selectors: Reverse<usize>,
+    failed_tests: usize,
+    /// The largest distance of a number from its bound.
+    distance: u128,
 }
 
 /// The facts of a target for one subject.
@@ -213,7 +221,7 @@ impl<'a> Target<'a> {
                 (row, request, decide(&request))
             });
             all.min_by_key(|&((_, row), _, Decision { reason, obligations, .. })| {
-                let gap = (!is_met).then(|| gap(row, &facts));
+                let gap = (!is_met).then(|| Gap::new(row, &facts));
                 (reason.verdict(), gap, obligations, Reverse(nearness(reason)), reason)
             })
         };
@@ -251,19 +259,27 @@ impl<'a> Selected<'a> {
         self.row.is_none() && !matches!(self.target.asks, Asks::One(_))
     }
 
-    /// The reason that replaces that of the request's decision, because [`Reason`] is released. A
-    /// denial of the subject or of the place keeps its own reason, and so reveals nothing else.
-    pub fn refusal(&self, decision: Decision) -> Option<&'static str> {
+    /// The reason for the decision on `request`. A denial of the subject or of the place keeps its
+    /// own reason, and so reveals nothing else.
+    pub fn reason(&self, decision: Decision) -> DecisionReason {
         match decision.reason {
-            Reason::ScopeMissing if self.is_unknown() => Some(ACTION_UNKNOWN),
-            Reason::ScopeMissing => self.failed_test().map(|_| CONDITION_FAILED),
-            _other => None,
+            Reason::ScopeMissing if self.is_unknown() => DecisionReason::ActionUnknown,
+            Reason::ScopeMissing if self.has_unmet_row() => DecisionReason::ConditionFailed,
+            reason => DecisionReason::Access(reason),
+        }
+    }
+
+    /// The reason for which the request is denied, or would be without observe mode.
+    pub fn denial(&self, decision: Decision) -> Option<DecisionReason> {
+        match decision.verdict() {
+            Verdict::Permit => decision.would_deny.map(DecisionReason::Access),
+            Verdict::Deny | Verdict::Indeterminate => Some(self.reason(decision)),
         }
     }
 
     /// Says which test has failed, and on which value.
     pub fn detail(&self, decision: Decision) -> Option<String> {
-        let test = self.refusal(decision).and_then(|_| self.failed_test())?;
+        let test = self.failed_test(decision)?;
         let failure = test.describe_failure(&self.target.facts(self.request.subject));
         Some(format!("row {} {failure}", self.row?.0))
     }
@@ -272,11 +288,7 @@ impl<'a> Selected<'a> {
     pub fn label(&self, decision: Decision) -> Option<String> {
         match (&self.target.asks, self.request.ask) {
             (Asks::Rows(rows), _) if rows.table.is_additive() || self.row.is_none() => {
-                let name = action_resource::name(rows.entity, rows.action);
-                Some(match self.refusal(decision).and_then(|_| self.failed_test()) {
-                    Some(test) => format!("{name}#{test}"),
-                    None => name,
-                })
+                Some(action_resource::label(rows.entity, rows.action, self.failed_test(decision)))
             }
             (Asks::Unknown, _) | (_, Ask::Endpoint { .. } | Ask::Module { .. }) => None,
             (_, Ask::Scope { scope }) => Some(format!("scope:{scope}")),
@@ -301,9 +313,36 @@ impl<'a> Selected<'a> {
         places.into_iter().collect()
     }
 
-    fn failed_test(&self) -> Option<&'a Test> {
-        let (_, row) = self.row.filter(|_| self.request.ask != self.nearest.ask)?;
-        row.require.iter().find(|test| !test.holds(&self.target.facts(self.request.subject)))
+    /// Whether the subject has the scope of a row whose tests fail.
+    fn has_unmet_row(&self) -> bool {
+        self.request.ask != self.nearest.ask
+    }
+
+    /// The test that has caused a denial. A selector comes first, because the other tests of its
+    /// row are not meant for the request.
+    fn failed_test(&self, decision: Decision) -> Option<&'a Test> {
+        let (_, row) =
+            self.row.filter(|_| self.reason(decision) == DecisionReason::ConditionFailed)?;
+        let facts = self.target.facts(self.request.subject);
+        let failed = row.require.iter().filter(|test| !test.holds(&facts));
+        failed.min_by_key(|test| !test.is_selector())
+    }
+}
+
+impl Gap {
+    fn new(row: &Row, facts: &impl Facts) -> Self {
+        let mut gap = Self::default();
+        for test in &row.require {
+            let selectors = usize::from(test.is_selector());
+            if test.holds(facts) {
+                gap.met_selectors.0 += selectors;
+            } else {
+                gap.failed_selectors += selectors;
+                gap.failed_tests += 1;
+                gap.distance = gap.distance.max(test.distance(facts));
+            }
+        }
+        gap
     }
 }
 
@@ -325,10 +364,4 @@ impl Facts for SubjectFacts<'_> {
 
 fn asks(row: &Row) -> impl Iterator<Item = Ask<'_>> {
     row.scopes.iter().map(|scope| Ask::Scope { scope: scope.as_str() })
-}
-
-/// How many of a row's tests fail, and by how much.
-fn gap(row: &Row, facts: &impl Facts) -> (usize, u128) {
-    let failed = row.require.iter().filter(|test| !test.holds(facts));
-    failed.fold((0, 0), |(count, most), test| (count + 1, test.distance(facts).max(most)))
 }

@@ -1,15 +1,17 @@
 //! The resource by which a check or a report names an action of an action table:
 //! `action:ENTITY/ACTION?PROPERTY=VALUE&time=TIMESTAMP`, with each part percent-encoded.
 //!
-//! The released requests have no field for properties. As with a path, logs omit the query, and a
-//! fragment is ignored.
+//! The released requests have no field for properties, so this string carries them to the node
+//! without loss. Logs omit the query, and name a failed test in the fragment, which checks ignore.
 
 use std::fmt;
+use std::sync::Arc;
 
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+use serde_json::value::RawValue;
 
-use crate::limits::PATH_BYTES_MAX;
-use crate::model::condition::{Properties, Value};
+use crate::limits::{ACTION_RESOURCE_BYTES_MAX, PROPERTY_BYTES_MAX};
+use crate::model::condition::{Properties, Property, Test, Value, is_object, nested_properties};
 use crate::model::ids::Tick;
 use crate::model::name::abbreviate;
 
@@ -38,14 +40,19 @@ impl ActionResource {
         let Some(text) = resource.strip_prefix(PREFIX) else { return Ok(None) };
         let invalid = || {
             format!(
-                "invalid resource `{}`: expected `action:ENTITY/ACTION?PROPERTY=VALUE&…` of at \
-                 most {PATH_BYTES_MAX} bytes",
+                "invalid resource `{}`: expected `action:ENTITY/ACTION?PROPERTY=VALUE&…`",
                 abbreviate(resource)
             )
         };
         let decode = |part| percent_decode_str(part).decode_utf8().map_err(|_| invalid());
-        let text =
-            text.split('#').next().filter(|it| it.len() <= PATH_BYTES_MAX).ok_or_else(invalid)?;
+        let text = text.split_once('#').map_or(text, |(text, _fragment)| text);
+        if text.len() > ACTION_RESOURCE_BYTES_MAX {
+            return Err(format!(
+                "the properties take more than {ACTION_RESOURCE_BYTES_MAX} bytes: send only those \
+                 that conditions read"
+            ));
+        }
+
         let (name, query) = text.split_once('?').unwrap_or((text, ""));
         let (entity, action) = name.split_once('/').ok_or_else(invalid)?;
         let mut parsed = Self::new(&decode(entity)?, &decode(action)?);
@@ -61,16 +68,53 @@ impl ActionResource {
 
     /// Adds a property.
     pub fn insert(&mut self, name: &str, value: Value) -> Result<(), String> {
+        if !value.is_within_size_limit() {
+            let name = abbreviate(name);
+            return Err(format!("property `{name}` is longer than {PROPERTY_BYTES_MAX} bytes"));
+        }
         if self.properties.insert(name.parse()?, value).is_some() {
             return Err(format!("property `{name}` is given twice"));
         }
         Ok(())
     }
+
+    /// Adds properties whose values are written in JSON, or else as plain text. As in AuthZEN, an
+    /// object supplies nested properties, and `null` or an array counts as missing.
+    pub fn insert_written(&mut self, properties: &[(String, String)]) -> Result<(), String> {
+        let mut objects = Vec::new();
+        for (name, text) in properties {
+            match serde_json::from_str::<&RawValue>(text) {
+                Ok(json) if is_object(json) => objects.push((Arc::from(name.as_str()), json)),
+                Ok(json) if Value::from_json(json.get()).is_none() => {}
+                Ok(_) | Err(_) => self.insert(name, Value::parse(text))?,
+            }
+        }
+
+        for (name, value) in nested_properties(objects) {
+            // An object may have members that no test can name.
+            if let Ok(property) = name.parse::<Property>()
+                && self.properties.get(&property).is_none()
+            {
+                self.properties.insert(property, value);
+            }
+        }
+        Ok(())
+    }
 }
 
-/// The resource of an action, without properties.
-pub(crate) fn name(entity: &str, action: &str) -> String {
-    format!("{PREFIX}{}/{}", encode(entity), encode(action))
+/// The resource of an action for logs: without properties, but with the test that has failed.
+pub(crate) fn label(entity: &str, action: &str, failed_test: Option<&Test>) -> String {
+    let name = format!("{PREFIX}{}/{}", encode(entity), encode(action));
+    match failed_test {
+        Some(test) => format!("{name}#{test}"),
+        None => name,
+    }
+}
+
+/// The failed test that a logged resource names.
+pub fn failed_test(label: &str) -> Option<&str> {
+    let (_, test) = label.strip_prefix(PREFIX)?.split_once('#')?;
+    Some(test).filter(|test| !test.is_empty())
 }
 
 fn encode(text: &str) -> impl fmt::Display {
@@ -90,7 +134,7 @@ pub fn parse_time(text: &str) -> Result<Tick, String> {
 
 impl fmt::Display for ActionResource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&name(&self.entity, &self.action))?;
+        f.write_str(&label(&self.entity, &self.action, None))?;
         let properties =
             self.properties.iter().map(|(name, value)| (name.to_string(), value.to_string()));
         let time = self.time.map(|time| (TIME.to_owned(), crate::model::moment::moment(time)));

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible, visible_part};
-use crate::decide::request::{Decision, Reason, Subject, Verdict};
+use crate::decide::reason::DecisionReason;
+use crate::decide::request::Subject;
 use crate::model::ids::{ObjectId, OrgCode, Revision, StoreCode, Tick};
 use crate::model::object::{CredentialKind, Store, User};
 use crate::model::outcome::AuditRow;
@@ -62,13 +63,14 @@ pub fn advances_clock(row: &AuditRow) -> Option<Tick> {
 /// Undoes audit log entries, newest first, to find the one that led to the current decision.
 pub struct Rewind<'a> {
     state: State,
-    decide: &'a dyn Fn(&State) -> Decision,
-    current: Option<Reason>,
+    denial: &'a dyn Fn(&State) -> Option<DecisionReason>,
+    current: Option<DecisionReason>,
 }
 
 impl<'a> Rewind<'a> {
-    pub fn new(state: &State, decide: &'a dyn Fn(&State) -> Decision) -> Self {
-        Self { state: state.clone(), decide, current: denial(decide(state)) }
+    /// `denial` returns the reason for which a state denies the request, if it does.
+    pub fn new(state: &State, denial: &'a dyn Fn(&State) -> Option<DecisionReason>) -> Self {
+        Self { state: state.clone(), denial, current: denial(state) }
     }
 
     /// Undoes an entry. Returns whether the request had another outcome before it.
@@ -76,15 +78,7 @@ impl<'a> Rewind<'a> {
         for change in row.changes.iter().rev() {
             self.state.apply(&change.inverse());
         }
-        denial((self.decide)(&self.state)) != self.current
-    }
-}
-
-/// The reason for which a request is denied, or would be without observe mode.
-fn denial(decision: Decision) -> Option<Reason> {
-    match decision.verdict() {
-        Verdict::Permit => decision.would_deny,
-        Verdict::Deny | Verdict::Indeterminate => Some(decision.reason),
+        (self.denial)(&self.state) != self.current
     }
 }
 

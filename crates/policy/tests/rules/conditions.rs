@@ -1,5 +1,8 @@
 //! List filters, `who-can` and previews equal single checks at every boundary value.
 
+mod denials;
+mod properties;
+
 use std::collections::BTreeSet;
 
 use bailiwick_policy::action_resource::{ActionResource, parse_time};

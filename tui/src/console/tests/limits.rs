@@ -3,6 +3,7 @@
 use bailiwick_admin::policy_file::{ApplyOptions, load, plan};
 use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::version::ClusterVersion;
+use bailiwick_rpc::api::Denial;
 
 use super::driver::Driver;
 use super::records::id;
@@ -43,6 +44,26 @@ fn a_limit_is_edited_in_its_cell() {
     assert_shows(&driver, &[">= 0 <= 50 +2", "<= 30 +2"], &["<= 20"]);
     driver.press("W").type_text("issue payback").press("enter");
     assert_shows(&driver, &["Cashier", "resource.amount"], &[]);
+}
+
+#[test]
+fn a_denial_by_a_condition_is_explained_by_its_recorded_test() {
+    let mut driver = shop();
+    let revision = driver.world.revision();
+    driver.world.refused.borrow_mut().push(Denial {
+        subject: "user:cashier".to_owned(),
+        method: "use".to_owned(),
+        path: "action:payback/issue#creator != subject".to_owned(),
+        place: Some("store:dover".to_owned()),
+        reason: "condition_failed".to_owned(),
+        count: 1,
+        revision: Some(revision),
+        ..Denial::default()
+    });
+    driver.press("7");
+    assert_shows(&driver, &["(condition_failed)"], &["scope_missing"]);
+    driver.press("x");
+    assert_shows(&driver, &["failed the test `creator != subject`"], &["is missing"]);
 }
 
 #[test]

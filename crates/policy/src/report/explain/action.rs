@@ -2,6 +2,7 @@
 
 use super::{Explanation, explain, remedy};
 use crate::decide::evaluate;
+use crate::decide::reason::DecisionReason;
 use crate::decide::request::Verdict;
 use crate::decide::target::{Asked, Selected};
 use crate::model::condition::Test;
@@ -18,7 +19,7 @@ pub fn explain_selected(state: &State, asked: &Asked<'_>, selected: &Selected<'_
     explanation.places = selected.places(state, decision);
     if let Some(detail) = selected.detail(decision) {
         explanation.sentence = detail;
-    } else if selected.refusal(decision).is_some() {
+    } else if selected.reason(decision) == DecisionReason::ActionUnknown {
         explanation.sentence =
             format!("entity `{entity}` has no action `{action}` for this request");
     } else if let Some((number, row)) = selected.row

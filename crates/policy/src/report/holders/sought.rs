@@ -1,8 +1,6 @@
 //! The holders of anything that a request can name. Those of an action are the holders of its rows'
 //! scopes, each with the tests that the request leaves open.
 
-use core::net::IpAddr;
-
 use super::affected::SubjectKey;
 use super::sources::Describer;
 use super::users::UserSearch;
@@ -11,12 +9,13 @@ use crate::authority::visibility::Viewer;
 use crate::decide::evaluate::codes;
 use crate::decide::evaluate::people::{named_place, store_or_till};
 use crate::decide::index::Index;
+use crate::decide::reason::DecisionReason;
 use crate::decide::request::{Context, Subject, Verdict};
-use crate::decide::target::{ACTION_UNKNOWN, Asked, Target};
+use crate::decide::target::{Asked, Target};
 use crate::decide::{PolicyView, decide};
 use crate::limits::PAGE_ROWS_MAX;
 use crate::model::action_table::Table;
-use crate::model::condition::{Clause, Properties, PropertyType, Source};
+use crate::model::condition::{Clause, Properties, Source};
 use crate::model::ids::Tick;
 use crate::model::place::Place;
 use crate::model::state::State;
@@ -108,7 +107,8 @@ impl Sought<'_> {
     ) -> Result<Option<SubjectKey>, String> {
         let target = self.target(&view.state);
         let Some(&(ask, _)) = target.alternatives().first() else {
-            return Err(format!("{ACTION_UNKNOWN}: the entity has no such action"));
+            let code = DecisionReason::ActionUnknown.as_str();
+            return Err(format!("{code}: the entity has no such action"));
         };
         let request = SubjectlessRequest { org: self.org, ask, context: target.context() };
         let probe =
@@ -169,8 +169,7 @@ fn check_properties(table: &Table, properties: &Properties) -> Result<(), String
         let is_standard =
             [creator, Properties::PLACE, Properties::ASSIGNED_TO].contains(&&*property.name);
         match table.properties.get(&property) {
-            Some(PropertyType::Address) if value.to_plain().parse::<IpAddr>().is_ok() => {}
-            Some(declared) if *declared == value.kind() => {}
+            Some(declared) if declared.admits(value) => {}
             Some(declared) => {
                 return Err(format!("invalid value of {property}: expected {declared}"));
             }

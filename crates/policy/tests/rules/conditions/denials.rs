@@ -1,0 +1,116 @@
+//! A denial names its true reason, and the row and test that the caller meant.
+
+use bailiwick_policy::decide::reason::DecisionReason;
+use bailiwick_policy::decide::request::{Context, Reason, Subject};
+use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::decide::{PolicyView, decide};
+use bailiwick_policy::preview::preview;
+use serde_json::{Value as Json, json};
+
+use super::{apply, build};
+use crate::world::operator;
+
+fn shop(rows: &[&[&str]]) -> Json {
+    let row = |tests| json!({"action": "issue", "require": tests, "scopes": ["pay.small"]});
+    let properties = json!({
+        "resource.amount": "number",
+        "resource.currency": "text",
+        "resource.state": "text",
+        "context.mfa": "boolean",
+        "context.ip": "address",
+    });
+    let rows = Vec::from_iter(rows.iter().map(row));
+    json!({
+        "entities": {"pay": "Pay"},
+        "scopes": {"pay.small": {}},
+        "action-tables": {"pay": {"properties": properties, "rows": rows}},
+        "access-controls": {"till": {"name": "Till", "scopes": ["pay.small"]}},
+        "user-groups": {"staff": {"name": "Staff", "controls": [{"id": "till"}]}},
+        "users": {
+            "clerk": {"name": "Clerk", "type": "standard", "places": ["org"], "groups": [{"id": "staff"}]},
+            "guest": {"name": "Guest", "type": "standard", "places": ["org"]},
+        },
+    })
+}
+
+fn check(view: &PolicyView, user: &str, resource: &str) -> (DecisionReason, Option<String>) {
+    let asked = Asked::parse("", resource).unwrap();
+    let target = asked.target(&view.state, "acme", Context::default(), || None);
+    let selected = target.select("acme", Subject::User(user), |it| decide(&view.index, it));
+    let decision = decide(&view.index, &selected.request);
+    (selected.reason(decision), selected.detail(decision))
+}
+
+fn detail(view: &PolicyView, query: &str) -> String {
+    check(view, "clerk", &format!("action:pay/issue?{query}")).1.unwrap()
+}
+
+#[test]
+fn each_cause_has_its_own_reason() {
+    let (_, view) = build(shop(&[&["resource.amount <= 20"]]));
+    for (user, resource, expected) in [
+        ("clerk", "action:pay/issue?resource.amount=20", Reason::PermitScope.into()),
+        ("clerk", "action:pay/issue?resource.amount=21", DecisionReason::ConditionFailed),
+        ("clerk", "action:pay/void", DecisionReason::ActionUnknown),
+        ("guest", "action:pay/issue?resource.amount=21", Reason::ScopeMissing.into()),
+        ("nobody", "action:pay/void", Reason::SubjectUnknown.into()),
+    ] {
+        let (reason, detail) = check(&view, user, resource);
+        assert_eq!(reason, expected, "{user} {resource}");
+        assert_eq!(detail.is_some(), expected == DecisionReason::ConditionFailed);
+    }
+}
+
+#[test]
+fn the_row_for_the_requests_currency_is_named() {
+    let (_, view) = build(shop(&[
+        &["resource.amount <= 9000", "resource.currency = JPY"],
+        &["resource.amount <= 60", "resource.currency in EUR|CHF", "context.mfa = true"],
+        &["resource.amount <= 700", "resource.currency = SEK", "resource.state != held"],
+    ]));
+    for (query, expected) in [
+        ("resource.amount=75&resource.currency=CHF", "row 2 requires resource.amount <= 60"),
+        ("resource.amount=5&resource.currency=EUR", "row 2 requires context.mfa = true"),
+        (
+            "resource.amount=800&resource.currency=SEK&resource.state=held",
+            "row 3 requires resource.state != held",
+        ),
+        ("resource.amount=1e5&resource.currency=NOK", "row 1 requires resource.currency = JPY"),
+    ] {
+        let detail = detail(&view, query);
+        assert!(detail.starts_with(expected), "{query}: {detail}");
+    }
+}
+
+#[test]
+fn a_wrong_type_is_named() {
+    for (test, query, found) in [
+        ("resource.amount <= 20", r#"resource.amount="7.25""#, r#"the text "7.25", not a number"#),
+        ("resource.amount <= 20", "resource.amount=2e40", "2e40"),
+        ("resource.amount <= 20", "", "missing or cannot be read as a number"),
+        ("resource.state != held", "resource.state=7", "the number 7, not text"),
+        ("context.mfa = true", "context.mfa=yes", "the text yes, not a boolean"),
+        ("context.ip in 192.0.2.0/24", "context.ip=till", "the text till, not an address"),
+        ("context.ip in 192.0.2.0/24", "context.ip=192.0.3.1", r#""192.0.3.1""#),
+    ] {
+        let (_, view) = build(shop(&[&[test]]));
+        let property = test.split(' ').next().unwrap();
+        assert_eq!(
+            detail(&view, query),
+            format!("row 1 requires {test}, but {property} is {found}")
+        );
+    }
+}
+
+#[test]
+fn a_new_store_without_a_time_zone_gets_a_warning() {
+    let (world, _) = build(shop(&[&["time in Mon 08:00-20:00"]]));
+    let stores = json!({"stores": {
+        "bare": {"name": "Bare"},
+        "oslo": {"name": "Oslo", "details": {"time_zone": "Europe/Oslo"}},
+    }});
+    let planned =
+        preview(&world.state, &operator(), &[apply(&world, stores)], world.state.tick, false);
+    let warning = planned.warnings.iter().find(|it| it.contains("without a time zone")).unwrap();
+    assert!(warning.contains("bare") && !warning.contains("oslo"), "{warning}");
+}
