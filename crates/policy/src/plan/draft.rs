@@ -13,6 +13,7 @@ use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
 use crate::model::stored::{Attachment, AttachmentValue, Delta, Stored};
 
+#[derive(Clone)]
 pub(super) struct Draft<'a> {
     pub(super) state: &'a State,
     now: Tick,

@@ -5,8 +5,9 @@
 //! that they don't mean to change. Replaying such a command later would undo whatever changed
 //! since. The changes that the command made when it was submitted are therefore stored. It is
 //! planned again, and each resulting change is reduced to that stored difference before the plan is
-//! authorized and validated.
+//! authorized and validated. `assignments` then checks that the result grants nothing unintended.
 
+mod assignments;
 mod merge;
 
 use std::collections::BTreeMap;
@@ -27,9 +28,10 @@ use crate::model::state::State;
 use crate::model::stored::{Attachment, AttachmentKind, Delta, Stored};
 use crate::model::temporary_places::{self, without_temporary};
 use crate::model::version::ClusterVersion;
+use assignments::Run;
 use merge::{Conflict, Versions};
 
-/// The changes that a command made when it was proposed, by object.
+/// The changes of a command, by object.
 type Patch<'a> = BTreeMap<ObjectId, &'a Delta>;
 
 /// Adds the planned changes to a new proposal, if its approval will need them.
@@ -78,13 +80,41 @@ pub(super) fn rebase(
 
 /// Reduces the draft of a deferred command to its stored differences.
 pub(super) fn reduce(draft: &mut Draft<'_>, patches: &[Vec<Delta>]) -> Result<(), Rejection> {
-    let patches: Vec<Patch<'_>> = (patches.iter())
-        .map(|patch| patch.iter().filter_map(|change| Some((change.id()?, change))).collect())
-        .collect();
-    let (mut conflicts, mut is_merged) = (Vec::new(), false);
+    let patches: Vec<Patch<'_>> = patches.iter().map(|patch| by_object(patch)).collect();
+    let replanned = with_temporary_places(draft)?;
+    merge_changes(draft, &patches)?;
+    let merged = with_temporary_places(draft)?;
+
+    let run = Run {
+        state: draft.state,
+        now: draft.later(0),
+        reviewed: &patches,
+        replanned: by_object(&replanned),
+        merged: by_object(&merged),
+    };
+    let message = "assignments have changed since the change was submitted, so it would no longer \
+                   grant what was intended: withdraw or cancel it, and submit it again";
+    Rejection::new(RejectionCode::Conflict, message).if_any(run.conflicting_holders())
+}
+
+fn by_object(changes: &[Delta]) -> Patch<'_> {
+    changes.iter().filter_map(|change| Some((change.id()?, change))).collect()
+}
+
+/// The draft's changes, with what follows from them for temporary places.
+fn with_temporary_places(draft: &Draft<'_>) -> Result<Vec<Delta>, Rejection> {
+    let mut completed = draft.clone();
+    super::temporary_places::follow(&mut completed)?;
+    Ok(completed.take_changes())
+}
+
+/// Replaces each change of the draft by the result of applying the patches to its object.
+fn merge_changes(draft: &mut Draft<'_>, patches: &[Patch<'_>]) -> Result<(), Rejection> {
+    let mut conflicts = Vec::new();
+    let mut is_merged = false;
     for replanned in draft.take_changes() {
         let Some(id) = replanned.id() else { continue };
-        let Ok(result) = merged_in_turn(draft, &patches, &id, &replanned) else {
+        let Ok(result) = merged_in_turn(draft, patches, &id, &replanned) else {
             conflicts.push(id);
             continue;
         };
@@ -94,9 +124,11 @@ pub(super) fn reduce(draft: &mut Draft<'_>, patches: &[Vec<Delta>]) -> Result<()
             None => draft.remove(&id),
         }
     }
+
     let message = "the change conflicts with a later change to the same setting: withdraw or \
                    cancel it, and submit it again";
     Rejection::new(RejectionCode::Conflict, message).if_any(conflicts)?;
+
     if is_merged {
         // The command's own warnings describe a result that is not applied.
         draft.clear_warnings();

@@ -1,0 +1,198 @@
+//! Checks the assignments that a deferred change leaves.
+//!
+//! Neither source of a run is safe by itself. The reviewed difference ignores a time limit that was
+//! set since, and a command that is planned again copies rights that nobody has reviewed. An
+//! assignment is therefore added or extended only if both agree on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Patch;
+use crate::model::group_sets::stored_sets;
+use crate::model::ids::{ControlId, ObjectId, RoleId, SetId, Tick, UserGroupId};
+use crate::model::object::{RoleGrant, SetGrant};
+use crate::model::place::{Bounds, Place};
+use crate::model::place_set::PlaceSet;
+use crate::model::state::{OrgState, State};
+use crate::model::stored::{AttachmentKind, Stored};
+use crate::model::temporary_places::{has_time_left, lasts_for, permanent, stored_places};
+
+/// The changes of one deferred command, from each source.
+pub(super) struct Run<'a> {
+    /// The state that the run changes.
+    pub(super) state: &'a State,
+    /// Periods are compared from this moment on.
+    pub(super) now: Tick,
+    /// The differences that were stored when the command was submitted.
+    pub(super) reviewed: &'a [Patch<'a>],
+    /// What the command would change if it were submitted now.
+    pub(super) replanned: Patch<'a>,
+    /// What the run changes.
+    pub(super) merged: Patch<'a>,
+}
+
+impl Run<'_> {
+    /// The users, user groups and applications whose assignments the run must not change as it does.
+    pub(super) fn conflicting_holders(&self) -> BTreeSet<ObjectId> {
+        let mut holders: BTreeSet<ObjectId> =
+            self.merged.keys().cloned().map(ObjectId::subject).collect();
+        holders.retain(|holder| self.is_in_conflict(holder));
+        holders
+    }
+
+    fn is_in_conflict(&self, holder: &ObjectId) -> bool {
+        let Some(org) = holder.org().and_then(|code| self.state.orgs.get(code)) else {
+            return false;
+        };
+
+        let current = self.assignments_after(&Patch::new(), holder);
+        let merged = self.assignments_after(&self.merged, holder);
+        if current == merged {
+            return false;
+        }
+        let replanned = self.assignments_after(&self.replanned, holder);
+        let reviewed = self.reviewed_assignments(holder);
+
+        let [in_current, in_merged, in_replanned, in_reviewed] =
+            [&current, &merged, &replanned, &reviewed].map(|all| Coverage::new(org, all, self.now));
+        let mut added = in_current.uncovered(&merged);
+        let mut removed = in_merged.uncovered(&current);
+
+        // A merge can also strand a later temporary place, which the command itself would keep.
+        added.any(|one| !in_reviewed.covers(one) || !in_replanned.covers(one))
+            || removed.any(|one| in_replanned.covers(one))
+    }
+
+    fn assignments_after(&self, changes: &Patch<'_>, holder: &ObjectId) -> Vec<Assignment> {
+        let attachment = attachment_id(holder).and_then(|id| self.object_after(changes, &id));
+        assignments(self.object_after(changes, holder).as_ref(), attachment.as_ref())
+    }
+
+    fn reviewed_assignments(&self, holder: &ObjectId) -> Vec<Assignment> {
+        let attachment_id = attachment_id(holder);
+        let mut all = Vec::new();
+        for patch in self.reviewed {
+            // The current attachment is no substitute: a reviewed place may be temporary there.
+            let attachment = attachment_id.as_ref().and_then(|id| patch.get(id));
+            if attachment.is_some() || patch.contains_key(holder) {
+                let attachment = attachment.and_then(|change| change.after.as_ref());
+                all.extend(assignments(self.object_after(patch, holder).as_ref(), attachment));
+            }
+        }
+        all
+    }
+
+    fn object_after(&self, changes: &Patch<'_>, id: &ObjectId) -> Option<Stored> {
+        changes.get(id).map_or_else(|| self.state.get(id), |change| change.after.clone())
+    }
+}
+
+/// What is assigned to a holder.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Bundle {
+    /// The right to act at a place, without which no other assignment applies there (UM-2).
+    OwnPlace,
+    Set(SetId),
+    UserGroup(UserGroupId),
+    Role(RoleId),
+    Control(ControlId),
+}
+
+/// One bundle at one place. A bundle without places is at the organisation.
+#[derive(PartialEq, Eq)]
+struct Assignment {
+    bundle: Bundle,
+    place: Place,
+    period: Bounds,
+}
+
+/// Assignments, indexed for the question whether they include another one.
+struct Coverage<'a> {
+    now: Tick,
+    by_bundle: BTreeMap<&'a Bundle, Vec<(Bounds, PlaceSet<'a>)>>,
+}
+
+impl<'a> Coverage<'a> {
+    fn new(org: &'a OrgState, assignments: &'a [Assignment], now: Tick) -> Self {
+        let mut grouped: BTreeMap<(&Bundle, Bounds), Vec<&Place>> = BTreeMap::new();
+        for Assignment { bundle, place, period } in assignments {
+            grouped.entry((bundle, *period)).or_default().push(place);
+        }
+
+        let mut by_bundle: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for ((bundle, period), places) in grouped {
+            by_bundle.entry(bundle).or_default().push((period, PlaceSet::new(org, places)));
+        }
+        Self { now, by_bundle }
+    }
+
+    fn covers(&self, assignment: &Assignment) -> bool {
+        let mut held = self.by_bundle.get(&assignment.bundle).into_iter().flatten();
+        held.any(|(period, places)| {
+            lasts_for(*period, assignment.period, self.now) && places.covers(&assignment.place)
+        })
+    }
+
+    /// The unexpired assignments among `others` that these do not include.
+    fn uncovered<'o>(&self, others: &'o [Assignment]) -> impl Iterator<Item = &'o Assignment> {
+        others.iter().filter(|other| has_time_left(other.period, self.now) && !self.covers(other))
+    }
+}
+
+/// The ID of the attachment that stores a part of a holder's assignments.
+fn attachment_id(holder: &ObjectId) -> Option<ObjectId> {
+    match holder {
+        ObjectId::User(org, _) => Some(AttachmentKind::TemporaryPlaces.id(org, holder)),
+        ObjectId::UserGroup(org, _) => Some(AttachmentKind::PermissionSets.id(org, holder)),
+        _other => None,
+    }
+}
+
+/// The assignments of one version of a holder and of its attachment.
+fn assignments(holder: Option<&Stored>, attachment: Option<&Stored>) -> Vec<Assignment> {
+    let mut all = Vec::new();
+    match holder {
+        Some(Stored::User(user)) => {
+            let more = user.more();
+            let temporary = stored_places(attachment);
+            for place in permanent(&more.places, temporary) {
+                add(&mut all, &Bundle::OwnPlace, &[place], Bounds::ALWAYS);
+            }
+            for entry in temporary {
+                add(&mut all, &Bundle::OwnPlace, std::slice::from_ref(&entry.place), entry.bounds);
+            }
+            for membership in &more.groups {
+                add(&mut all, &Bundle::UserGroup(membership.group.clone()), &[], membership.bounds);
+            }
+            add_sets(&mut all, &more.sets);
+            add_roles(&mut all, &more.roles);
+        }
+        Some(Stored::UserGroup(group)) => {
+            for grant in group.controls.iter() {
+                add(&mut all, &Bundle::Control(grant.control.clone()), &grant.places, grant.bounds);
+            }
+            add_sets(&mut all, stored_sets(attachment));
+        }
+        Some(Stored::Application(application)) => add_roles(&mut all, &application.roles),
+        _other => {}
+    }
+    all
+}
+
+fn add_sets(all: &mut Vec<Assignment>, sets: &[SetGrant]) {
+    for grant in sets {
+        add(all, &Bundle::Set(grant.set.clone()), &grant.places, grant.bounds);
+    }
+}
+
+fn add_roles(all: &mut Vec<Assignment>, roles: &[RoleGrant]) {
+    for grant in roles {
+        add(all, &Bundle::Role(grant.role.clone()), &[], grant.bounds);
+    }
+}
+
+fn add(all: &mut Vec<Assignment>, bundle: &Bundle, places: &[Place], period: Bounds) {
+    let everywhere = places.is_empty().then_some(Place::Org);
+    for place in places.iter().cloned().chain(everywhere) {
+        all.push(Assignment { bundle: bundle.clone(), place, period });
+    }
+}
