@@ -159,20 +159,32 @@ fn deferred_outcome(
     plan: &Plan,
     now: Tick,
 ) -> Result<Option<(Plan, Tick)>, Rejection> {
-    match (&*state.effective_mutation(submission.mutation), submission.mutation) {
+    let intent = deferred::new_intent(&plan.changes).map(|(_, intent)| intent);
+    let effective = state.effective_mutation(submission.mutation);
+    let (mut outcome, from) = match (&*effective, submission.mutation) {
         (Mutation::Schedule { scheduled, due, .. }, _) => {
-            let intent = deferred::new_intent(&plan.changes).map(|(_, intent)| intent);
             let scheduled = submission.nested(&scheduled.mutation);
-            Ok(Some((schedules::outcome(state, scheduled, *due, intent)?, *due)))
+            (schedules::outcome(state, scheduled, *due, intent)?, *due)
         }
         // Its proposer may not learn what a request would do.
-        _ if deferred::new_intent(&plan.changes).is_some_and(|(_, it)| it.is_request) => Ok(None),
-        (_, Mutation::Propose { org, proposed, .. }) => {
-            let outcome = proposals::outcome(state, submission, org, &proposed.mutation, now)?;
-            Ok(Some((outcome, Tick(0))))
+        _ if intent.is_some_and(|intent| intent.is_request) => return Ok(None),
+        (proposed, Mutation::Propose { org, .. }) => {
+            (proposals::outcome(state, submission, org, proposed, now)?, Tick(0))
         }
-        _immediate => Ok(None),
+        // Where two people must agree, the approval of a request proposes it.
+        (requested, Mutation::Basic(Command::Approve { org, .. })) if intent.is_some() => {
+            (proposals::outcome(state, submission, org, requested, now)?, Tick(0))
+        }
+        _immediate => return Ok(None),
+    };
+
+    // An approved proposal is no longer pending, so its own outcome cannot void it.
+    if let Mutation::Basic(Command::Approve { org, proposal }) = submission.mutation
+        && let Some(after) = &mut outcome.after
+    {
+        after.remove(&ObjectId::Proposal(org.clone(), *proposal));
     }
+    Ok(Some((outcome, from)))
 }
 
 fn with_decoded<T>(
