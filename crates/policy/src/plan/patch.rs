@@ -211,7 +211,8 @@ fn merged(
             _other => Ok(replanned.before.clone()),
         };
     };
-    if proposed.before == replanned.before {
+    // An earlier schedule has another revision and time when it runs than when it was projected.
+    if content(proposed.before.as_ref()) == content(replanned.before.as_ref()) {
         return Ok(replanned.after.clone());
     }
     let sides = [&proposed.before, &proposed.after, &replanned.before];
