@@ -10,6 +10,7 @@ mod applications;
 mod attachments;
 mod audit_retention;
 mod catalogue;
+mod collections;
 mod compound;
 mod controls;
 mod credential_terms;
@@ -76,6 +77,7 @@ use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Delta;
 
+pub(crate) use collections::rebased;
 pub use events::ClusterEvent;
 pub(crate) use groups::unallocated;
 pub use undo::{inverse, inverse_changes, is_undoable, undoes};

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use super::draft::Draft;
-use super::removals;
+use super::{collections, removals};
 use crate::limits::REVERT_CHANGES_MAX;
 use crate::model::ids::*;
 use crate::model::object::*;
@@ -19,6 +19,8 @@ use crate::model::stored::{Delta, Stored};
 
 pub(super) fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&Stored) -> bool) {
     for change in changes {
+        let current = change.id().and_then(|id| draft.state.get(&id));
+        let change = collections::rebased(change, current.as_ref());
         match (&change.after, &change.before) {
             (Some(object), before) => {
                 let mut object = object.clone();
@@ -73,17 +75,19 @@ pub(super) fn check_unchanged(
     changes: &[Delta],
     otherwise: &str,
 ) -> Result<(), Rejection> {
-    let blank = |object: Option<Stored>| {
-        object.map(|mut object| {
-            *object.meta_mut() = Meta::default();
-            object
-        })
-    };
     let ids = changes.iter().filter_map(|change| Some((change.id()?, change)));
-    let moved = ids
-        .filter(|(id, change)| blank(state.get(id)) != blank(change.before.clone()))
-        .map(|(id, _)| id);
+    let moved = ids.filter(|(id, change)| has_changed(state.get(id), change)).map(|(id, _)| id);
     Rejection::new(RejectionCode::Conflict, otherwise).if_any(moved)
+}
+
+fn has_changed(current: Option<Stored>, change: &Delta) -> bool {
+    let expected = collections::rebased(change, current.as_ref()).before;
+    current.map(without_meta) != expected.map(without_meta)
+}
+
+fn without_meta(mut object: Stored) -> Stored {
+    *object.meta_mut() = Meta::default();
+    object
 }
 
 /// Warns of new assignments that have ended already, and of those that begin too early, because the

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::invariants::places_rewritten;
-use super::{group_sets, issuer_options, labels};
+use super::{collections, group_sets, issuer_options, labels};
 use crate::limits::PROPOSAL_PLACES_MAX;
 use crate::model::group_sets::stored_sets;
 use crate::model::ids::{ObjectId, OrgCode, StoreCode};
@@ -216,11 +216,12 @@ fn merged(
         return Ok(replanned.after.clone());
     }
     let sides = [&proposed.before, &proposed.after, &replanned.before];
+    let stored = replanned.object().and_then(Stored::attachment);
     match attachment {
         Some((AttachmentKind::IssuerOptions, ObjectId::Settings(org))) => {
             let [base, wanted, current] =
                 sides.map(|side| issuer_options::stored_options(side.as_ref()));
-            let all = merge::issuer_options(&Versions { base, wanted, current })?;
+            let all = merge::by_id(&Versions { base, wanted, current })?;
             return Ok(Attachment::of_issuer_options(&org, all, draft.new_meta()).map(Stored::from));
         }
         Some((AttachmentKind::PermissionSets, ObjectId::UserGroup(org, group))) => {
@@ -234,6 +235,16 @@ fn merged(
             return Ok(id
                 .org()
                 .and_then(|org| labels::to_stored(org, &target, all, draft.new_meta())));
+        }
+        Some((AttachmentKind::Exclusions, _)) => {
+            let [base, wanted, current] = sides.map(|side| collections::exclusions(side.as_ref()));
+            let all = merge::by_id(&Versions { base, wanted, current })?;
+            return Ok(stored.and_then(|stored| collections::of_exclusions(stored, all)));
+        }
+        Some((AttachmentKind::Modules, _)) => {
+            let [base, wanted, current] = sides.map(|side| collections::modules(side.as_ref()));
+            let all = merge::by_id(&Versions { base, wanted, current })?;
+            return Ok(stored.and_then(|stored| collections::of_modules(stored, all)));
         }
         _other => {}
     }

@@ -10,7 +10,7 @@ use crate::model::object::{CredentialKind, Meta};
 use crate::model::outcome::AuditRow;
 use crate::model::state::State;
 use crate::model::stored::{Delta, Stored};
-use crate::plan::inverse_changes;
+use crate::plan::{inverse_changes, rebased};
 
 pub use crate::plan::undoes;
 
@@ -90,9 +90,11 @@ pub fn restores(by: &AuditRow, of: &AuditRow) -> bool {
         made.entry(id).or_default().push(change);
     }
     let is_restored = |change: &Delta| {
-        let (id, wanted) = (change.id(), content(change.after.as_ref()));
-        id.and_then(|id| made.get(&id))
-            .is_some_and(|made| made.iter().any(|made| content(made.after.as_ref()) == wanted))
+        let mut made = change.id().and_then(|id| made.get(&id)).into_iter().flatten();
+        made.any(|made| {
+            let wanted = rebased(change, made.before.as_ref()).after;
+            content(made.after.as_ref()) == content(wanted.as_ref())
+        })
     };
     inverse_changes(of).iter().all(is_restored)
 }

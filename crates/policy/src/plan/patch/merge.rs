@@ -7,7 +7,6 @@ use bitflags::Flags;
 
 use crate::model::access::{Grant, Levels, Narrow};
 use crate::model::ids::{GroupId, SetId};
-use crate::model::issuer::OptionsByIssuer;
 use crate::model::object::*;
 use crate::model::permission::{Actions, ModuleGrant};
 use crate::model::place::{Bounds, Place};
@@ -400,13 +399,13 @@ fn application(applications: Versions<&Application>) -> Result<Application, Conf
     })
 }
 
-/// Merges the options of each issuer as a whole, like the issuer itself.
-pub(super) fn issuer_options(
-    versions: &Versions<OptionsByIssuer>,
-) -> Result<OptionsByIssuer, Conflict> {
-    let mut all = OptionsByIssuer::new();
-    for (id, options) in by_key(versions) {
-        all.extend(entry(options)?.map(|options| (id.clone(), options.clone())));
+/// Merges exclusions, custom modules or the options of issuers, each of them as a whole.
+pub(super) fn by_id<K: Ord + Clone, V: Clone + PartialEq>(
+    versions: &Versions<BTreeMap<K, V>>,
+) -> Result<BTreeMap<K, V>, Conflict> {
+    let mut all = BTreeMap::new();
+    for (id, values) in by_key(versions) {
+        all.extend(entry(values)?.map(|value| (id.clone(), value.clone())));
     }
     Ok(all)
 }
