@@ -13,6 +13,7 @@ mod merge;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::deferred::Pending;
 use super::draft::Draft;
 use super::invariants::places_rewritten;
 use super::{collections, group_sets, issuer_options, labels};
@@ -74,6 +75,8 @@ pub(super) fn rebase(
     }
     match proposal.patch() {
         Some(patch) => reduce(draft, &[patch]),
+        // A request was never planned. Its approver reviews what it does now.
+        None if Pending::Proposal(proposal).is_request(draft.state) => Ok(()),
         None => check_unchanged(draft, proposal, mutation),
     }
 }
