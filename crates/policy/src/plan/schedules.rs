@@ -144,6 +144,7 @@ fn intended_differences(
         changes.retain(|change| change.id().is_some_and(|id| state.get(&id) != change.before));
         warn_of_reversal(draft, scheduled, &changes);
         differences.push(patch::storable(changes)?);
+        warn_of_conflict(draft, &later, scheduled, due, &differences);
     }
     Ok(differences)
 }
@@ -166,6 +167,23 @@ fn after_earlier_schedules<'a>(draft: &mut Draft<'a>, org: &OrgState, by: Tick) 
     earlier.into_iter().fold(Cow::Borrowed(draft.state), |state, work| {
         work.plan(&state, draft.now()).ok().and_then(|plan| plan.after).map_or(state, Cow::Owned)
     })
+}
+
+/// Warns if the run would conflict with what the earlier schedules leave.
+fn warn_of_conflict(
+    draft: &mut Draft<'_>,
+    later: &State,
+    scheduled: Submission<'_>,
+    due: Tick,
+    differences: &[Vec<Delta>],
+) {
+    let run = planned(later, scheduled, due, Origin::Scheduled(differences));
+    if run.is_err_and(|rejection| rejection.code == RejectionCode::Conflict) {
+        draft.warn(
+            "the change conflicts with an earlier schedule, and will fail if that one runs: cancel \
+             one of them",
+        );
+    }
 }
 
 fn warn_of_reversal(draft: &mut Draft<'_>, scheduled: Submission<'_>, changes: &[Delta]) {
@@ -265,6 +283,11 @@ fn check_schedulable(own: &OrgCode, scheduled: &Deferred) -> Result<(), Rejectio
         }
         (_, Nesting::Schedule | Nesting::Compound) => {}
     }
+    if derives_rights_unchecked(&scheduled.mutation) {
+        let message = "a move, copy or transfer cannot be scheduled together with a removal: \
+                       schedule them separately";
+        return Err(Rejection::new(RejectionCode::WrongKind, message));
+    }
     let bytes = serde_json::to_vec(&scheduled.sent).map_or(usize::MAX, |json| json.len());
     if bytes > SCHEDULE_BYTES_MAX {
         let message = format!(
@@ -274,6 +297,14 @@ fn check_schedulable(own: &OrgCode, scheduled: &Deferred) -> Result<(), Rejectio
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     Ok(())
+}
+
+/// Whether a compound change derives assignments from others, but would run without a stored
+/// difference to limit them.
+fn derives_rights_unchecked(mutation: &Mutation) -> bool {
+    let Mutation::Compound { parts, .. } = mutation else { return false };
+    mutation.operation().edit == Edit::Exact
+        && parts.iter().any(|part| matches!(part, Mutation::Reassign { .. }))
 }
 
 fn check_time(due: Tick, time_zone: Option<&Arc<str>>, now: Tick) -> Result<(), Rejection> {
