@@ -80,6 +80,7 @@ use crate::model::stored::Delta;
 pub(crate) use collections::rebased;
 pub use events::ClusterEvent;
 pub(crate) use groups::unallocated;
+pub(crate) use proposals::could_decide;
 pub use undo::{inverse, inverse_changes, is_undoable, undoes};
 
 pub use routes::is_instance;

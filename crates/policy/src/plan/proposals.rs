@@ -19,12 +19,16 @@ use crate::model::mutation::{Approval, Deferred, Mutation, Nesting, Operation, S
 use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
+use crate::model::place::Bounds;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{AttachmentValue, Stored};
 
 /// How to recover if no owner of an organisation can use their credentials.
 const LOST_CREDENTIALS_HINT: &str = "if the organisation's owners have lost their credentials, revoke those \
                          so that an operator can invite an owner without approval";
+
+/// The most objects in a proposal that is planned once for each admin who might approve it.
+const CHECKED_OBJECTS_MAX: usize = 100;
 
 /// Refuses a command that needs approval and doesn't come from a proposal.
 pub(super) fn check_approval_not_required(
@@ -257,13 +261,7 @@ pub(super) fn decline(
     // A proposal that this build cannot decode can still be declined.
     let mutation = Mutation::from(&*proposal);
     authorize::authorize(draft.state, submission.nested(&mutation))?;
-    // Declining requires the right to make the change, unless the proposer has lost it too.
-    let work = Pending::Proposal(&proposal);
-    if let Err(no) = work.plan_as(draft.state, submission.actor, draft.now())
-        && work.plan(draft.state, draft.now()).is_ok()
-    {
-        return Err(no);
-    }
+    check_may_decline(draft, submission.actor, &reviewer, &proposal)?;
     if submission.reason.is_none_or(|reason| reason.trim().is_empty()) {
         return Err(Rejection::new(
             RejectionCode::ReasonRequired,
@@ -272,6 +270,62 @@ pub(super) fn decline(
     }
     draft.remove(&ObjectId::Proposal(org.clone(), id));
     Ok(())
+}
+
+/// Declining requires the right to make the change, unless it can no longer take effect. A request
+/// that cannot be granted at all is left to the owners, because its proposer never had that right.
+fn check_may_decline(
+    draft: &Draft<'_>,
+    actor: &Actor,
+    reviewer: &Viewer,
+    proposal: &Proposal,
+) -> Result<(), Rejection> {
+    let state = draft.state;
+    let work = Pending::Proposal(proposal);
+    let Err(refusal) = work.plan_as(state, actor, draft.now()) else { return Ok(()) };
+
+    if !work.is_request(state) {
+        return if work.plan(state, draft.now()).is_ok() { Err(refusal) } else { Ok(()) };
+    }
+    if reviewer.sees_all(state, proposal.org.as_str()) {
+        return Ok(());
+    }
+    let message = format!(
+        "only an owner, or someone who could grant the request, can decline it: {}",
+        refusal.message
+    );
+    Err(Rejection::new(refusal.code, message))
+}
+
+/// Whether a user who sees a proposal should be asked to decide on it. Owners always are, since they
+/// can at least decline it.
+pub(crate) fn could_decide(state: &State, proposal: &Proposal, user: &User, now: Tick) -> bool {
+    let work = Pending::Proposal(proposal);
+    let is_large = work.intent(state).is_some_and(|it| it.objects.len() > CHECKED_OBJECTS_MAX);
+    if user.user_type == UserType::Owner || (is_large && !work.is_request(state)) {
+        return true;
+    }
+
+    // The user may have no credential until they sign in.
+    let Some(credential) = stand_in_credential(user) else { return false };
+    let actor = Actor::Credential(credential.id.clone());
+    let mut signed_in = state.clone();
+    signed_in.put(&Stored::Credential(Arc::new(credential)));
+
+    work.plan_as(&signed_in, &actor, now).is_ok()
+}
+
+/// A credential with which to plan as a user. It is never stored.
+fn stand_in_credential(user: &User) -> Option<Credential> {
+    Some(Credential {
+        id: "stand-in".parse().ok()?,
+        label: user.name.clone(),
+        kind: CredentialKind::User { org: user.org.clone(), user: user.id.clone() },
+        secret: Secret::TokenHash([0; 32]),
+        revoked: false,
+        meta: Meta::default(),
+        bounds: Bounds::ALWAYS,
+    })
 }
 
 /// Withdraws a proposal of the actor's own. The actor may use another credential than the one that

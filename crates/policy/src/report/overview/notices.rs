@@ -19,6 +19,7 @@ use crate::model::review::ReviewStatus;
 use crate::model::schedule::ScheduleStatus;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{RecordId, Stored};
+use crate::plan::could_decide;
 use crate::report::impact::counted;
 use crate::report::managers::Managers;
 use crate::report::reviews::reviewers;
@@ -120,7 +121,7 @@ struct Finder<'a> {
 }
 
 impl<'a> Finder<'a> {
-    /// Tells everyone who could approve a proposal. Besides its proposer, only they see it.
+    /// Tells everyone who could approve a proposal.
     fn proposals(&mut self) {
         let (state, org, code) = (self.state, self.org, &self.org.org.org);
         if org.proposals.is_empty() {
@@ -129,10 +130,13 @@ impl<'a> Finder<'a> {
         let admins: Vec<_> = self.people().filter(|it| can_administer(state, org, it)).collect();
         for proposal in org.proposals.values() {
             let id = proposal.id;
+            let now = self.now;
             let approvers = admins.iter().copied().filter(|user| {
                 let rights = AdminRights { state, org, user };
                 proposal.user.as_ref() != Some(&user.id)
+                    && user.more().email.is_some()
                     && sees(&rights, &ObjectId::Proposal(code.clone(), id))
+                    && could_decide(state, proposal, user, now)
             });
             self.tell_each(approvers, |names| {
                 let proposer = match &proposal.user {
