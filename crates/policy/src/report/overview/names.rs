@@ -1,6 +1,7 @@
 //! Display names of objects. An object that the viewer does not see is called by its ID.
 
-use crate::authority::visibility::Sight;
+use crate::authority::rights::AdminRights;
+use crate::authority::visibility::{Sight, sees};
 use crate::model::command::Command;
 use crate::model::ids::*;
 use crate::model::name::Name;
@@ -12,6 +13,8 @@ pub(super) struct Names<'a> {
     sight: &'a Sight<'a>,
     /// The org without the kinds of objects that are hidden from the viewer.
     pub org: &'a OrgState,
+    /// A user who knows fewer places than the viewer.
+    reader: Option<AdminRights<'a>>,
 }
 
 fn name_or(name: Option<&Name>, id: &str) -> String {
@@ -20,7 +23,13 @@ fn name_or(name: Option<&Name>, id: &str) -> String {
 
 impl<'a> Names<'a> {
     pub fn new(sight: &'a Sight<'a>, org: &OrgCode) -> Option<Self> {
-        Some(Self { sight, org: sight.state.orgs.get(org)? })
+        Some(Self { sight, org: sight.state.orgs.get(org)?, reader: None })
+    }
+
+    /// The same names, but [`Self::at`] names only the places that a user acts at or sees. Unlike a
+    /// `Sight`, this is cheap enough to make for every user.
+    pub fn for_reader(&self, reader: Option<AdminRights<'a>>) -> Self {
+        Self { sight: self.sight, org: self.org, reader }
     }
 
     /// Describes a command as an instruction, such as `allocate Kiosk to 3 stores`.
@@ -95,6 +104,7 @@ impl<'a> Names<'a> {
     pub fn at(&self, bundle: String, places: &[Place]) -> String {
         match places {
             [] | [Place::Org] => bundle,
+            [place] if self.is_hidden_from_reader(place) => format!("{bundle} at {place}"),
             [Place::Store(code)] => format!("{bundle} at {}", self.store(code)),
             [Place::Zone(code)] => {
                 let name = self.org.zones.get(code).map(|zone| &zone.name);
@@ -106,6 +116,11 @@ impl<'a> Names<'a> {
             }
             _ => format!("{bundle} at {} places", places.len()),
         }
+    }
+
+    fn is_hidden_from_reader(&self, place: &Place) -> bool {
+        let id = place.id(&self.org.org.org);
+        self.reader.is_some_and(|reader| !reader.reaches(place) && !sees(&reader, &id))
     }
 }
 

@@ -225,7 +225,7 @@ impl<'a> Finder<'a> {
         let (org, owners) = (self.org, self.owners());
         let managers = Managers::new(self.state, org, |rights| rights.user.more().email.is_some());
         for object in objects {
-            let Some((holder, notices)) = self.expiring(object, names) else { continue };
+            let Some((holder, _)) = self.expiring(object, names) else { continue };
             let user = match &holder {
                 ObjectId::User(_, id) => org.users.get(id).map(|user| &**user),
                 _other => None,
@@ -240,7 +240,21 @@ impl<'a> Finder<'a> {
                 people.clone_from(&owners);
             }
             people.extend(user);
-            notices.iter().for_each(|notice| self.tell(people.iter().copied(), notice));
+            self.tell_of_expiry(people, object, names);
+        }
+    }
+
+    /// Words an object's expiries for each user, without the names of places that they do not know.
+    fn tell_of_expiry(&mut self, users: Vec<&User>, object: &Stored, names: &Names<'_>) {
+        let state = self.state;
+        let org = self.org;
+        for recipient in self.recipients(users) {
+            let user = recipient.as_ref().and_then(|recipient| org.users.get(&recipient.user));
+            let names = names.for_reader(user.map(|user| AdminRights { state, org, user }));
+            let Some((_, notices)) = self.expiring(object, &names) else { continue };
+            for notice in notices {
+                self.push(recipient.clone(), notice);
+            }
         }
     }
 
