@@ -22,7 +22,8 @@ pub(super) fn check(
 ) -> Result<(), Rejection> {
     let own = ObjectId::User(rights.user.org.clone(), rights.user.id.clone());
     for (kind, target) in changes.iter().filter_map(Delta::attachment_key) {
-        // Removing the target was authorized, and takes its attachments along.
+        // Removing the target was authorized, and takes its attachments along. Only an action table
+        // limits anything but its target, which `action_tables` checks.
         if after.get(&target).is_none() {
             continue;
         }
@@ -39,37 +40,10 @@ pub(super) fn check(
             return Err(Rejection::new(RejectionCode::Forbidden, message));
         }
         if !rights.is_owner() && !is_delegated(rights, after, kind, &target) {
-            let code =
-                if rights.is_admin() { RejectionCode::OwnerOnly } else { RejectionCode::Forbidden };
-            let message = format!(
-                "changing the {kind} of `{target}` requires an owner: ask an owner to make the change"
-            );
-            return Err(Rejection::new(code, message));
+            return Err(rights.owner_required(&format!("changing the {kind} of `{target}`")));
         }
     }
-    if rights.is_owner() { Ok(()) } else { check_time_zones(rights, after, changes) }
-}
-
-/// A store's time zone moves the opening hours of action tables, which only owners may change.
-fn check_time_zones(
-    rights: &AdminRights<'_>,
-    after: &State,
-    changes: &[Delta],
-) -> Result<(), Rejection> {
-    let [Some(old), Some(new)] =
-        [rights.state, after].map(|state| state.orgs.get(&rights.user.org))
-    else {
-        return Ok(());
-    };
-    let moves_hours = |id: &ObjectId| {
-        matches!(id, ObjectId::Store(_, code) if old.time_zone(code.as_str()) != new.time_zone(code.as_str()))
-            && old.tables().any(|(_, table)| table.reads_time())
-    };
-    let edited = changes.iter().filter(|change| change.before.is_some() && change.after.is_some());
-    let message = "an action table has opening hours, so changing the time zone of a store \
-                   requires an owner";
-    Rejection::new(RejectionCode::OwnerOnly, message)
-        .if_any(edited.filter_map(Delta::id).filter(moves_hours))
+    Ok(())
 }
 
 /// Refuses an undo that names an attachment of a hidden object. Comparing it with the stored one

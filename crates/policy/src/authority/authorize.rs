@@ -396,6 +396,7 @@ pub(crate) fn check_plan(
     let Some(org) = after.orgs.get(&rights.org.org.org) else { return Ok(()) };
     Authorizer { state, rights, name: submission.mutation.operation().name }
         .holds(&of_changes(after, org, changes))?;
+    super::action_tables::check(&rights, org, changes)?;
     super::group_sets::check(&rights, org, changes)?;
     super::delegation::check(&rights, after, changes)
 }

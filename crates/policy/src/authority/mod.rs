@@ -1,6 +1,7 @@
 //! Decides who may see an object, who may run a command, and which access an administrator may
 //! grant to others.
 
+mod action_tables;
 mod attachments;
 pub(crate) mod authorize;
 pub(crate) mod delegation;

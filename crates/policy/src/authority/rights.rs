@@ -6,6 +6,7 @@
 use crate::model::bundles::{grants_of_set, set_grants};
 use crate::model::ids::{ModuleId, ScopeId};
 use crate::model::object::{SetGrant, User, UserType};
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::permission::{Action, ModuleGrant, Permission};
 use crate::model::place::{Place, cover};
 use crate::model::place_set::PlaceSet;
@@ -244,6 +245,13 @@ impl<'a> AdminRights<'a> {
                 && other.more().places.iter().all(|place| self.reaches(place))
         };
         self.is_owner() || (self.is_admin() && other.user_type == UserType::Standard && within())
+    }
+
+    /// The refusal of a change that is reserved for owners. `what` is the subject of its sentence.
+    pub(super) fn owner_required(&self, what: &str) -> Rejection {
+        let code =
+            if self.is_admin() { RejectionCode::OwnerOnly } else { RejectionCode::Forbidden };
+        Rejection::new(code, format!("{what} requires an owner: ask an owner to make the change"))
     }
 }
 

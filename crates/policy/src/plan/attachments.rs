@@ -8,6 +8,7 @@ use super::{
     action_tables, directories, group_sets, issuer_options, labels, org as org_of, temporary_places,
 };
 use crate::authority::visibility::{Viewer, visible};
+use crate::model::action_table::STAND_IN_PREFIX;
 use crate::model::command::Actor;
 use crate::model::credential::Principal;
 use crate::model::group_sets::normalise;
@@ -204,6 +205,23 @@ pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
     };
     let warnings: Vec<String> = draft.changes().iter().filter_map(warning).collect();
     warnings.into_iter().for_each(|warning| draft.warn(warning));
+
+    let of_stand_ins = draft.changes().iter().filter_map(|it| stand_in_warning(draft.state, it));
+    let warnings: Vec<String> = of_stand_ins.collect();
+    warnings.into_iter().for_each(|warning| draft.warn(warning));
+}
+
+/// An entity takes precedence over its stand-in, so creating or removing it switches the stand-in's
+/// table off or on.
+fn stand_in_warning(state: &State, change: &Delta) -> Option<String> {
+    let (entity, effect) = match (&change.before, &change.after) {
+        (None, Some(Stored::Entity(entity))) => (entity, "no longer applies"),
+        (Some(Stored::Entity(entity)), None) => (entity, "now applies"),
+        _other => return None,
+    };
+    let stand_in = format!("{STAND_IN_PREFIX}{}", entity.id);
+    let has_table = state.orgs.get(&entity.org)?.table_for(&stand_in).is_some();
+    has_table.then(|| format!("the action table of `{stand_in}` {effect} to `{}`", entity.id))
 }
 
 /// Validates a new or changed attachment.

@@ -6,7 +6,8 @@ use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar, Tab
 use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::codec;
 use bailiwick_policy::codec::Compound;
-use bailiwick_policy::command::{Command, Field, PutMode, UserRow, Verb};
+use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, Verb};
+use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::object::{Meta, UserType};
 use bailiwick_policy::outcome::RejectionCode;
@@ -386,4 +387,86 @@ fn a_service_account_proposes_but_never_reviews() {
     let by_account = world.proposed("acme-bob", stores(&["two"]));
     world.ok_as(by("acme-ann"), approve(by_account));
     assert!(world.acme_state().stores.contains_key("two"));
+}
+
+fn entity(name: &str) -> ObjectId {
+    ObjectId::Entity(id("acme"), id(name))
+}
+
+fn create_entity(name: &str) -> Command {
+    Command::CreateEntity { org: id("acme"), id: id(name), name: id(name) }
+}
+
+/// Gives an entity a table whose only row has these tests.
+fn limit(name: &str, tests: &str) -> Command {
+    let require = parse_all(tests).expect("tests");
+    let rows = vec![Row { require, ..row("update", None, &["acme.stock"]) }];
+    let mut table = Table { rows, ..Table::default() };
+    table.declare_properties();
+    set(entity(name), AttachmentValue::ActionTable(table))
+}
+
+/// The admin `adm` and the standard user `sid` may create and remove entities and stores.
+fn with_maintainers() -> World {
+    let mut world = world();
+    let modules = [("Administration/Scopes and entities", "VCD"), ("Administration/Stores", "VCD")];
+    world.ok(create_set("Upkeep", &modules));
+    world.ok(put_users(PutMode::Edit, vec![user_row("sid", &["org"])]));
+    world.ok(give("sid", "Upkeep", "org"));
+    world.ok(give("adm", "Upkeep", "org"));
+    world
+}
+
+#[test]
+fn um_4_only_an_owner_removes_an_entity_that_has_a_table() {
+    let mut world = with_maintainers();
+    let created = world.ok_row(create_entity("authzen.order"));
+    world.ok(limit("authzen.order", "resource.total <= 80"));
+
+    let removal = remove(entity("authzen.order"));
+    for command in [removal.clone(), undo(&created), compound(vec![removal.clone()], Vec::new())] {
+        let rejection = world.rejection_as(by("acme-sid"), command.clone());
+        assert_eq!(rejection.code, RejectionCode::Forbidden);
+        assert!(rejection.message.contains("action table applies to `order`"), "{rejection}");
+        assert_eq!(world.rejection_as(by("acme-adm"), command).code, RejectionCode::OwnerOnly);
+    }
+
+    world.ok_as(by("acme-sid"), remove(wish()));
+    world.ok_as(by("acme-ann"), removal);
+    assert_eq!(world.acme_state().table_for("order"), None);
+}
+
+#[test]
+fn um_4_only_an_owner_hides_or_uncovers_the_table_of_a_stand_in() {
+    let mut world = with_maintainers();
+    world.ok(create_entity("authzen.voucher"));
+    world.ok(limit("authzen.voucher", "resource.total <= 80"));
+
+    for (command, effect) in [
+        (create_entity("voucher"), "no longer applies"),
+        (remove(entity("voucher")), "now applies"),
+    ] {
+        let rejection = world.rejection_as(by("acme-sid"), command.clone());
+        assert_eq!(rejection.code, RejectionCode::Forbidden);
+        let expected = format!("the action table of `authzen.voucher` {effect} to `voucher`");
+        assert_eq!(world.ok_as(by("acme-ann"), command).warnings, [Arc::from(expected)]);
+    }
+    world.ok_as(by("acme-sid"), create_entity("keepsake"));
+}
+
+#[test]
+fn um_4_only_an_owner_replaces_a_store_while_a_table_has_opening_hours() {
+    let mut world = with_maintainers();
+    world.ok(limit("wish", "time in Mon-Fri 08:00-18:00"));
+    let store = StoreRow { time_zone: Field::To("Europe/Oslo".into()), ..store_row("fjord") };
+    let created = world.try_as(by("acme-sid"), put_stores(PutMode::Create, vec![store]));
+    let created = created.row.expect("the store is created");
+    assert_eq!(world.rejection_as(by("acme-sid"), undo(&created)).code, RejectionCode::OwnerOnly);
+
+    let removed = world.try_as(by("acme-sid"), remove(store_id("fjord")));
+    let removed = removed.row.expect("the store is removed");
+    assert_eq!(world.rejection_as(by("acme-sid"), undo(&removed)).code, RejectionCode::OwnerOnly);
+
+    world.ok(clear(wish(), AttachmentKind::ActionTable));
+    world.ok_as(by("acme-sid"), undo(&removed));
 }

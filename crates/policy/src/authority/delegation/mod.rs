@@ -124,7 +124,8 @@ impl<'a> Delegation<'a> {
         let mut recipients = Recipients::default();
         let mut excess = BTreeSet::new();
         for change in changes {
-            // Of all removals, only that of an endpoint can grant access. It is checked below.
+            // Only two removals can grant access: that of an endpoint, which is checked below, and
+            // that of an action table, which is reserved for owners.
             let Some(object) = &change.after else { continue };
             match object {
                 Stored::User(user) => {
