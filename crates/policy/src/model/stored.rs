@@ -227,6 +227,13 @@ impl Delta {
         Some((attachment.value.kind(), attachment.target.clone()))
     }
 
+    /// What an attachment grants before and after the change. Empty if that stays the same.
+    pub fn changed_grants(&self) -> Vec<Grants<'_>> {
+        let [before, after] = [&self.before, &self.after]
+            .map(|side| side.as_ref().map_or(Grants::Nothing, Stored::attached_grants));
+        if before == after { Vec::new() } else { vec![before, after] }
+    }
+
     /// Whether this changes an [internal](AttachmentKind::is_internal) attachment.
     pub fn is_internal(&self) -> bool {
         self.object().and_then(Stored::attachment).is_some_and(|it| it.value.kind().is_internal())

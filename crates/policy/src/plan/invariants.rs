@@ -21,7 +21,7 @@ use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Grants, Stored};
+use crate::model::stored::{Delta, Stored};
 use crate::model::version::ClusterVersion;
 
 /// An org before and after a plan.
@@ -42,11 +42,7 @@ pub(super) fn places_rewritten(changes: &[Delta]) -> usize {
     let named = |object: &Stored| match object {
         Stored::User(user) => user.more().places_named() + user.more().groups.len(),
         Stored::UserGroup(group) => group.places_named(),
-        Stored::Attachment(attachment) => match attachment.grants() {
-            Grants::GroupSets(_, sets) => sets.iter().map(|set| set.places.len()).sum(),
-            Grants::TemporaryPlaces(_, places) => places.len(),
-            Grants::Nothing => 0,
-        },
+        Stored::Attachment(attachment) => attachment.grants().places_named(),
         _names_none => 0,
     };
     objects.map(named).sum()

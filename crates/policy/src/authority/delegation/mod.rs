@@ -141,9 +141,6 @@ impl<'a> Delegation<'a> {
                     recipients.users.extend(org.set_users.get(&set.id).into_iter().flatten());
                     recipients.groups.extend(org.attachments.groups_with_set(set.id.as_str()));
                 }
-                Stored::Attachment(attachment) if attachment.identifies_target() => {
-                    excess.extend(self.subject_excess(&attachment.target));
-                }
                 Stored::Attachment(attachment) => match attachment.grants() {
                     Grants::GroupSets(group, _) => {
                         recipients.groups.extend(org.user_groups.get(group).map(|it| &it.id))
@@ -151,6 +148,14 @@ impl<'a> Delegation<'a> {
                     Grants::TemporaryPlaces(user, _) => {
                         recipients.users.extend(org.users.get(user).map(|it| &it.id))
                     }
+                    Grants::Identity(_) => {
+                        // Suspending a linked user rewrites the link, but not its ID.
+                        if !change.changed_grants().is_empty() {
+                            excess.extend(self.subject_excess(&attachment.target));
+                        }
+                    }
+                    // Only owners change these.
+                    Grants::Actions(_) | Grants::Modules(_) | Grants::Tokens(_) => {}
                     Grants::Nothing => {}
                 },
                 Stored::Role(role) => {

@@ -19,7 +19,7 @@ use crate::model::object::{Audience, CredentialKind, Store};
 use crate::model::place::Place;
 use crate::model::scopes;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, Delta, Grants, Stored};
+use crate::model::stored::{Delta, Grants, Stored};
 
 type Table<K, V> = GenericHashMap<K, V, FixedState, DefaultSharedPtr>;
 
@@ -186,11 +186,14 @@ impl Touched {
             Stored::Scope(_) | Stored::Entity(_) => Self::Names,
             Stored::Control(o) => Self::Control(o.id.clone()),
             Stored::UserGroup(o) => Self::Group(o.id.clone()),
-            Stored::Attachment(o) if o.value.kind() == AttachmentKind::Modules => Self::Names,
             Stored::Attachment(o) => match o.grants() {
                 Grants::GroupSets(group, _) => Self::Group(group.clone()),
+                Grants::Modules(_) => Self::Names,
                 // The places that are in force are stored in the user too.
-                Grants::TemporaryPlaces(..) | Grants::Nothing => return None,
+                Grants::TemporaryPlaces(..) => return None,
+                // These are read from the state, before the index is asked.
+                Grants::Actions(_) | Grants::Identity(_) | Grants::Tokens(_) => return None,
+                Grants::Nothing => return None,
             },
             Stored::Set(o) => Self::Set(o.id.clone()),
             Stored::Role(o) => Self::Role(o.id.clone()),

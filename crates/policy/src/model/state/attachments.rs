@@ -15,7 +15,7 @@ use crate::model::labels::Labels;
 use crate::model::name::fold;
 use crate::model::object::SetGrant;
 use crate::model::provider_session::ProviderSessions;
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Grants, Stored};
 
 /// The attachments of an organisation.
 #[derive(Clone, Debug, Default)]
@@ -306,11 +306,7 @@ impl Attachments {
 
 /// The external ID by which an attachment lets requests name its target.
 pub(crate) fn external_id_of(attachment: &Attachment) -> Option<&ExternalId> {
-    match (&attachment.value, &attachment.target) {
-        (AttachmentValue::ExternalId(id), _) => Some(id),
-        (AttachmentValue::Link(link), ObjectId::User(..)) => link.external_id.as_ref(),
-        _other => None,
-    }
+    if let Grants::Identity(id) = attachment.grants() { Some(id) } else { None }
 }
 
 fn folded_user_name(link: &Link) -> String {

@@ -11,7 +11,7 @@ use crate::model::codec::IdKind;
 use crate::model::ids::*;
 use crate::model::object::*;
 use crate::model::place::{Bounds, Place};
-use crate::model::stored::{Delta, Grants, Stored};
+use crate::model::stored::{Delta, Stored};
 
 /// Returns whether objects of this kind are indexed by name, or can have time limits.
 fn is_noted(object: &Stored) -> bool {
@@ -20,7 +20,7 @@ fn is_noted(object: &Stored) -> bool {
     let both = matches!(object, Stored::User(_) | Stored::UserGroup(_) | Stored::Application(_));
     named
         || both
-        || !matches!(object.attached_grants(), Grants::Nothing)
+        || !object.attached_grants().periods().is_empty()
         || matches!(object, Stored::Override(_) | Stored::Credential(_) | Stored::Proposal(_))
 }
 
@@ -40,11 +40,7 @@ pub(crate) fn bounds_of(object: &Stored) -> Vec<Bounds> {
         Stored::Override(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
         Stored::Credential(o) => vec![o.bounds],
         Stored::Proposal(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
-        Stored::Attachment(o) => match o.grants() {
-            Grants::GroupSets(_, sets) => sets.iter().map(|grant| grant.bounds).collect(),
-            Grants::TemporaryPlaces(_, places) => places.iter().map(|place| place.bounds).collect(),
-            Grants::Nothing => Vec::new(),
-        },
+        Stored::Attachment(o) => o.grants().periods(),
         _always => Vec::new(),
     }
 }

@@ -22,6 +22,7 @@ use crate::model::labels::{LabelEdits, Labels};
 use crate::model::modules::CustomModules;
 use crate::model::object::{Meta, SetGrant};
 use crate::model::permission::Actions;
+use crate::model::place::Bounds;
 use crate::model::provider_session::ProviderSessions;
 use crate::model::sign_in::SignInRecord;
 use crate::model::stored::RecordId;
@@ -119,13 +120,50 @@ pub enum AttachmentEdit {
     Module { target: ObjectId, id: ModuleId, offered: Actions },
 }
 
-/// What an attachment adds to anyone's access. The index, the impact, delegation and time limits
-/// all match on this.
-#[derive(Clone, Copy, Debug)]
+/// How an attachment affects decisions. The index, the impact, `who-can`, delegation and time limits
+/// all match every variant, so none of them can overlook a new one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Grants<'a> {
+    /// No decision of the cluster reads it.
     Nothing,
     GroupSets(&'a UserGroupId, &'a [SetGrant]),
     TemporaryPlaces(&'a UserId, &'a [TemporaryPlace]),
+    /// It selects the scopes and the conditions of an entity's actions, for every subject.
+    Actions(&'a Table),
+    /// It defines the permissions that permission sets can grant.
+    Modules(&'a CustomModules),
+    /// Tokens and requests can name its target by this ID, as the subject or as a creator.
+    Identity(&'a ExternalId),
+    /// It decides which tokens are accepted.
+    Tokens(&'a OptionsByIssuer),
+}
+
+impl Grants<'_> {
+    /// The time limits of what is granted.
+    pub fn periods(self) -> Vec<Bounds> {
+        match self {
+            Self::GroupSets(_, sets) => sets.iter().map(|grant| grant.bounds).collect(),
+            Self::TemporaryPlaces(_, places) => places.iter().map(|place| place.bounds).collect(),
+            Self::Nothing
+            | Self::Actions(_)
+            | Self::Modules(_)
+            | Self::Identity(_)
+            | Self::Tokens(_) => Vec::new(),
+        }
+    }
+
+    /// How many places the assignments name.
+    pub fn places_named(self) -> usize {
+        match self {
+            Self::GroupSets(_, sets) => sets.iter().map(|grant| grant.places.len()).sum(),
+            Self::TemporaryPlaces(_, places) => places.len(),
+            Self::Nothing
+            | Self::Actions(_)
+            | Self::Modules(_)
+            | Self::Identity(_)
+            | Self::Tokens(_) => 0,
+        }
+    }
 }
 
 impl Attachment {
@@ -137,50 +175,33 @@ impl Attachment {
             (AttachmentValue::TemporaryPlaces(places), ObjectId::User(_, user)) => {
                 Grants::TemporaryPlaces(user, places)
             }
-            // These two apply to no other target.
-            (AttachmentValue::PermissionSets(_) | AttachmentValue::TemporaryPlaces(_), _) => {
-                Grants::Nothing
+            (AttachmentValue::Link(link), ObjectId::User(..)) => {
+                link.external_id.as_ref().map_or(Grants::Nothing, Grants::Identity)
             }
+            (AttachmentValue::ExternalId(id), _) => Grants::Identity(id),
+            (AttachmentValue::ActionTable(table), _) => Grants::Actions(table),
+            (AttachmentValue::Modules(modules), _) => Grants::Modules(modules),
+            (AttachmentValue::IssuerOptions(options), _) => Grants::Tokens(options),
+            // The first two apply to no other target, and no request names a user group.
             (
-                AttachmentValue::ExternalId(_)
-                | AttachmentValue::ServiceAccount
-                | AttachmentValue::ActionTable(_)
+                AttachmentValue::PermissionSets(_)
+                | AttachmentValue::TemporaryPlaces(_)
+                | AttachmentValue::Link(_),
+                _,
+            ) => Grants::Nothing,
+            (
+                AttachmentValue::ServiceAccount
                 | AttachmentValue::SearchRight
                 | AttachmentValue::Directory(_)
-                | AttachmentValue::Link(_)
-                | AttachmentValue::IssuerOptions(_)
                 | AttachmentValue::SignIn(_)
                 | AttachmentValue::Labels(_)
                 | AttachmentValue::Author(_)
                 | AttachmentValue::Intent(_)
                 | AttachmentValue::ProviderSessions(_)
                 | AttachmentValue::Exclusions(_)
-                | AttachmentValue::Follower(_)
-                | AttachmentValue::Modules(_),
+                | AttachmentValue::Follower(_),
                 _,
             ) => Grants::Nothing,
-        }
-    }
-
-    /// Whether a token can name the target by this attachment, and so authenticate as it.
-    pub fn identifies_target(&self) -> bool {
-        match self.value.kind() {
-            AttachmentKind::ExternalId | AttachmentKind::Link => true,
-            AttachmentKind::ServiceAccount
-            | AttachmentKind::ActionTable
-            | AttachmentKind::SearchRight
-            | AttachmentKind::Directory
-            | AttachmentKind::IssuerOptions
-            | AttachmentKind::SignIn
-            | AttachmentKind::PermissionSets
-            | AttachmentKind::Labels
-            | AttachmentKind::TemporaryPlaces
-            | AttachmentKind::Author
-            | AttachmentKind::Intent
-            | AttachmentKind::ProviderSessions
-            | AttachmentKind::Exclusions
-            | AttachmentKind::Follower
-            | AttachmentKind::Modules => false,
         }
     }
 

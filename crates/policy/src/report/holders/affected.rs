@@ -12,7 +12,7 @@ use crate::model::ids::{ApplicationId, StoreCode, TillCode, UserId};
 use crate::model::object::{Store, User, UserType};
 use crate::model::place::{Place, cover};
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, Delta, Stored};
+use crate::model::stored::{Delta, Grants, Stored};
 use crate::report::who_can::SubjectKind;
 
 /// A subject's kind and ID.
@@ -86,23 +86,14 @@ impl Affected {
                         org.group_applications.get(&group.id).into_iter().flatten().cloned(),
                     );
                 }
-                // An external ID can name the creator.
-                Some(Stored::Attachment(it))
-                    if matches!(
-                        it.value.kind(),
-                        AttachmentKind::ActionTable | AttachmentKind::ExternalId
-                    ) =>
-                {
-                    affected.is_everyone |= matches!(request.asked, Asked::Action(_));
+                Some(Stored::Attachment(_)) => {
+                    for grants in change.changed_grants() {
+                        affected.add_attached(grants, org, request);
+                    }
                 }
                 // Issuers decide whether an application needs a key.
                 Some(Stored::Settings(_)) => {
                     affected.applications.extend(org.applications.keys().cloned())
-                }
-                Some(Stored::Attachment(it))
-                    if it.value.kind() == AttachmentKind::IssuerOptions =>
-                {
-                    affected.applications.extend(org.applications.keys().cloned());
                 }
                 Some(
                     Stored::User(_)
@@ -114,7 +105,6 @@ impl Affected {
                     | Stored::Set(_)
                     | Stored::Role(_)
                     | Stored::Application(_)
-                    | Stored::Attachment(_)
                     | Stored::Clock(_)
                     | Stored::Group(_)
                     | Stored::Cluster(_)
@@ -146,6 +136,19 @@ impl Affected {
             affected.applications.extend(org.applications.keys().cloned());
         }
         affected
+    }
+
+    fn add_attached(&mut self, grants: Grants<'_>, org: &OrgState, request: &Sought<'_>) {
+        match grants {
+            // An external ID can name the creator.
+            Grants::Actions(_) | Grants::Identity(_) => {
+                self.is_everyone |= matches!(request.asked, Asked::Action(_));
+            }
+            Grants::Tokens(_) => self.applications.extend(org.applications.keys().cloned()),
+            // `Touched` has found the subjects of these.
+            Grants::GroupSets(..) | Grants::TemporaryPlaces(..) | Grants::Modules(_) => {}
+            Grants::Nothing => {}
+        }
     }
 
     /// The subjects. For everyone, those are the ones that exist.

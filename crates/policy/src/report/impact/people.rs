@@ -13,7 +13,7 @@ use crate::model::ids::*;
 use crate::model::object::*;
 use crate::model::place::{Bounds, Place};
 use crate::model::state::OrgState;
-use crate::model::stored::{AttachmentKind, Delta, Grants, Stored};
+use crate::model::stored::{Delta, Grants, Stored};
 use crate::report::actions::EntityWays;
 use crate::report::entitlements::{Entitlement, Held};
 
@@ -198,19 +198,15 @@ impl Touched {
                 Stored::Set(set) => touched
                     .users
                     .extend([old, new].into_iter().flat_map(|org| org.set_holders(&set.id))),
-                Stored::Attachment(attachment)
-                    if matches!(
-                        attachment.value.kind(),
-                        AttachmentKind::ActionTable | AttachmentKind::Modules
-                    ) =>
-                {
-                    all = true
-                }
                 Stored::Attachment(attachment) => match attachment.grants() {
                     Grants::GroupSets(group, _) => {
                         touched.users.extend(holders([&old.group_users, &new.group_users], group))
                     }
                     Grants::TemporaryPlaces(user, _) => touched.users.extend([user.clone()]),
+                    Grants::Actions(_) | Grants::Modules(_) => all = true,
+                    // These change how a subject is recognised, not what it may do. The plan warns
+                    // of them instead.
+                    Grants::Identity(_) | Grants::Tokens(_) => {}
                     Grants::Nothing => {}
                 },
                 Stored::Tombstone(_)

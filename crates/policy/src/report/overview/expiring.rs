@@ -92,7 +92,11 @@ pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
                     });
                     (names.user_group(group.as_str()), sets.collect())
                 }
-                Grants::Nothing => return None,
+                Grants::Nothing
+                | Grants::Actions(_)
+                | Grants::Modules(_)
+                | Grants::Identity(_)
+                | Grants::Tokens(_) => return None,
             };
             Some((attachment.target.clone(), name, held))
         }
