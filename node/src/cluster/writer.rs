@@ -143,14 +143,7 @@ impl Writer {
         // A retry of an applied change gets the recorded outcome, whatever has happened since.
         let view = self.reader.latest();
         if !view.state.requests.contains_key(request_id) {
-            // A revocation is urgent even if it needs approval.
-            let is_urgent = |it: &Mutation| it.operation().urgency == Urgency::Urgent;
-            let urgency = if is_urgent(&view.state.effective_mutation(&mutation)) {
-                Urgency::Urgent
-            } else {
-                mutation.operation().urgency
-            };
-            self.ensure_disk_space(urgency, write.size)?;
+            self.ensure_disk_space(view.state.urgency(&mutation), write.size)?;
         }
         let proposed_at = self
             .clock

@@ -3,6 +3,7 @@
 
 pub(super) mod basic;
 mod operation;
+mod urgency;
 
 use std::borrow::Cow;
 use std::sync::Arc;

@@ -1,5 +1,7 @@
 //! External IDs, service accounts, action tables and search rights.
 
+mod urgency;
+
 use std::sync::Arc;
 
 use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar, Table};

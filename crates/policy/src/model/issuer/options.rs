@@ -129,6 +129,14 @@ impl IssuerOptionsEdit {
         *self == Self::default()
     }
 
+    /// Whether the edit only requires verified addresses, or turns sign-in off.
+    pub(crate) fn only_restricts(&self) -> bool {
+        let Self { email_verification, audience_claim, sign_in } = self;
+        email_verification.is_none_or(|it| it == EmailVerification::Required)
+            && audience_claim.is_keep()
+            && sign_in.value().is_none()
+    }
+
     /// The change that adds or replaces an issuer, and makes this edit of its options.
     pub fn into_command(self, org: OrgCode, issuer: Issuer) -> Command {
         let (target, id) = (ObjectId::Settings(org.clone()), issuer.id.clone());

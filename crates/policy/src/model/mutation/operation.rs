@@ -17,6 +17,7 @@ pub struct Operation<'a> {
     /// `None` for a change of the cluster or the platform, or one that names only a credential.
     pub org: Option<&'a OrgCode>,
     pub sender: Sender,
+    /// The urgency on any state. `State::urgency` can find a higher one.
     pub urgency: Urgency,
     pub approval: Approval,
     pub nesting: Nesting,
@@ -40,8 +41,8 @@ pub enum Sender {
     Invitee,
 }
 
-/// How long a mutation is accepted while a disk fills up.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// How long a mutation is accepted while a disk fills up, from the shortest to the longest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Urgency {
     /// It adds objects, so it is refused first.
     Growth,

@@ -1,0 +1,179 @@
+//! How long a mutation is accepted while a disk fills up. Whether an edit takes access away or adds
+//! data depends on the value that it replaces, so this refines [`Operation::urgency`] by the state.
+//!
+//! [`Operation::urgency`]: super::Operation::urgency
+
+use super::Mutation;
+use super::Urgency::{self, Growth, Ordinary, Urgent};
+use crate::model::action_table::Table;
+use crate::model::command::{Command, Verb};
+use crate::model::follower::Follower;
+use crate::model::ids::{ModuleId, ObjectId};
+use crate::model::permission::{Actions, ModuleGrant};
+use crate::model::state::{OrgState, SET, State};
+use crate::model::stored::{AttachmentEdit, AttachmentValue, Delta};
+
+impl State {
+    /// The urgency of a mutation on this state. A revocation is urgent even if it needs approval.
+    #[doc(hidden)]
+    pub fn urgency(&self, mutation: &Mutation) -> Urgency {
+        match of_mutation(self, &self.effective_mutation(mutation)) {
+            Urgent => Urgent,
+            Growth | Ordinary => of_mutation(self, mutation),
+        }
+    }
+}
+
+fn of_mutation(state: &State, mutation: &Mutation) -> Urgency {
+    let operation = mutation.operation();
+    let Some(org) = operation.org.and_then(|code| state.orgs.get(code)) else {
+        return operation.urgency;
+    };
+
+    let refined = match mutation {
+        Mutation::Compound { parts, edits, .. } => {
+            let of_parts = parts.iter().map(|part| of_mutation(state, part));
+            of_parts.chain(edits.iter().map(|edit| of_edit(org, edit))).min()
+        }
+        Mutation::Apply { changes, .. } | Mutation::Revert { changes, .. } => {
+            changes.iter().map(|change| of_change(org, change)).min()
+        }
+        Mutation::Basic(command) => shrinks_bundle(org, command).then_some(Urgent),
+        Mutation::Propose { .. }
+        | Mutation::Expiring { .. }
+        | Mutation::Provision { .. }
+        | Mutation::SetUsersActive { .. }
+        | Mutation::SignIn { .. }
+        | Mutation::EraseUser { .. }
+        | Mutation::AssignGroupSets { .. }
+        | Mutation::Widen { .. }
+        | Mutation::Reassign { .. }
+        | Mutation::Schedule { .. }
+        | Mutation::CancelSchedule { .. }
+        | Mutation::RunSchedule { .. }
+        | Mutation::FailSchedule { .. }
+        | Mutation::Review { .. }
+        | Mutation::RecordReview { .. }
+        | Mutation::SetAuditRetention { .. }
+        | Mutation::PruneAudit { .. } => None,
+    };
+    operation.urgency.max(refined.unwrap_or(Growth))
+}
+
+/// Whether a command takes rights out of an access control, a role or a permission set.
+fn shrinks_bundle(org: &OrgState, command: &Command) -> bool {
+    match command {
+        Command::EditControl { verb, .. } | Command::EditRole { verb, .. } => *verb == Verb::Remove,
+        Command::EditSet { set, grants, .. } => {
+            let by_name = || org.sets.get(&**org.named(SET, &set.0)?);
+            let Some(set) = org.sets.get(&*set.0).or_else(by_name) else { return false };
+            !grants.is_empty() && grants.iter().all(|grant| is_granted(&set.grants, grant))
+        }
+        _other => false,
+    }
+}
+
+fn is_granted(present: &[ModuleGrant], grant: &ModuleGrant) -> bool {
+    let held = present.iter().find(|it| it.module == grant.module);
+    held.map_or(Actions::empty(), |it| it.actions).contains(grant.actions)
+}
+
+/// A change of an undo or a policy file counts like the edit that would make it.
+fn of_change(org: &OrgState, change: &Delta) -> Urgency {
+    match (&change.after, change.object().and_then(|object| object.attachment())) {
+        (Some(_), Some(attachment)) => of_value(org, &attachment.target, &attachment.value),
+        (None, Some(_)) => Urgent,
+        (_, None) => Growth,
+    }
+}
+
+/// Removing an attachment or one of its entries is urgent, like removing an object.
+fn of_edit(org: &OrgState, edit: &AttachmentEdit) -> Urgency {
+    match edit {
+        AttachmentEdit::Set { target, value } => of_value(org, target, value),
+        AttachmentEdit::Clear { .. } | AttachmentEdit::Exclusion { exclusion: None, .. } => Urgent,
+        // An exclusion takes nothing from those who violate it.
+        AttachmentEdit::Exclusion { exclusion: Some(_), .. } => Growth,
+        AttachmentEdit::Module { id, offered, .. } => {
+            urgent_if(is_offered(org, id, *offered), Growth)
+        }
+        AttachmentEdit::Labels { edits, .. } => {
+            urgent_if(edits.values().all(Option::is_none), Growth)
+        }
+        AttachmentEdit::Issuer { options, .. } => urgent_if(options.only_restricts(), Ordinary),
+    }
+}
+
+fn of_value(org: &OrgState, target: &ObjectId, new: &AttachmentValue) -> Urgency {
+    let old = org.attachments.get(target, new.kind()).map(|attachment| &attachment.value);
+    if old == Some(new) {
+        return Urgent;
+    }
+
+    match (new, old) {
+        (AttachmentValue::ActionTable(new), Some(AttachmentValue::ActionTable(old))) => {
+            urgent_if(is_no_larger(new, old), Growth)
+        }
+        (AttachmentValue::Follower(new), Some(AttachmentValue::Follower(old))) => {
+            urgent_if(is_no_wider(org, new, old), Ordinary)
+        }
+        (AttachmentValue::PermissionSets(new), Some(AttachmentValue::PermissionSets(old))) => {
+            urgent_if(new.iter().all(|grant| old.contains(grant)), Growth)
+        }
+        (AttachmentValue::TemporaryPlaces(new), Some(AttachmentValue::TemporaryPlaces(old))) => {
+            urgent_if(new.iter().all(|place| old.contains(place)), Growth)
+        }
+        (AttachmentValue::Modules(new), _) => {
+            urgent_if(new.iter().all(|(id, offered)| is_offered(org, id, *offered)), Growth)
+        }
+        // A service account cannot approve.
+        (AttachmentValue::ServiceAccount, _) => Urgent,
+        (
+            AttachmentValue::ExternalId(_)
+            | AttachmentValue::Directory(_)
+            | AttachmentValue::Link(_)
+            | AttachmentValue::IssuerOptions(_),
+            Some(_),
+        ) => Ordinary,
+        (
+            AttachmentValue::ExternalId(_)
+            | AttachmentValue::Directory(_)
+            | AttachmentValue::Link(_)
+            | AttachmentValue::IssuerOptions(_)
+            | AttachmentValue::ActionTable(_)
+            | AttachmentValue::Follower(_)
+            | AttachmentValue::PermissionSets(_)
+            | AttachmentValue::TemporaryPlaces(_)
+            | AttachmentValue::SearchRight
+            | AttachmentValue::SignIn(_)
+            | AttachmentValue::Labels(_)
+            | AttachmentValue::Exclusions(_)
+            | AttachmentValue::Author(_)
+            | AttachmentValue::Intent(_)
+            | AttachmentValue::ProviderSessions(_),
+            _,
+        ) => Growth,
+    }
+}
+
+fn urgent_if(takes_away: bool, otherwise: Urgency) -> Urgency {
+    if takes_away { Urgent } else { otherwise }
+}
+
+fn is_offered(org: &OrgState, module: &ModuleId, actions: Actions) -> bool {
+    org.custom_modules().get(module).copied().unwrap_or(Actions::empty()).contains(actions)
+}
+
+/// Tests are not counted, because a further test only takes access away.
+fn is_no_larger(new: &Table, old: &Table) -> bool {
+    new.rows.len() <= old.rows.len() && new.scopes().count() <= old.scopes().count()
+}
+
+fn is_no_wider(org: &OrgState, new: &Follower, old: &Follower) -> bool {
+    let Follower { place, offline_seconds, enforcement_points, org_wide_users, emails } = new;
+    old.place.covers(org, place)
+        && *offline_seconds <= old.offline_seconds
+        && enforcement_points.is_subset(&old.enforcement_points)
+        && (old.org_wide_users || !org_wide_users)
+        && (old.emails || !emails)
+}
