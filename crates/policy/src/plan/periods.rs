@@ -1,8 +1,10 @@
-//! Warns when adding an assignment changes the period of an existing one, or cannot change it.
+//! What adding an assignment does to the period of an existing one, and the warnings about that.
 
 use super::draft::Draft;
 use crate::model::moment::moment;
+use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Bounds;
+use crate::model::temporary_places::lasts_for;
 
 /// Whether an assignment holds now or will hold later.
 pub(super) fn is_current(draft: &Draft<'_>, period: Bounds) -> bool {
@@ -23,6 +25,44 @@ pub(super) fn warn_of_kept(draft: &mut Draft<'_>, what: &str, old: Bounds, new: 
         let old = describe(old);
         draft.warn(format!("{what} keeps its period, {old}: to change it, repeat the command"));
     }
+}
+
+/// The period of an assignment that is needed for `new`, and must not lose any of `old`. Warns if
+/// that is longer than `new`. Fails if a gap lies between them, which one period cannot express.
+pub(super) fn unite(
+    draft: &mut Draft<'_>,
+    what: &str,
+    old: Bounds,
+    new: Bounds,
+) -> Result<Bounds, Rejection> {
+    let now = draft.later(0);
+    if !is_current(draft, old) || lasts_for(new, old, now) {
+        return Ok(new);
+    }
+    if ends_before(old, new) || ends_before(new, old) {
+        let message = format!(
+            "{what} is already assigned for a separate period, {}: choose a period that meets \
+             it, or remove that assignment first",
+            describe(old)
+        );
+        return Err(Rejection::new(RejectionCode::BoundsInvalid, message));
+    }
+
+    draft.warn(format!(
+        "{what} is not shortened ({}): the requested period limits only the added places",
+        describe(old)
+    ));
+    if lasts_for(old, new, now) {
+        return Ok(old);
+    }
+    Ok(Bounds {
+        not_before: old.not_before.min(new.not_before),
+        not_after: old.not_after.zip(new.not_after).map(|(one, other)| one.max(other)),
+    })
+}
+
+fn ends_before(first: Bounds, second: Bounds) -> bool {
+    first.not_after.zip(second.not_before).is_some_and(|(end, start)| end < start)
 }
 
 fn describe(period: Bounds) -> String {

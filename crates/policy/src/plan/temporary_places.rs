@@ -210,7 +210,7 @@ fn check_keeps_a_place(
     Err(Rejection::new(RejectionCode::PlaceRequired, message))
 }
 
-fn describe(user: &UserId, place: &Place) -> String {
+pub(super) fn describe(user: &UserId, place: &Place) -> String {
     format!("{place} of user:{user}")
 }
 

@@ -332,13 +332,7 @@ pub(super) fn assign_members(
         Verb::Add => Vec::new(),
         Verb::Remove => present().filter(|user| named.contains(user)).collect(),
     };
-    if named.len() + leave.len() > MEMBERS_MAX {
-        let message = format!(
-            "too many users ({}): one change can have at most {MEMBERS_MAX}; send them in batches",
-            named.len() + leave.len()
-        );
-        return Err(Rejection::new(RejectionCode::TooMany, message));
-    }
+    check_batch_size(named.len() + leave.len())?;
     match verb {
         Verb::Set | Verb::Add => {
             check_future_bounds(draft, bounds)?;
@@ -356,6 +350,17 @@ pub(super) fn assign_members(
         .filter_map(|id| state.users.get(id))
         .for_each(|user| remove_member(draft, user, &group.id));
     Ok(())
+}
+
+/// Limits the number of users whose membership one change sets or ends.
+pub(super) fn check_batch_size(users: usize) -> Result<(), Rejection> {
+    if users <= MEMBERS_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "too many users ({users}): one change can have at most {MEMBERS_MAX}; send them in batches"
+    );
+    Err(Rejection::new(RejectionCode::TooMany, message))
 }
 
 /// Warns of the members whose period is replaced, once for each of their present periods.

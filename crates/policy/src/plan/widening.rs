@@ -1,19 +1,22 @@
 //! Plans an assignment that also widens its users' own places (UM-29).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::draft::Draft;
-use super::{org as org_of, roles, sets, temporary_places, user_groups, users};
+use super::objects::list_names;
+use super::{org as org_of, periods, roles, sets, temporary_places, user_groups, users};
 use crate::limits::PLACES_REWRITTEN_MAX;
-use crate::model::command::Verb;
-use crate::model::ids::{OrgCode, Tick};
+use crate::model::command::{Assign, Reference, Verb};
+use crate::model::ids::{OrgCode, Tick, UserId};
 use crate::model::object::{User, UserType};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
 use crate::model::scopes::tighter;
 use crate::model::state::OrgState;
-use crate::model::temporary_places::{PlaceSource, TemporaryPlace, Widening, has_time_left};
+use crate::model::temporary_places::{
+    PlaceSource, TemporaryPlace, Widening, has_time_left, lasts_for,
+};
 
 /// One assignment of a request, with the places that it adds.
 type Addition<'a> = (PlaceSource, Bounds, &'a [Place]);
@@ -42,6 +45,7 @@ pub(super) fn plan(
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     let mut activated = BTreeSet::new();
+    let mut shortened = BTreeSet::new();
     // Owners act everywhere.
     let recipients = recipients.into_iter().filter_map(|id| org.users.get(id));
     for user in recipients.filter(|user| user.user_type != UserType::Owner) {
@@ -57,7 +61,14 @@ pub(super) fn plan(
             if user.user_type == UserType::Admin && !added.is_empty() {
                 activated.insert("user-type:admin".to_owned());
             }
-            temporary.retain(|it| it.source != *source || !added.contains(&it.place));
+            // Repeating a widening is the way to end a place before its assignment.
+            for old in
+                temporary.extract_if(.., |it| it.source == *source && added.contains(&it.place))
+            {
+                if !lasts_for(*bounds, old.bounds, draft.later(0)) {
+                    shortened.insert(temporary_places::describe(&user.id, &old.place));
+                }
+            }
             temporary.extend(added.into_iter().map(|place| TemporaryPlace {
                 place: place.clone(),
                 source: source.clone(),
@@ -68,39 +79,126 @@ pub(super) fn plan(
         temporary_places::put(draft, user, temporary);
     }
     temporary_places::warn(draft, "other assignments also apply at the added places", &activated);
+    temporary_places::warn(draft, "this replaces the period of temporary places", &shortened);
     Ok(())
 }
 
-/// Plans the assignment itself.
+/// Plans the assignment itself. It never shortens one that the user has, which may be their job.
 fn assign<'r>(
     draft: &mut Draft<'_>,
     org: &OrgState,
     request: &'r Widening,
 ) -> Result<Vec<Addition<'r>>, Rejection> {
-    let (state, code) = (draft.state, &org.org.org);
-    let mut all: Vec<Addition<'r>> = Vec::new();
     match request {
-        Widening::Sets { user, sets: assigned } => {
-            sets::add_within_reach(draft, org, user, assigned)?;
-            for it in assigned {
-                let set = sets::find(state, org, &it.bundle)?;
-                all.push((PlaceSource::Set(set), it.bounds, it.places.as_slice()));
-            }
-        }
-        Widening::Roles { user, roles: assigned, places } => {
-            roles::assign_to_user(draft, code, user, Verb::Add, assigned)?;
-            for it in assigned {
-                let role = roles::find(&state.platform, org, &it.bundle)?.id().clone();
-                all.push((PlaceSource::Role(role), it.bounds, places.as_slice()));
-            }
-        }
+        Widening::Sets { user, sets } => assign_sets(draft, org, user, sets),
+        Widening::Roles { user, roles, places } => assign_roles(draft, org, user, roles, places),
         Widening::Members { group, users, bounds, places } => {
-            user_groups::assign_members(draft, code, group, Verb::Add, users, *bounds, &[])?;
-            let group = user_groups::known(org, group)?.id.clone();
-            all.push((PlaceSource::UserGroup(group), *bounds, places.as_slice()));
+            let source = assign_members(draft, org, group, users, *bounds)?;
+            Ok(vec![(source, *bounds, places.as_slice())])
         }
     }
-    Ok(all)
+}
+
+fn assign_sets<'r>(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &UserId,
+    requested: &'r [Assign],
+) -> Result<Vec<Addition<'r>>, Rejection> {
+    let mut additions = Vec::new();
+    let mut united = Vec::new();
+    for assign in requested {
+        let set = sets::find(draft.state, org, &assign.bundle)?;
+        if assign.places.is_empty() {
+            return Err(sets::place_required(&set));
+        }
+        let source = PlaceSource::Set(set);
+
+        let held = assign.places.iter().map(|place| (place, period_of(org, user, &source, place)));
+        for (bounds, places) in by_united_period(draft, &source, "at", held, assign.bounds)? {
+            united.push(Assign { bounds, places, ..assign.clone() });
+        }
+        additions.push((source, assign.bounds, assign.places.as_slice()));
+    }
+
+    sets::add_within_reach(draft, org, user, &united)?;
+    Ok(additions)
+}
+
+fn assign_roles<'r>(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &UserId,
+    requested: &[Assign],
+    places: &'r [Place],
+) -> Result<Vec<Addition<'r>>, Rejection> {
+    let mut additions = Vec::new();
+    let mut united = Vec::new();
+    for assign in requested {
+        let role = roles::find(&draft.state.platform, org, &assign.bundle)?.id().clone();
+        let source = PlaceSource::Role(role);
+
+        let held = [(user, period_of(org, user, &source, &Place::Org))];
+        for bounds in by_united_period(draft, &source, "of", held, assign.bounds)?.into_keys() {
+            united.push(Assign { bounds, ..assign.clone() });
+        }
+        additions.push((source, assign.bounds, places));
+    }
+
+    roles::assign_to_user(draft, &org.org.org, user, Verb::Add, &united)?;
+    Ok(additions)
+}
+
+fn assign_members(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    group: &Reference,
+    users: &[UserId],
+    requested: Bounds,
+) -> Result<PlaceSource, Rejection> {
+    let source = PlaceSource::UserGroup(user_groups::known(org, group)?.id.clone());
+    if users.is_empty() {
+        return Err(Rejection::new(RejectionCode::NothingNamed, "no users specified"));
+    }
+    user_groups::check_batch_size(BTreeSet::from_iter(users).len())?;
+
+    let held = users.iter().map(|user| (user, period_of(org, user, &source, &Place::Org)));
+    for (bounds, users) in by_united_period(draft, &source, "of", held, requested)? {
+        user_groups::assign_members(draft, &org.org.org, group, Verb::Add, &users, bounds, &[])?;
+    }
+    Ok(source)
+}
+
+/// The period for which a user has an assignment. Only a permission set depends on the place.
+fn period_of(org: &OrgState, user: &UserId, source: &PlaceSource, place: &Place) -> Option<Bounds> {
+    source.periods(org.users.get(user)?.more(), place).pop()
+}
+
+/// Groups users or places by the period that their assignment gets. `held` has the present period
+/// of each, and `preposition` joins the assignment to their names in messages.
+fn by_united_period<'a, T: Clone + ToString + 'a>(
+    draft: &mut Draft<'_>,
+    source: &PlaceSource,
+    preposition: &str,
+    held: impl IntoIterator<Item = (&'a T, Option<Bounds>)>,
+    requested: Bounds,
+) -> Result<BTreeMap<Bounds, Vec<T>>, Rejection> {
+    user_groups::check_future_bounds(draft, requested)?;
+
+    let mut by_present: BTreeMap<Option<Bounds>, Vec<T>> = BTreeMap::new();
+    for (item, present) in held {
+        by_present.entry(present).or_default().push(item.clone());
+    }
+
+    let mut by_united: BTreeMap<Bounds, Vec<T>> = BTreeMap::new();
+    for (present, items) in by_present {
+        let names = Vec::from_iter(items.iter().map(ToString::to_string));
+        let names = list_names(&Vec::from_iter(names.iter().map(String::as_str)));
+        let what = format!("`{source}` {preposition} {names}");
+        let united = periods::unite(draft, &what, present.unwrap_or(requested), requested)?;
+        by_united.entry(united).or_default().extend(items);
+    }
+    Ok(by_united)
 }
 
 /// The assignments of a user that grant something in an area during a period.

@@ -5,6 +5,7 @@ use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::TICK_EXPIRIES_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::{AuditRow, RejectionCode};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
@@ -366,4 +367,67 @@ fn a_preview_shows_what_is_lost_when_a_temporary_place_ends_earlier() {
     let shorter = crate::group_sets::members(Verb::Add, "sid", hours(0, 2));
     let impact = preview(&world.state, &operator(), &[shorter], Tick(world.now), true).impact;
     assert!(impact.people.iter().any(|row| row.later && row.lost > 0), "{:?}", impact.lines());
+}
+
+fn lend_role(bounds: Bounds) -> Command {
+    let roles = vec![Assign { bounds, ..Assign::new("csAgent") }];
+    Widening::Roles { user: id("sid"), roles, places: places(&[NORTH_1]) }.into_command(&id("acme"))
+}
+
+/// The periods of all assignments of `sid`.
+fn assigned_periods(world: &World) -> Vec<Bounds> {
+    let more = world.acme_state().users["sid"].more();
+    let sets = more.sets.iter().map(|it| it.bounds);
+    let groups = more.groups.iter().map(|it| it.bounds);
+    sets.chain(groups).chain(more.roles.iter().map(|it| it.bounds)).collect()
+}
+
+#[test]
+fn um_29_widening_never_shortens_an_assignment() {
+    let widenings: [fn(Bounds) -> Command; 3] =
+        [promotion, lend_role, |bounds| enrol(&["sid"], &[NORTH_1], bounds)];
+    for widen in widenings {
+        let holding = |bounds| {
+            let Mutation::Widen { org, request } = Mutation::from(&widen(bounds)) else {
+                unreachable!("a widening")
+            };
+            let mut world = world();
+            world.ok(request.assignment(&org));
+            world
+        };
+        for (held, requested, united) in [
+            (Bounds::ALWAYS, hours(0, 2), Bounds::ALWAYS),
+            (Bounds::ALWAYS, hours(1, 2), Bounds::ALWAYS),
+            (hours(0, 5), hours(1, 2), hours(0, 5)),
+            (hours(0, 2), hours(2, 4), hours(0, 4)),
+            (hours(2, 0), hours(1, 3), hours(1, 0)),
+        ] {
+            let mut world = holding(held);
+            assert_warns(world.ok(widen(requested)), "is not shortened");
+            assert_eq!(assigned_periods(&world), [united]);
+            assert_eq!(world.acme_state().temporary_places(&id("sid"))[0].bounds, requested);
+        }
+        for (held, requested) in [(hours(0, 1), hours(2, 3)), (hours(3, 0), hours(0, 2))] {
+            let rejection = holding(held).rejection(widen(requested));
+            assert_eq!(rejection.code, RejectionCode::BoundsInvalid);
+            assert!(rejection.message.contains("separate period"), "{rejection}");
+        }
+        assert_eq!(holding(Bounds::ALWAYS).no(widen(hours(3, 2))), RejectionCode::BoundsInvalid);
+    }
+}
+
+#[test]
+fn um_29_a_member_who_is_lent_keeps_their_own_place_and_can_return_early() {
+    let mut world = world();
+    world.ok(carry("Care", "org"));
+    world.ok(crate::group_sets::members(Verb::Add, "sid", Bounds::ALWAYS));
+    world.ok(enrol(&["sid", "sam"], &[NORTH_1], hours(0, 4)));
+    assert_eq!(reason(&world), Reason::PermitSet);
+    assert_eq!(world.acme_state().users["sam"].more().groups[0].bounds, hours(0, 4));
+
+    assert_warns(world.ok(enrol(&["sid"], &[NORTH_1], hours(0, 2))), "period of temporary places");
+    advance(&mut world, 2);
+    assert_eq!(reason(&world), Reason::OutOfScope);
+    advance(&mut world, 9);
+    assert_eq!(may(&world, "sid", PROFILE, "store:south-1").reason, Reason::PermitSet);
 }
