@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use super::rights::{AdminModule, AdminRights};
-use super::temporary_places;
 use super::visibility::sees;
+use super::{directories, temporary_places};
 use crate::model::ids::ObjectId;
 use crate::model::not_found;
 use crate::model::outcome::{Rejection, RejectionCode};
@@ -90,6 +90,7 @@ fn is_delegated(
         // These only accompany another change.
         AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions => true,
         AttachmentKind::TemporaryPlaces => temporary_places::may_change(rights, after, target),
+        AttachmentKind::Link => directories::records_suspension(rights, after, target),
         AttachmentKind::ServiceAccount
         | AttachmentKind::ActionTable
         | AttachmentKind::Exclusions
@@ -98,7 +99,6 @@ fn is_delegated(
         | AttachmentKind::Follower
         | AttachmentKind::SignIn
         | AttachmentKind::IssuerOptions
-        | AttachmentKind::Directory
-        | AttachmentKind::Link => false,
+        | AttachmentKind::Directory => false,
     }
 }

@@ -152,6 +152,7 @@ pub(crate) fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bo
         Requirements::NoUser
         | Requirements::Owner
         | Requirements::WhenPlanned
+        | Requirements::Suspends(_)
         | Requirements::AdminAt(_)
         | Requirements::MakesUsers(_)
         | Requirements::Revokes(_)
@@ -203,6 +204,7 @@ impl Authorizer<'_> {
             Requirements::Owner
             | Requirements::Holds(_)
             | Requirements::Manages(..)
+            | Requirements::Suspends(_)
             | Requirements::AdminAt(_)
             | Requirements::MakesUsers(_)
             | Requirements::Revokes(_)
@@ -215,6 +217,7 @@ impl Authorizer<'_> {
             Requirements::Manages(users, or) => {
                 users.iter().try_for_each(|user| self.manages(user, *or))
             }
+            Requirements::Suspends(users) => self.suspends(users),
             Requirements::AdminAt(places) => self.admin_at(places),
             Requirements::MakesUsers(rows) => self.makes(rows),
             Requirements::Revokes(id) => self.revokes(id),
@@ -299,6 +302,13 @@ impl Authorizer<'_> {
         let id = crate::model::ids::ObjectId::User(self.rights.org.org.org.clone(), user.clone());
         let shown = sees(&self.rights, &id);
         if shown { Err(self.owner_only()) } else { Err(not_found::user(user)) }
+    }
+
+    fn suspends(&self, users: &[&UserId]) -> Result<(), Rejection> {
+        if users.is_empty() || self.state.cluster_version < ClusterVersion::V2 {
+            return Err(self.owner_only());
+        }
+        users.iter().try_for_each(|user| self.manages(user, None))
     }
 
     fn admin_at(&self, places: &[Place]) -> Result<(), Rejection> {

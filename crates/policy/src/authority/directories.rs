@@ -76,6 +76,19 @@ pub(super) fn check_not_owner(
     Ok(())
 }
 
+/// Whether a link changes only to record that the actor suspends a user whom they manage (UM-3).
+pub(super) fn records_suspension(
+    rights: &AdminRights<'_>,
+    after: &State,
+    target: &ObjectId,
+) -> bool {
+    let (Some(old), Some(new)) = (link(rights.state, target), link(after, target)) else {
+        return false;
+    };
+    let Some(Stored::User(user)) = rights.state.get(target) else { return false };
+    new.suspended && old.has_same_attributes(new) && rights.manages(&user)
+}
+
 fn link<'a>(state: &'a State, target: &ObjectId) -> Option<&'a Link> {
     state.orgs.get(target.org()?)?.attachments.link(target)
 }

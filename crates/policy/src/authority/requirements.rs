@@ -34,6 +34,8 @@ pub(crate) enum Requirements<'a> {
     /// The actor must manage these users (UM-3). For standard users, holding the sub-module at all
     /// their places is enough.
     Manages(Vec<&'a UserId>, Option<AdminModule>),
+    /// The actor must manage these users, or at cluster version 1 be an owner (UM-3).
+    Suspends(Vec<&'a UserId>),
     /// The actor must be an admin whose own places cover these.
     AdminAt(Vec<Place>),
     /// The rows may only create standard users, within the actor's own places (UM-3).
@@ -86,9 +88,12 @@ fn each<'a>(all: impl Iterator<Item = Requirement>) -> Requirements<'a> {
 pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Requirements<'a> {
     match mutation {
         Mutation::Basic(command) | Mutation::Expiring { command, .. } => of_basic(org, command),
-        Mutation::Apply { .. } | Mutation::SetUsersActive { .. } | Mutation::EraseUser { .. } => {
-            Requirements::Owner
+        Mutation::SetUsersActive { users, active: false, .. } => {
+            Requirements::Suspends(users.iter().collect())
         }
+        Mutation::Apply { .. }
+        | Mutation::SetUsersActive { active: true, .. }
+        | Mutation::EraseUser { .. } => Requirements::Owner,
         Mutation::Revert { changes, .. } => reverts_all(changes),
         Mutation::AssignGroupSets { request, .. } => {
             Requirements::AdminAt(request.sets.iter().flat_map(|set| set.places.clone()).collect())
@@ -269,6 +274,7 @@ fn of_basic<'a>(org: &'a OrgState, command: &'a Command) -> Requirements<'a> {
 
         Command::CreateCredential { kind, .. } => makes_credential(kind),
         Command::RevokeCredential { id } => Requirements::Revokes(id),
+        Command::Suspend { target: ObjectId::User(_, user) } => Requirements::Suspends(vec![user]),
         Command::Suspend { target } | Command::Resume { target } => flips(target),
         Command::Remove { target, .. } => removes(target, Delete),
         Command::Approve { .. } | Command::Decline { .. } | Command::Withdraw { .. } => {
@@ -592,6 +598,7 @@ fn removes_owned<'a>(id: &ObjectId, action: Action) -> Option<Requirements<'a>> 
         | Requirements::Owner
         | Requirements::WhenPlanned
         | Requirements::Manages(..)
+        | Requirements::Suspends(_)
         | Requirements::AdminAt(_)
         | Requirements::MakesUsers(_)
         | Requirements::Revokes(_)

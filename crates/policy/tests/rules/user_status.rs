@@ -6,7 +6,7 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, world};
-use crate::directories::{create_directory, edit, link};
+use crate::directories::{create_directory, edit, link, unlink};
 use crate::maker::{approval, approve};
 use crate::people::*;
 use crate::world::*;
@@ -36,7 +36,7 @@ fn um_18_a_user_is_created_suspended_in_one_change_that_can_be_undone() {
 fn it_is_refused_like_suspending_one_user() {
     let mut world = world();
     for (actor, user) in
-        [("acme-nor", "sam"), ("acme-sam", "nor"), ("acme-ann", "ann"), ("acme-ann", "absent")]
+        [("acme-nor", "sid"), ("acme-sam", "nor"), ("acme-ann", "ann"), ("acme-ann", "absent")]
     {
         let one = world.rejection_as(by(actor), suspend(user_id(user))).code;
         assert_eq!(world.rejection_as(by(actor), set_active(&[user], false)).code, one);
@@ -111,5 +111,60 @@ fn any_suspension_warns_if_too_few_approvers_remain() {
         world.ok(approval(true));
         let warnings = world.ok_as(by("acme-ann"), suspension).warnings;
         assert!(warnings.iter().any(|it| it.contains("only one owner")), "{warnings:?}");
+    }
+}
+
+#[test]
+fn um_3_an_admin_suspends_the_users_whom_they_manage_and_only_an_owner_resumes() {
+    for suspension in [suspend(user_id("sam")), set_active(&["sam"], false)] {
+        let mut world = world();
+        let row = world.try_as(by("acme-nor"), suspension).row.expect("sam is suspended");
+        assert!(!is_active(&world, "sam"));
+
+        for back in [resume(user_id("sam")), set_active(&["sam"], true), undo(&row)] {
+            assert_eq!(world.rejection_as(by("acme-nor"), back).code, RejectionCode::OwnerOnly);
+        }
+        world.ok_as(by("acme-ann"), resume(user_id("sam")));
+        assert!(is_active(&world, "sam"));
+    }
+}
+
+#[test]
+fn um_3_an_admin_suspends_nobody_else() {
+    let mut world = world();
+    for (actor, users, code) in [
+        ("acme-nor", &["sam", "sid"][..], RejectionCode::UserUnknown),
+        ("acme-adm", &["nor"], RejectionCode::UserUnknown),
+        ("acme-adm", &["adm"], RejectionCode::OwnerOnly),
+        ("acme-adm", &[], RejectionCode::OwnerOnly),
+        ("acme-sid", &["sam"], RejectionCode::Forbidden),
+    ] {
+        assert_eq!(world.rejection_as(by(actor), set_active(users, false)).code, code, "{users:?}");
+    }
+    world.state.cluster_version = ClusterVersion::V1;
+    let rejection = world.rejection_as(by("acme-nor"), suspend(user_id("sam")));
+    assert_eq!(rejection.code, RejectionCode::OwnerOnly);
+}
+
+#[test]
+fn um_3_an_admin_suspends_a_linked_user_whose_rights_they_lack() {
+    for is_active_there in [true, false] {
+        let mut world = world();
+        world.ok(put_users(PutMode::Create, vec![user_row("kit", &["zone:North"])]));
+        join(&mut world, "kit", "keepers");
+        world.ok(create_directory("hr", "zone:North", 90));
+        world.ok(link("hr", user_id("kit")));
+        let provisioned = edit(&world, "kit", |kit| {
+            kit.external_id = Some(id("hr-17"));
+            kit.active = is_active_there;
+        });
+        world.ok_as(by("hr"), provisioned);
+
+        let row = world.try_as(by("acme-nor"), suspend(user_id("kit"))).row.expect("a suspension");
+        for back in [undo(&row), unlink(user_id("kit"))] {
+            assert_eq!(world.rejection_as(by("acme-nor"), back).code, RejectionCode::OwnerOnly);
+        }
+        world.ok_as(by("hr"), edit(&world, "kit", |kit| kit.active = true));
+        assert!(!is_active(&world, "kit"));
     }
 }

@@ -108,6 +108,8 @@ pub enum Target {
         id: String,
     },
     /// Suspend or resume a user; a suspended user is denied all access and cannot authenticate
+    ///
+    /// An admin can suspend the users whom they manage. Only an owner can resume a user.
     #[command(
         after_help = "Examples:\n  bailiwick --dev suspend user bob --reason 'left'\n  bailiwick --dev resume user bob"
     )]

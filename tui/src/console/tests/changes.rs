@@ -343,7 +343,11 @@ fn a_zone_admin_is_not_offered_what_would_be_refused() {
     apply(&mut driver);
     assert!(driver.model.stage.edits.is_empty() && driver.sent.len() == 2, "{}", driver.screen());
 
-    driver.press("/").type_text("nell").press("enter a");
+    driver.press("/").type_text("tess").press("enter A");
+    assert!(title(&driver).to_lowercase().starts_with("suspend"), "{}", driver.screen());
+
+    let mut driver = Driver::over(zone_admin());
+    driver.press("4 /").type_text("nell").press("enter a");
     assert_shows(&driver, &["only an owner may manage admins"]);
 }
 

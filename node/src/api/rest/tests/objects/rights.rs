@@ -48,7 +48,8 @@ async fn um_3_an_admin_replaces_a_user_as_long_as_only_assignments_differ() {
     bob["sets"] = sets.clone();
     assert_eq!(send("PUT users/bob", bob.clone()).await.json["sets"], sets);
     send("PUT users/bob/permission-sets", json!({"items": sets})).await.expect(200);
-    for patch in [json!({"name": "Rob"}), json!({"active": false}), json!({"external_id": "c"})] {
+    send("PATCH users/bob", json!({"active": false})).await.expect(200);
+    for patch in [json!({"name": "Rob"}), json!({"active": true}), json!({"external_id": "c"})] {
         send("PATCH users/bob", patch).await.problem(403, "owner_only");
     }
     send("PATCH settings", json!({"contact": "IT"})).await.problem(403, "owner_only");
