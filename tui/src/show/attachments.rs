@@ -16,11 +16,15 @@ pub(super) const ACTIONS: &str = "actions";
 const MANAGED_BY: &str = "managed_by";
 const MANAGED_FIELDS: &str = "managed_fields";
 
-/// The fields of a record for a table, in which a directory is a type of application.
+/// The fields of a record for a table, in which a directory is a type of application, and a
+/// follower a kind of credential.
 pub fn table_row(record: &ItemRecord) -> Value {
     let Value::Object(mut row) = fields(record) else { return Value::Null };
     if record.attached.directory().is_some() {
         row.insert("type".to_owned(), "directory".into());
+    }
+    if record.attached.follower.is_some() {
+        row.insert("kind".to_owned(), "follower".into());
     }
     if let Some(link) = record.attached.link() {
         row.insert(MANAGED_BY.to_owned(), link.directory.as_str().into());

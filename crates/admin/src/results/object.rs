@@ -348,8 +348,10 @@ impl From<&Credential> for CredentialRecord {
         let (kind, user, application) = match Principal::from(&credential.kind) {
             Principal::Operator => ("operator", None, None),
             Principal::User { user, .. } => ("user", Some(user), None),
-            Principal::EnforcementPoint { .. } => ("enforcement-point", None, None),
-            Principal::Follower { .. } => ("follower", None, None),
+            // These values are released, so other fields mark followers and directories.
+            Principal::EnforcementPoint { .. } | Principal::Follower { .. } => {
+                ("enforcement-point", None, None)
+            }
             Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
                 ("application", None, Some(id))
             }

@@ -19,6 +19,21 @@ fn an_edit_keeps_the_other_settings_and_announces_a_loss() {
 }
 
 #[test]
+fn the_list_of_credentials_tells_a_follower_from_a_gateway() {
+    let fake = Fake::acme_at(ClusterVersion::V3);
+    done(&fake, "follower create shop-pc --place org");
+    let table = done(&fake, "credential list").stdout;
+    let row = table.lines().find(|line| line.starts_with("shop-pc")).expect("a row");
+    assert!(!row.contains("enforcement-point"), "{table}");
+
+    let listed = done(&fake, "credential list --json").json();
+    let items = listed["items"].as_array().expect("items");
+    let item = items.iter().find(|item| item["id"] == "shop-pc").expect("an item");
+    assert_eq!(item["kind"], "enforcement-point");
+    assert_eq!(item["follower"]["place"], "org");
+}
+
+#[test]
 fn a_follower_needs_cluster_version_3() {
     let refused = run(&Fake::acme_at(ClusterVersion::V2), "follower create pc --place org");
     assert_has(&refused.stderr, "a follower requires cluster version 3");

@@ -3,12 +3,17 @@
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::object::{Credential, CredentialKind};
 use bailiwick_policy::report::abilities::Ability;
+use bailiwick_policy::stored::AttachmentKind;
+use bailiwick_rpc::api::AttachmentsRequest;
 
 use super::home::is_operator;
 use super::prelude::*;
 use crate::cli::args::{CredentialOf, CredentialVerb, NewCredential};
 use crate::console::abilities;
 use crate::parse::{parse_lifetime, parse_switch};
+
+/// The settings of the organisation's followers, which tell their credentials from gateways'.
+const FOLLOWERS: QueryKey = QueryKey::Data(View::Credentials, u8::MAX);
 
 pub static SCREEN: Screen = Screen {
     title: "Credentials",
@@ -59,6 +64,7 @@ pub static SCREEN: Screen = Screen {
         )
         .when(is_operator),
     ],
+    queries,
     list: |text| only(List::Credentials, text),
     empty: ("No credentials", "Press n to create one."),
     fields: &[
@@ -67,15 +73,15 @@ pub static SCREEN: Screen = Screen {
             let you = model.who.as_ref().is_some_and(|who| who.credential == id);
             Cell::from(if you { format!("{id} (you)") } else { id })
         }),
-        own(text("kind", 17, 17, 1), |_, item| {
+        own(text("kind", 17, 17, 1), |model, item| {
             as_credential(item)
-                .map(|credential| kind_words(&credential.kind).0.into())
+                .map(|credential| kind_words(model, credential).0.into())
                 .unwrap_or_default()
         }),
         own(text("principal", 14, 34, 2), |model, item| {
             Cell::new(
                 as_credential(item)
-                    .map(|credential| kind_words(&credential.kind).1)
+                    .map(|credential| kind_words(model, credential).1)
                     .unwrap_or_default(),
                 model.theme.dim,
             )
@@ -105,6 +111,31 @@ pub static SCREEN: Screen = Screen {
     ..RECORDS
 };
 
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let mut queries = (RECORDS.queries)(model)?;
+    if model.org.is_some() {
+        let request = AttachmentsRequest {
+            org: model.org.clone(),
+            kind: Some(AttachmentKind::Follower),
+            at: model.at(),
+            ..AttachmentsRequest::default()
+        };
+        queries.push(Query::read(FOLLOWERS, Read::Attachments(request), Fresh::OnChange));
+    }
+    Ok(queries)
+}
+
+/// Who holds a credential. Only the followers of the current organisation are recognised.
+pub(super) fn principal(model: &Model, credential: &Credential) -> Principal {
+    let target = ObjectId::Credential(credential.id.clone());
+    if let Some((_, Response::Attachments(followers))) = model.requests.reply(FOLLOWERS)
+        && let Some(follower) = followers.iter().find(|it| it.target == target)
+    {
+        return Principal::Follower { org: follower.org.clone() };
+    }
+    Principal::from(&credential.kind)
+}
+
 fn expiry(model: &Model, item: &Item) -> Cell {
     match as_credential(item).and_then(|credential| credential.bounds.not_after) {
         Some(end) => Cell::sorted_by(styled::date(model.wall_ms, end), end.0),
@@ -126,8 +157,8 @@ fn as_credential(item: &Item) -> Option<&Arc<Credential>> {
 }
 
 /// What a credential is for, in words: its kind, and who signs in with it.
-fn kind_words(kind: &CredentialKind) -> (&'static str, String) {
-    match Principal::from(kind) {
+fn kind_words(model: &Model, credential: &Credential) -> (&'static str, String) {
+    match principal(model, credential) {
         Principal::Operator => ("operator", "all organisations".to_owned()),
         Principal::User { org, user } => ("user", format!("{user} of {org}")),
         Principal::EnforcementPoint { org } => ("gateway", org.to_string()),
@@ -166,7 +197,9 @@ fn can_edit(model: &Model) -> Result<(), &'static str> {
     match record(model).and_then(as_credential) {
         None => Err("no credential selected"),
         Some(credential) if credential.revoked => Err("the credential is revoked"),
-        Some(credential) if !matches!(credential.kind, CredentialKind::EnforcementPoint { .. }) => {
+        Some(credential)
+            if !matches!(principal(model, credential), Principal::EnforcementPoint { .. }) =>
+        {
             Err("only a gateway's credential can be edited")
         }
         Some(_) => Ok(()),

@@ -9,6 +9,7 @@ use super::records::id;
 use super::reports::apply;
 use super::who_can::assert_shows;
 use super::world::ORG;
+use crate::console::screen::{View, open_tab};
 
 #[test]
 fn a_silent_follower_is_on_home_until_it_is_revoked() {
@@ -23,4 +24,15 @@ fn a_silent_follower_is_on_home_until_it_is_revoked() {
     apply(&mut driver);
     driver.seconds(4);
     assert_shows(&driver, &["No followers"], &[]);
+}
+
+#[test]
+fn the_credential_of_a_follower_is_not_shown_as_a_gateway() {
+    let world = shop().world.copy();
+    let new = (id("dover-pc"), Secret::TokenHash([77; 32]), Follower::new(id("store:dover")));
+    world.given(create(&id(ORG), [new]).into_command());
+    let mut driver = Driver::over(world);
+    open_tab(&mut driver.model, View::Credentials);
+    driver.press("/").type_text("dover-pc").press("enter").seconds(1).press("enter");
+    assert_shows(&driver, &["a follower"], &["an enforcement point"]);
 }

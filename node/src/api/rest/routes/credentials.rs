@@ -78,6 +78,9 @@ pub struct Credential {
     /// Whether its holder presents a client certificate instead of a key.
     uses_certificate: bool,
     allow_search: bool,
+    /// Whether it belongs to a follower. Its `kind` is then `enforcement-point`, but it can only
+    /// download the follower's copy.
+    follower: bool,
     revoked: bool,
     /// When the credential or its certificate expires.
     until: Option<Time>,
@@ -177,6 +180,7 @@ impl Kind for Credentials {
             application: record.application.map(Valid),
             uses_certificate: matches!(credential.secret, Secret::CertificateFingerprint(_)),
             allow_search: entry.attachment(AttachmentKind::SearchRight).is_some(),
+            follower: entry.attachment(AttachmentKind::Follower).is_some(),
             revoked: credential.revoked,
             until: credential.bounds.not_after.map(Time),
             metadata: (&credential.meta).into(),

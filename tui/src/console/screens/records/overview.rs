@@ -19,6 +19,7 @@ use super::styled::{self, Spans};
 use super::{attached, directory, group_sets};
 use crate::console::screens::access_groups::default_word;
 use crate::console::screens::bundles::is_predefined;
+use crate::console::screens::credentials;
 use crate::console::screens::prelude::*;
 use crate::console::screens::{proposals, tills, users};
 use crate::sentence::capitalised;
@@ -207,7 +208,7 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
             add_list(card, "Includes", implies);
         }
         Item::Entity { scopes, .. } => add_list(card, "Scopes", scopes),
-        Item::Credential { credential } => add_credential(card, credential),
+        Item::Credential { credential } => add_credential(card, model, credential),
         Item::Proposal { proposal } => {
             card.section("Proposal");
             card.styled("", capitalised(&proposals::change(model, proposal)), model.theme.title);
@@ -428,9 +429,9 @@ fn add_set(card: &mut Card<'_>, model: &Model, set: &PermissionSet, users: u64) 
     }
 }
 
-fn add_credential(card: &mut Card<'_>, credential: &Credential) {
+fn add_credential(card: &mut Card<'_>, model: &Model, credential: &Credential) {
     card.section("Credential");
-    let holder = match Principal::from(&credential.kind) {
+    let holder = match credentials::principal(model, credential) {
         Principal::Operator => "a platform operator".to_owned(),
         Principal::User { user, .. } => format!("user {user}"),
         Principal::EnforcementPoint { .. } => "an enforcement point".to_owned(),

@@ -52,6 +52,7 @@ async fn an_enforcement_point_has_a_lifetime_and_a_search_right_until_it_is_revo
     });
     let created = node.create("credentials", body.clone()).await;
     assert_has(&created, &body);
+    assert_eq!(created["follower"], false);
     assert_eq!(node.call("GET credentials?kind=enforcement-point").await.ids(), ["gate"]);
     for allow_search in [false, false, true] {
         let patch = json!({"allow_search": allow_search});
