@@ -9,6 +9,7 @@ use bailiwick_policy::command::Actor;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::impact::Impact;
 use bailiwick_policy::lint::Finding;
+use bailiwick_policy::mutation::EntryKind;
 use bailiwick_policy::name::fold;
 use bailiwick_policy::outcome::{AuditRow, Change};
 use bailiwick_policy::report::what_can::WhatCan;
@@ -179,7 +180,7 @@ impl Proposed {
     /// The proposal that an entry settles. Other entries only expire or void proposals, and have
     /// none.
     pub fn settled_by(row: &AuditRow, state: &State) -> Option<Self> {
-        if !["approve", "decline", "withdraw"].contains(&&*row.command) {
+        if !matches!(row.kind()?, EntryKind::Approve | EntryKind::Decline | EntryKind::Withdraw) {
             return None;
         }
         row.changes.iter().find_map(|change| match (&change.before, &change.after) {

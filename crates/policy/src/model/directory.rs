@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::NAME_CHARS_MAX;
 use crate::model::ids::{ApplicationId, ExternalId, UserGroupId, UserId};
+use crate::model::mutation::EntryKind;
 use crate::model::name::{BadName, Name};
 use crate::model::object::{Profile, User};
 use crate::model::place::Place;
@@ -164,9 +165,9 @@ impl Provision {
             Self::CreateUser { .. } => "provision user create",
             Self::EditUser { .. } => "provision user edit",
             Self::RemoveUser { .. } => "provision user remove",
-            Self::CreateGroup { .. } => "provision group create",
-            Self::EditGroup { .. } => "provision group edit",
-            Self::RemoveGroup { .. } => "provision group remove",
+            Self::CreateGroup { .. } => EntryKind::ProvisionGroupCreate.name(),
+            Self::EditGroup { .. } => EntryKind::ProvisionGroupEdit.name(),
+            Self::RemoveGroup { .. } => EntryKind::ProvisionGroupRemove.name(),
         }
     }
 

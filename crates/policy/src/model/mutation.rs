@@ -2,12 +2,14 @@
 //! converts them from and to the commands that clients send.
 
 pub(super) mod basic;
+mod entry_kind;
 mod operation;
 mod urgency;
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
+pub use entry_kind::EntryKind;
 pub use operation::{Approval, Edit, Nesting, Operation, Sender, Urgency};
 
 use crate::model::audit_retention::Floor;

@@ -12,6 +12,7 @@ mod search;
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_policy::mutation::EntryKind;
 use bailiwick_policy::outcome::{AuditRow, Change};
 use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::At;
@@ -52,7 +53,7 @@ pub(super) fn restrict_to_org(mut row: AuditRow, org: &OrgCode) -> Option<AuditR
         return Some(row).filter(|row| row.org.as_ref() == Some(org));
     }
     // The cluster's first entry contains the initial catalogue, but no org sees it.
-    let is_new_catalogue = &*row.command == "catalogue apply";
+    let is_new_catalogue = row.kind() == Some(EntryKind::CatalogueApply);
     row.changes.retain(|change| {
         change.org() == Some(org) || is_new_catalogue && change.id() == Some(ObjectId::Platform)
     });

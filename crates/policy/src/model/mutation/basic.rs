@@ -3,7 +3,7 @@
 
 use super::Edit::{Additive, Exact, Replacing};
 use super::Urgency::{Growth, Ordinary, Urgent};
-use super::{Approval, Edit, Nesting, Operation, Sender, Urgency};
+use super::{Approval, Edit, EntryKind, Nesting, Operation, Sender, Urgency};
 use crate::model::codec::platform_role;
 use crate::model::command::{Command, PutMode, Verb};
 use crate::model::ids::{ObjectId, OrgCode};
@@ -17,7 +17,7 @@ pub(in crate::model) fn operation(command: &Command) -> Operation<'_> {
         }
         Command::Tick { .. } => direct("tick", None, Ordinary).by(Sender::Cluster),
         Command::RetireNode { .. } => direct("cluster remove", None, Urgent),
-        Command::SetPlatform { .. } => direct("catalogue apply", None, Growth),
+        Command::SetPlatform { .. } => direct(EntryKind::CatalogueApply.name(), None, Growth),
         // The organisation has nobody yet who could approve it.
         Command::CreateOrg { org, .. } => direct("org create", org, Growth),
         Command::EditOrg { org, .. } => change("org edit", org, Ordinary, Exact),
@@ -32,9 +32,9 @@ pub(in crate::model) fn operation(command: &Command) -> Operation<'_> {
         Command::Revert { changes, .. } => revert(changes.iter().find_map(|change| change.org())),
         Command::Propose { org, .. } => propose(org),
         // The size of the proposed command was checked when it was proposed.
-        Command::Approve { org, .. } => direct("approve", org, Ordinary),
-        Command::Decline { org, .. } => direct("decline", org, Ordinary),
-        Command::Withdraw { org, .. } => direct("withdraw", org, Ordinary),
+        Command::Approve { org, .. } => direct(EntryKind::Approve.name(), org, Ordinary),
+        Command::Decline { org, .. } => direct(EntryKind::Decline.name(), org, Ordinary),
+        Command::Withdraw { org, .. } => direct(EntryKind::Withdraw.name(), org, Ordinary),
 
         Command::PutZones { org, mode, .. } => {
             put(["zone create", "zone edit", "import zones"], org, *mode)
@@ -128,7 +128,9 @@ pub(in crate::model) fn operation(command: &Command) -> Operation<'_> {
         Command::RevokeCredential { .. } => direct("credential revoke", None, Urgent),
         Command::Invite { org, .. } => change("user invite", org, Growth, Exact),
         // The invitation was approved, if that was required.
-        Command::RedeemInvitation { .. } => direct("login", None, Ordinary).by(Sender::Invitee),
+        Command::RedeemInvitation { .. } => {
+            direct(EntryKind::Login.name(), None, Ordinary).by(Sender::Invitee)
+        }
     }
 }
 
@@ -142,7 +144,7 @@ pub(super) fn revert(org: Option<&OrgCode>) -> Operation<'_> {
 }
 
 pub(super) fn propose(org: &OrgCode) -> Operation<'_> {
-    direct("propose", org, Growth)
+    direct(EntryKind::Propose.name(), org, Growth)
 }
 
 /// Blocking access is urgent, but restoring it is not.

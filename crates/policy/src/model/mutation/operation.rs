@@ -1,7 +1,7 @@
 //! The properties of each mutation. `report::sentence` words it, and `authority::requirements` has
 //! the rights that it needs.
 
-use super::{Mutation, basic};
+use super::{EntryKind, Mutation, basic};
 use crate::model::command::{Command, Verb};
 use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::provider_session::ProviderSession;
@@ -206,7 +206,7 @@ impl Mutation {
                 ..schedule_step("schedule cancel", org)
             },
             Self::RunSchedule { org, .. } => schedule_step("schedule run", org),
-            Self::FailSchedule { org, .. } => schedule_step("schedule fail", org),
+            Self::FailSchedule { org, .. } => schedule_step(EntryKind::ScheduleFail.name(), org),
             Self::Review { org, request } => Operation {
                 name: request.name(),
                 org: Some(org),
@@ -230,7 +230,7 @@ impl Mutation {
             Self::RecordReview { org, .. } => Operation {
                 urgency: Urgency::Growth,
                 feature: Some(Feature::v3("recording a review's rights", "close the review")),
-                ..schedule_step("review record", org)
+                ..schedule_step(EntryKind::ReviewRecord.name(), org)
             },
             Self::SetAuditRetention { .. } => retention("audit retention", Sender::Administrator),
             Self::PruneAudit { .. } => retention("audit prune", Sender::Cluster),
@@ -364,7 +364,7 @@ fn compound_name(parts: &[Mutation], edits: &[AttachmentEdit]) -> &'static str {
         (Some(Mutation::Basic(Command::CreateCredential { .. })), Some(edit))
             if edit.kind() == AttachmentKind::Follower =>
         {
-            "follower create"
+            EntryKind::FollowerCreate.name()
         }
         (Some(part), _) => part.operation().name,
         (None, Some(edit)) => match (edit.kind(), edit.target()) {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{LastUse, RightKey, Verdict};
 use crate::model::ids::{ReviewId, Tick, UserId};
+use crate::model::mutation::EntryKind;
 use crate::model::name::Name;
 use crate::model::place::Place;
 
@@ -56,11 +57,11 @@ impl ReviewCommand {
     /// The name in the audit log.
     pub fn name(&self) -> &'static str {
         match self {
-            Self::Create { .. } => "review create",
-            Self::Decide { verdict: Verdict::Confirmed, .. } => "review confirm",
-            Self::Decide { verdict: Verdict::Revoked, .. } => "review revoke",
-            Self::Close { .. } => "review close",
-            Self::Delete { .. } => "review delete",
+            Self::Create { .. } => EntryKind::ReviewCreate.name(),
+            Self::Decide { verdict: Verdict::Confirmed, .. } => EntryKind::ReviewConfirm.name(),
+            Self::Decide { verdict: Verdict::Revoked, .. } => EntryKind::ReviewRevoke.name(),
+            Self::Close { .. } => EntryKind::ReviewClose.name(),
+            Self::Delete { .. } => EntryKind::ReviewDelete.name(),
         }
     }
 

@@ -3,6 +3,9 @@
 use super::names::Names;
 use crate::model::directory::Link;
 use crate::model::ids::ObjectId;
+use crate::model::mutation::EntryKind::{
+    ProvisionGroupCreate, ProvisionGroupEdit, ProvisionGroupRemove,
+};
 use crate::model::outcome::AuditRow;
 use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 use crate::report::directories::describe_targets;
@@ -70,7 +73,7 @@ fn describe_links(row: &AuditRow, names: &Names<'_>) -> Option<String> {
 
 /// A directory's change of a group, which its changed members would otherwise outnumber.
 fn describe_provisioned_group(row: &AuditRow) -> Option<String> {
-    if !row.command.starts_with("provision group") {
+    if !matches!(row.kind()?, ProvisionGroupCreate | ProvisionGroupEdit | ProvisionGroupRemove) {
         return None;
     }
     row.changes.iter().find_map(|change| match (&change.before, &change.after) {

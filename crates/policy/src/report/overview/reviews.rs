@@ -1,6 +1,7 @@
 //! Describes the audit log entries of access reviews.
 
 use super::names::Names;
+use crate::model::mutation::EntryKind;
 use crate::model::outcome::AuditRow;
 use crate::model::review::{ReviewStatus, ReviewedUser};
 use crate::model::stored::{RecordValue, Stored};
@@ -8,7 +9,7 @@ use crate::report::impact::counted;
 
 /// Returns `None` unless a review's command made the entry.
 pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {
-    let verb = row.command.strip_prefix("review ")?;
+    let kind = row.kind()?;
     let objects = row.changes.iter().filter_map(|it| it.after.as_ref().or(it.before.as_ref()));
     // A review follows the records of its users.
     let (id, review) = match &objects.rev().find_map(Stored::record)?.value {
@@ -16,14 +17,21 @@ pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {
         RecordValue::ReviewedUser(user) => (&user.review, None),
         RecordValue::Schedule(_) => return None,
     };
-    Some(match (verb, review) {
-        ("create", Some(review)) => format!("opened review {id} of {}", review.place),
-        ("close", Some(review)) if review.status == ReviewStatus::Closed => {
+    Some(match (kind, review) {
+        (EntryKind::ReviewCreate, Some(review)) => {
+            format!("opened review {id} of {}", review.place)
+        }
+        (EntryKind::ReviewClose, Some(review)) if review.status == ReviewStatus::Closed => {
             format!("closed review {id}")
         }
-        ("close" | "record", _) => format!("recorded undecided rights of review {id}"),
-        ("delete", _) => format!("deleted review {id}"),
-        _decision => format!("{} in review {id}", decisions(row, names)?),
+        (EntryKind::ReviewClose | EntryKind::ReviewRecord, _) => {
+            format!("recorded undecided rights of review {id}")
+        }
+        (EntryKind::ReviewDelete, _) => format!("deleted review {id}"),
+        (EntryKind::ReviewConfirm | EntryKind::ReviewRevoke, _) => {
+            format!("{} in review {id}", decisions(row, names)?)
+        }
+        _other => return None,
     })
 }
 

@@ -9,6 +9,7 @@ use super::{DAY_MS, directories, schedules};
 use crate::authority::visibility::{Sight, Viewer};
 use crate::model::credential::Principal;
 use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
+use crate::model::mutation::EntryKind;
 use crate::model::object::{Credential, Org, Store, User};
 use crate::model::outcome::AuditRow;
 use crate::model::place::Bounds;
@@ -46,8 +47,8 @@ pub fn summarize_change(
     let action = match undoes(&row) {
         Some(revision) => format!("undid revision {revision}"),
         None if row.changes.iter().any(Delta::marks_erasure) => "erased a user".to_owned(),
-        None if &*row.command == "follower create" => describe_new_followers(&row),
-        None if &*row.command == "login" => "accepted an invitation".to_owned(),
+        None if row.kind() == Some(EntryKind::FollowerCreate) => describe_new_followers(&row),
+        None if row.kind() == Some(EntryKind::Login) => "accepted an invitation".to_owned(),
         None => describe_proposal(&row, &names)
             .or_else(|| schedules::describe_entry(&row, &names))
             .or_else(|| super::reviews::describe(&row, &names))
@@ -103,11 +104,11 @@ fn describe_new_followers(row: &AuditRow) -> String {
 }
 
 fn describe_proposal(row: &AuditRow, names: &Names<'_>) -> Option<String> {
-    let verb = match &*row.command {
-        "propose" => "proposed",
-        "approve" => "approved a proposal",
-        "decline" => "declined a proposal",
-        "withdraw" => "withdrew a proposal",
+    let verb = match row.kind()? {
+        EntryKind::Propose => "proposed",
+        EntryKind::Approve => "approved a proposal",
+        EntryKind::Decline => "declined a proposal",
+        EntryKind::Withdraw => "withdrew a proposal",
         _ => return None,
     };
     row.changes.iter().find_map(|change| match change.object()? {
