@@ -17,10 +17,38 @@ use crate::model::scopes::tighter;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
-/// Whether a warning says that a permission set lies outside its user's own places, which a
-/// [`Widening`] would remedy. Warnings have no codes.
+/// The warning that a permission set lies outside its user's own places, which a [`Widening`] would
+/// remedy. Warnings have no codes on the wire, so clients of every release recognise this one by
+/// its two fixed parts, which must never change.
+pub(crate) struct OutsideOwnPlaces<'a> {
+    pub user: &'a UserId,
+    pub places: String,
+    /// Whether the user has the places for a part of the assignment's period.
+    pub is_partial: bool,
+}
+
+impl OutsideOwnPlaces<'_> {
+    const SUBJECT: &'static str = "the assignment gives";
+    const ENDING: &'static str = "outside their own places";
+}
+
+impl fmt::Display for OutsideOwnPlaces<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { user, places, is_partial } = self;
+        let (when, then) =
+            if *is_partial { ("for part of its period, ", "then ") } else { ("", "") };
+        write!(
+            f,
+            "{when}{} `user:{user}` no access at {places}, which is {then}{}",
+            Self::SUBJECT,
+            Self::ENDING
+        )
+    }
+}
+
+/// Whether a warning says that a permission set lies outside its user's own places.
 pub fn suggests_widening(warning: &str) -> bool {
-    warning.contains("the assignment gives") && warning.ends_with("outside their own places")
+    warning.contains(OutsideOwnPlaces::SUBJECT) && warning.ends_with(OutsideOwnPlaces::ENDING)
 }
 
 /// A place that one assignment adds to a user's own places. The JSON form is stored.

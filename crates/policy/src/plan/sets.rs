@@ -22,7 +22,7 @@ use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
 use crate::model::state::{OrgState, SET, State};
 use crate::model::stored::Stored;
-use crate::model::temporary_places::lasts_for;
+use crate::model::temporary_places::{OutsideOwnPlaces, lasts_for};
 use crate::model::version::ClusterVersion;
 
 /// The set that a reference means: the org's own or a standard one.
@@ -431,24 +431,13 @@ fn warn_of_no_effect(draft: &mut Draft<'_>, org: &OrgState, user: &User, assign:
     let outside = assign.places.iter().filter(|place| !always.may_meet(place));
     let (partly, wholly): (Vec<&Place>, Vec<&Place>) =
         outside.partition(|place| sometimes.may_meet(place));
-    let list = |places: &[&Place]| {
-        let names: Vec<String> = places.iter().map(ToString::to_string).collect();
-        list_names(&names.iter().map(String::as_str).collect::<Vec<_>>())
-    };
-    if !wholly.is_empty() {
-        draft.warn(format!(
-            "the assignment gives `user:{}` no access at {}, which is outside their own places",
-            user.id,
-            list(&wholly)
-        ));
-    }
-    if !partly.is_empty() {
-        draft.warn(format!(
-            "for part of its period, the assignment gives `user:{}` no access at {}, which is \
-             then outside their own places",
-            user.id,
-            list(&partly)
-        ));
+
+    for (places, is_partial) in [(wholly, false), (partly, true)] {
+        if !places.is_empty() {
+            let names: Vec<String> = places.iter().map(ToString::to_string).collect();
+            let places = list_names(&names.iter().map(String::as_str).collect::<Vec<_>>());
+            draft.warn(OutsideOwnPlaces { user: &user.id, places, is_partial }.to_string());
+        }
     }
 }
 
