@@ -334,6 +334,7 @@ fn warnings(
     }
     all.extend(proposals::warn_of_too_few_approvers(state, after, mutation));
     all.extend(sign_ins::warn_of_own_end(state, after, actor));
+    all.extend(users::warn_of_owner_resuming(state, actor, mutation));
     all.extend(out_of_reach::warnings(state, changes, actor));
     all.extend(out_of_reach::warn_of_lost_places(state, changes, actor));
     // A later part of a compound change can change the same objects again.

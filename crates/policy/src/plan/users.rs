@@ -7,9 +7,11 @@ use std::sync::Arc;
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::{credentials, org as org_of, rows, temporary_places};
+use crate::authority::visibility::Viewer;
 use crate::limits::{INVITATION_MS_MAX, PLACES_MAX};
 use crate::model::command::{Actor, Command, Field, PutMode, UserRow};
 use crate::model::ids::*;
+use crate::model::mutation::Mutation;
 use crate::model::name::Name;
 use crate::model::not_found;
 use crate::model::object::*;
@@ -67,6 +69,18 @@ pub(super) fn set_active(
     BTreeSet::from_iter(users).into_iter().try_for_each(|user| {
         super::orgs::set_active(draft, &ObjectId::User(org.clone(), user.clone()), active)
     })
+}
+
+/// Tells an admin that they cannot take a suspension back (UM-3).
+pub(super) fn warn_of_owner_resuming(
+    state: &State,
+    actor: &Actor,
+    mutation: &Mutation,
+) -> Option<Arc<str>> {
+    mutation.suspended().iter().find(|target| matches!(target, ObjectId::User(..)))?;
+    let viewer = Viewer::of_actor(state, actor)?;
+    let is_admin = viewer.admin_rights(state)?.is_admin();
+    is_admin.then(|| "only an owner can resume a suspended user, or undo this change".into())
 }
 
 /// Checks that an org has an active owner (UM-6).

@@ -8,6 +8,7 @@ mod notices;
 mod reviews;
 mod schedules;
 mod sentences;
+mod suspensions;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,8 +1,10 @@
 //! Suspending and resuming several users in one change.
 
-use bailiwick_policy::command::{Command, PutMode, UserRow};
+use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::report::overview::{NoticeKind, notices};
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, world};
@@ -167,4 +169,38 @@ fn um_3_an_admin_suspends_a_linked_user_whose_rights_they_lack() {
         world.ok_as(by("hr"), edit(&world, "kit", |kit| kit.active = true));
         assert!(!is_active(&world, "kit"));
     }
+}
+
+/// The recipients and summaries of the notices about suspensions, some days from now.
+fn suspension_notices(world: &World, days: u64) -> Vec<String> {
+    let now = Tick(world.now + days * 86_400_000);
+    let all = notices(&world.state, &world.viewer("acme-ann"), Some(&id("acme")), now, now);
+    let all = all.into_iter().filter(|notice| notice.kind == NoticeKind::UserSuspended);
+    all.map(|it| format!("{}: {}", it.recipient.expect("a recipient").user, it.summary)).collect()
+}
+
+#[test]
+fn um_3_the_owners_hear_of_an_admins_suspension_until_they_resume_the_user() {
+    let mut world = world();
+    for user in ["bob", "adm"] {
+        let email = Field::To(format!("{user}@acme.example").into());
+        world.ok(put_users(PutMode::Edit, vec![UserRow { email, ..UserRow::new(id(user)) }]));
+    }
+    world.ok(create_directory("hr", "zone:North", 90));
+    world.ok(link("hr", user_id("sam")));
+    world.ok_as(by("hr"), edit(&world, "sam", |sam| sam.active = false));
+    assert_eq!(world.ok_as(by("acme-ann"), suspend(user_id("sid"))).warnings, []);
+    world.ok(suspend(user_id("cus")));
+    assert_eq!(suspension_notices(&world, 0), [""; 0]);
+
+    let warnings = world.ok_as(by("acme-nor"), suspend(user_id("sam"))).warnings;
+    assert!(warnings.iter().any(|it| it.starts_with("only an owner can resume")), "{warnings:?}");
+    let expected = ["bob: User sam is suspended"];
+    assert_eq!(suspension_notices(&world, 0), expected);
+    world.ok_as(by("hr"), edit(&world, "sam", |sam| sam.active = true));
+    assert_eq!(suspension_notices(&world, 29), expected);
+    assert_eq!(suspension_notices(&world, 31), [""; 0]);
+
+    world.ok_as(by("acme-ann"), resume(user_id("sam")));
+    assert_eq!(suspension_notices(&world, 0), [""; 0]);
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::expiring::held;
 use super::names::Names;
+use super::suspensions;
 use crate::authority::rights::{AdminRights, can_administer};
 use crate::authority::visibility::{Sight, Viewer, sees};
 use crate::model::credential::Principal;
@@ -53,6 +54,7 @@ pub enum NoticeKind {
     AccessExpiring,
     KeyExpiring,
     ScheduleFailed,
+    UserSuspended,
     /// A kind that a later version added.
     #[serde(other)]
     Other,
@@ -96,6 +98,7 @@ pub fn notices(
         finder.proposals();
         finder.reviews();
         finder.schedules();
+        finder.suspensions();
         finder.expiries(limited.iter().filter(|object| object.org() == Some(code)), &names);
     }
     for object in limited.iter().filter(|_| only.is_none()) {
@@ -192,6 +195,21 @@ impl<'a> Finder<'a> {
             if for_owners > 0 {
                 self.tell(self.owners(), &describe(for_owners));
             }
+        }
+    }
+
+    /// Tells the owners of the users whom an admin has suspended.
+    fn suspensions(&mut self) {
+        let owners = self.owners();
+        for (User { id, name, .. }, change) in suspensions::unseen_by_owners(self.org, self.now) {
+            let details = vec![
+                format!("Last changed by {} at {}.", change.updated_by, moment(change.updated_at)),
+                format!("Only an owner can resume the user: bailiwick resume user {id}"),
+            ];
+            let summary = format!("User {name} is suspended");
+            let notice =
+                notice(NoticeKind::UserSuspended, format!("suspension:{id}"), summary, details);
+            self.tell(owners.iter().copied(), &notice);
         }
     }
 

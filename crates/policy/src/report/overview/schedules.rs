@@ -10,6 +10,7 @@ use super::{LISTED, Listed};
 use crate::authority::visibility::{Sight, Viewer, visible};
 use crate::model::ids::{CredentialId, OrgCode, Tick, UserId};
 use crate::model::moment::moment;
+use crate::model::mutation::EntryKind;
 use crate::model::object::Meta;
 use crate::model::outcome::AuditRow;
 use crate::model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
@@ -69,7 +70,7 @@ pub(super) fn describe_entry(row: &AuditRow, names: &Names<'_>) -> Option<String
     let mut records = row.changes.iter().filter_map(|it| it.after.as_ref()?.record());
     let schedule = records.find_map(Record::as_schedule)?;
     // A suspension or a revocation fails schedules too.
-    if schedule.status == ScheduleStatus::Failed && &*row.command != "schedule fail" {
+    if schedule.status == ScheduleStatus::Failed && row.kind() != Some(EntryKind::ScheduleFail) {
         return None;
     }
     let (id, change) = (schedule.id, names.describe(&schedule.command));
