@@ -7,6 +7,7 @@ use bailiwick_admin::parse;
 use bailiwick_policy::moment as time;
 
 mod api;
+mod irreversible;
 mod remote;
 mod sentence;
 mod show;

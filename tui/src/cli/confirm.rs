@@ -11,6 +11,7 @@ use super::exit::CliError;
 use super::out::Out;
 use super::write;
 use crate::api::Api;
+use crate::irreversible::is_irreversible;
 use crate::show;
 
 /// How many stores, subjects or places a change may affect without confirmation.
@@ -74,6 +75,9 @@ pub(crate) async fn review<A: Api>(
     }
     if !must_confirm {
         return Ok(());
+    }
+    if commands.iter().any(|command| is_irreversible(command, reply)) {
+        out.note("warning: an undo cannot restore all of this access")?;
     }
     ask(context, commands, &show::total(&reply.impact), out).await?;
     let now = write::ask_preview(context, commands, false, context.newest().await).await?;

@@ -68,6 +68,24 @@ fn a_large_change_says_whom_it_hits_and_asks() {
 }
 
 #[test]
+fn a_confirmation_says_if_an_undo_cannot_restore_the_access() {
+    let fake = Fake::acme();
+    done(&fake, "till create north-8/t1");
+    done(&fake, "user create leaver --name Leaver --place org");
+    done(&fake, "credential create user leaver-1 --user leaver");
+    let file = fake.jobs.path().join("closure.yaml");
+    for (users, is_warned) in [("", false), ("users: {ada: {}}", true)] {
+        let policy = format!("zones: {{east: {{}}, north: {{suspended: true}}}}\n{users}");
+        std::fs::write(&file, policy).expect("written");
+        let seen = bailiwick_typing(&fake, &format!("apply --prune {}", file.display()), || {
+            Ok("no".into())
+        });
+        assert!(seen.stderr.contains("Type `yes`"), "{}", seen.stderr);
+        assert_eq!(seen.stderr.contains("an undo cannot restore"), is_warned, "{}", seen.stderr);
+    }
+}
+
+#[test]
 fn an_import_is_confirmed_as_it_was_shown() {
     thread_local!(static FAKE: Fake = Fake::acme());
     // A colleague changes what the import does while the question stands.

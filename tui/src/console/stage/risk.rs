@@ -1,13 +1,12 @@
 //! How much a confirmation asks for. That depends only on the access that is lost.
 
-use bailiwick_policy::codec;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::Impact;
-use bailiwick_policy::object::{CredentialKind, Object};
 use bailiwick_policy::outcome::Change;
-use bailiwick_policy::plan::is_undoable;
 use bailiwick_rpc::api::PreviewReply;
+
+use crate::irreversible::is_irreversible;
 
 /// A loss is large if it affects this many stores, places, or users and applications.
 const LARGE_LOSS: u64 = 25;
@@ -33,33 +32,6 @@ impl Risk {
         } else {
             Self::Plain
         }
-    }
-}
-
-/// Whether a change takes away access that an undo can't restore.
-pub fn is_irreversible(command: &Command, reply: &PreviewReply) -> bool {
-    match command {
-        // The impact doesn't count credentials.
-        Command::RevokeCredential { .. } => true,
-        // This revokes only keys that have expired.
-        Command::RotateKey { overlap_ms: Some(1..), .. } => false,
-        _ => {
-            reply.changes.iter().any(ends_sign_in)
-                || (reply.impact.takes_access()
-                    && !is_undoable(command, &codec::deltas(&reply.changes)))
-        }
-    }
-}
-
-/// Whether a change revokes a key or a token. An unused invitation can simply be issued again.
-fn ends_sign_in(change: &Change) -> bool {
-    match (&change.before, &change.after) {
-        (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
-            !before.revoked
-                && after.revoked
-                && !matches!(after.kind, CredentialKind::Invitation { .. })
-        }
-        _ => false,
     }
 }
 

@@ -12,10 +12,10 @@ use bailiwick_policy::object::CredentialKind;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
-use super::risk::is_irreversible;
 use crate::console::screens::records::styled::{action_name, action_names};
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::TextLine;
+use crate::irreversible::is_irreversible;
 use crate::sentence::capitalised;
 use crate::show::{change_lines, changes_lines};
 

@@ -1,0 +1,36 @@
+//! Whether an undo can restore what a change takes away. The CLI and the console both say so before
+//! they ask for confirmation.
+
+use bailiwick_policy::codec;
+use bailiwick_policy::command::Command;
+use bailiwick_policy::object::{CredentialKind, Object};
+use bailiwick_policy::outcome::Change;
+use bailiwick_policy::plan::is_undoable;
+use bailiwick_rpc::api::PreviewReply;
+
+/// Whether a change takes away access that an undo can't restore.
+pub fn is_irreversible(command: &Command, reply: &PreviewReply) -> bool {
+    match command {
+        // The impact doesn't count credentials.
+        Command::RevokeCredential { .. } => true,
+        // This revokes only keys that have expired.
+        Command::RotateKey { overlap_ms: Some(1..), .. } => false,
+        _ => {
+            reply.changes.iter().any(ends_sign_in)
+                || (reply.impact.takes_access()
+                    && !is_undoable(command, &codec::deltas(&reply.changes)))
+        }
+    }
+}
+
+/// Whether a change revokes a key or a token. An unused invitation can simply be issued again.
+fn ends_sign_in(change: &Change) -> bool {
+    match (&change.before, &change.after) {
+        (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
+            !before.revoked
+                && after.revoked
+                && !matches!(after.kind, CredentialKind::Invitation { .. })
+        }
+        _ => false,
+    }
+}
