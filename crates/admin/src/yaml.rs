@@ -82,7 +82,7 @@ impl Budget {
 }
 
 /// A position in a text, counted from 1.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Location {
     pub line: u64,
     pub column: u64,
@@ -216,8 +216,11 @@ pub(crate) fn parse_all<T: DeserializeOwned>(
     expected: &'static str,
     mut inspect: impl FnMut(&Node<'_>),
 ) -> Result<Vec<T>, YamlError> {
-    // The parser would take colour codes and some conflict markers for a part of a value.
-    if let Some(error) = diagnose::tool_output(text, expected) {
+    // The parser would take colour codes, some conflict markers and JSON comments for a part of a
+    // value.
+    if let Some(error) =
+        diagnose::tool_output(text, expected).or_else(|| diagnose::json_comment(text))
+    {
         return Err(error);
     }
     let mut has_content = false;

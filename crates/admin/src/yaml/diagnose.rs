@@ -1,6 +1,7 @@
 //! Finds out why a file can't be read, if the cause is the tool or the step that produced it.
 
 use bailiwick_policy::name::abbreviate;
+use serde::de::IgnoredAny;
 
 use super::{Location, YamlError};
 use crate::sniff::{Content, sniff};
@@ -44,6 +45,63 @@ pub(super) fn tool_output(text: &str, expected: &'static str) -> Option<YamlErro
     // Colour codes are control characters, so a short file with many of them looks binary.
     let content = sniff(text.as_bytes()).filter(|content| *content != Content::Binary);
     Some(wrong_content(content, expected).unwrap_or(leftover))
+}
+
+/// Finds a comment in a JSON document. As YAML, it would be a part of a key or a value.
+pub(super) fn json_comment(text: &str) -> Option<YamlError> {
+    let mut rest = text.trim_start();
+    let mut comment = None;
+    // The first tokens tell JSON from YAML. Comments may come before and between them.
+    let mut expected = ['{', '"'].as_slice();
+    while let Some(next) = rest.chars().next() {
+        if comment.is_some() && expected.is_empty() {
+            break;
+        }
+        if let Some(after) = skip_comment(rest) {
+            comment = comment.or(Some(text.len() - rest.len()));
+            rest = after.trim_start();
+            continue;
+        }
+        if let Some((first, others)) = expected.split_first() {
+            if *first != next {
+                return None;
+            }
+            expected = others;
+        }
+        rest = skip_json_token(rest)?.trim_start();
+    }
+
+    let before = text.get(..comment.filter(|_| expected.is_empty())?)?;
+    Some(YamlError::Invalid {
+        location: Some(Location::after(before.as_bytes())),
+        message: "JSON has no comments: remove this one, or write it as a YAML comment with `#`"
+            .to_owned(),
+    })
+}
+
+/// The text after the `//` or `/*` comment with which it starts.
+fn skip_comment(text: &str) -> Option<&str> {
+    let (_, end) = [("//", "\n"), ("/*", "*/")].into_iter().find(|it| text.starts_with(it.0))?;
+    Some(text.split_once(end).map_or("", |(_, after)| after))
+}
+
+/// The text after its first token or YAML comment. `None` if that token is not JSON.
+fn skip_json_token(text: &str) -> Option<&str> {
+    if text.starts_with('#') {
+        return text.split_once('\n').map(|(_, after)| after);
+    }
+    if let Some(after) = text.strip_prefix(['{', '}', '[', ']', ':', ',']) {
+        return Some(after);
+    }
+    if text.starts_with('"') {
+        let mut strings = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
+        strings.next()?.ok()?;
+        return text.get(strings.byte_offset()..);
+    }
+
+    let end = text.find(|c: char| !c.is_ascii_alphanumeric() && !"+-.".contains(c))?;
+    let (literal, after) = text.split_at_checked(end)?;
+    serde_json::from_str::<IgnoredAny>(literal).is_ok().then_some(after)
 }
 
 /// The error for a file that is recognisably something else.

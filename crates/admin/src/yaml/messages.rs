@@ -46,7 +46,8 @@ pub(super) fn syntax_error(error: &ScanError, budget: Budget) -> YamlError {
     YamlError::Invalid { location, message }
 }
 
-/// Like [`convert`], and names the field and the value if the value has the wrong type.
+/// Like [`convert`], and names the object. Also names the field and the value if the value has the
+/// wrong type.
 pub(super) fn describe(error: &ParserError, text: &str, budget: Budget) -> YamlError {
     let is_about_value = match cause(error) {
         ParserError::NullIntoString { .. }
@@ -56,13 +57,19 @@ pub(super) fn describe(error: &ParserError, text: &str, budget: Budget) -> YamlE
         ParserError::Message { msg, .. } => !msg.contains('`'),
         _ => false,
     };
-    match convert(error, budget) {
-        YamlError::Invalid { location: Some(location), message } if is_about_value => {
-            let found = value_at(text, location).unwrap_or_default();
-            YamlError::Invalid { location: Some(location), message: format!("{found}{message}") }
-        }
-        other => other,
+    let (location, mut message) = match convert(error, budget) {
+        YamlError::Invalid { location: Some(location), message } => (location, message),
+        other => return other,
+    };
+
+    if is_about_value && let Some(found) = value_at(text, location) {
+        message.insert_str(0, &found);
+    } else if let Some(object) = object_at(text, location)
+        && !message.contains(&format!("`{object}"))
+    {
+        message += &format!(" (in `{}`)", abbreviate(&object));
     }
+    YamlError::Invalid { location: Some(location), message }
 }
 
 /// Describes an error of the deserializer.
@@ -151,4 +158,21 @@ fn value_at(text: &str, location: Location) -> Option<String> {
         });
     });
     found
+}
+
+/// The section and the entry in which a key or a value is, as in `stores.north-7`.
+fn object_at(text: &str, location: Location) -> Option<String> {
+    let mut object = String::new();
+    let mut is_reached = false;
+    search(text, |node| {
+        if is_reached || node.line > location.line {
+            return;
+        }
+        let steps: Vec<String> = node.path.iter().take(2).map(ToString::to_string).collect();
+        object = steps.join(".");
+        // A mapping starts where its first key does, so it does not end the search.
+        is_reached = node.location > location
+            || (node.location == location && !matches!(node.value, Value::Mapping));
+    });
+    Some(object).filter(|object| !object.is_empty())
 }

@@ -118,6 +118,30 @@ fn an_error_names_its_cause_and_its_line() {
 }
 
 #[test]
+fn a_comment_in_json_is_named_wherever_it_is() {
+    let json = "{\n  \"shops\": {\n    \"a\": {\n      \"name\": \"A // \\\" /* B\",\n      \
+                \"open\": true\n    }\n  }\n}\n";
+    assert_eq!(read(json.as_bytes()).unwrap().shops["a"].name, "A // \" /* B");
+    for (line, from, to) in [
+        (1, "{\n", "// Shops\n{\n"),
+        (1, "{\n", "/* Shops\n   of the coast */ {\n"),
+        (1, "{\n", "{ // Shops: all\n"),
+        (3, "    \"a\"", "    // The first\n    \"a\""),
+        (4, "\"name\": ", "\"name\": /* short */ "),
+        (4, "B\",", "B\", // short"),
+        (5, "true", "true// for now"),
+        (9, "\n}\n", "\n}\n// End"),
+    ] {
+        let error = read(json.replacen(from, to, 1).as_bytes()).unwrap_err();
+        assert!(error.to_string().contains("JSON has no comments"), "{to}: {error}");
+        assert_eq!(error.line(), Some(line), "{to}: {error}");
+    }
+    for yaml in ["{shops: {a: {name: A // B, open: true}}}", "{\"shops\": {} # See //shops\n}"] {
+        assert!(read(yaml.as_bytes()).is_ok(), "{yaml}");
+    }
+}
+
+#[test]
 fn merge_keys_are_not_limited_by_the_defaults_of_the_library() {
     let shops: String = (0..10_001).map(|n| format!("  s{n}: {{<<: *a}}\n")).collect();
     let text = format!("shops:\n  a: &a {{name: A, open: true}}\n{shops}");
