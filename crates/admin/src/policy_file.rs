@@ -4,6 +4,8 @@
 //! Pass only the state that the caller may see.
 
 mod export;
+#[cfg(test)]
+mod fault_tests;
 mod locate;
 mod other_org;
 mod source;

@@ -187,7 +187,7 @@ pub(crate) struct PolicyText {
 impl PolicyText {
     /// Starts the message of a rejection with the line that it is about, if that can be found.
     pub fn locate(&self, body: &mut RejectionBody) {
-        if let Some(place) = policy_file::locate_rejection(&self.bytes, &body.code, &body.message) {
+        if let Some(place) = policy_file::locate_rejection(&self.bytes, body) {
             body.message = format!("{}: {place}: {}", self.path.display(), body.message);
         }
     }

@@ -1,6 +1,8 @@
 //! Finds the line of a policy file that an error is about.
 
 use bailiwick_policy::name::abbreviate;
+use bailiwick_policy::plan;
+use bailiwick_rpc::api::RejectionBody;
 
 use super::KIND;
 use crate::yaml::{self, Budget, Node};
@@ -21,12 +23,96 @@ pub(super) fn line_of(text: &str, place: &str) -> Option<u64> {
 
 /// Returns the place in a file that caused the cluster to reject it, as in
 /// ``line 3 (`stores.north-7.zone`)``. A rejection names objects but no lines, so this looks for
-/// the first entry or value that the message quotes.
-pub fn locate_rejection(bytes: &[u8], code: &str, message: &str) -> Option<String> {
+/// the entries and values that it quotes.
+pub fn locate_rejection(bytes: &[u8], rejection: &RejectionBody) -> Option<String> {
     let text = yaml::decode(bytes, Budget::LOCAL, KIND).ok()?;
-    if let Some(place) = locate_row(&text, message) {
-        return Some(place);
+    locate_row(&text, &rejection.message)
+        .or_else(|| locate_in_object(&text, rejection))
+        .or_else(|| locate_quoted(&text, &rejection.code, &rejection.message))
+        .or_else(|| locate_section(&text, section_of_rule(&rejection.code)?))
+}
+
+/// Finds the object that a message names at its end, and the value in it that is at fault.
+fn locate_in_object(text: &str, rejection: &RejectionBody) -> Option<String> {
+    let (message, object) = rejection.message.rsplit_once(" (in `")?;
+    let (kind, id) = object.split_once("`)")?.0.split_once(':')?;
+    let entries = entries_of(kind, id);
+
+    let quoted = message.split('`').skip(1).step_by(2);
+    let named: Vec<&str> = quoted.chain(rejection.examples.iter().map(String::as_str)).collect();
+    let (mut entry, mut value) = (None, None);
+    yaml::search(text, |node| {
+        let Some(keys) = entries.iter().find(|keys| is_within(node, keys)) else { return };
+        if node.path.len() == keys.len() {
+            entry.get_or_insert_with(|| place(node));
+        } else if value.is_none() && named.iter().any(|name| has_value(node, name)) {
+            value = Some(place(node));
+        }
+    });
+    // An object that is pruned has no entry.
+    value.or(entry).or_else(|| locate_section(text, entries.first()?.first()?))
+}
+
+/// The paths under which a file describes an object.
+fn entries_of(kind: &str, id: &str) -> Vec<Vec<String>> {
+    let path = |keys: &[&str]| keys.iter().map(ToString::to_string).collect();
+    match (kind, id.split_once('/')) {
+        ("org" | "settings", _) => vec![path(&["org"])],
+        ("till", Some((store, till))) => vec![path(&["stores", store, "tills", till])],
+        ("entity", _) => vec![path(&["entities", id]), path(&["action-tables", id])],
+        _ => vec![path(&[&format!("{kind}s"), id])],
     }
+}
+
+fn is_within(node: &Node<'_>, keys: &[String]) -> bool {
+    let is_endpoint = node.key_at(0) == Some("endpoints");
+    keys.iter().enumerate().all(|(position, key)| match node.key_at(position) {
+        Some(own) if is_endpoint && position == 1 => endpoint_id(own).as_ref() == Some(key),
+        own => own == Some(key.as_str()),
+    })
+}
+
+/// The ID of the endpoint with this key, in which parameters have no names.
+fn endpoint_id(key: &str) -> Option<String> {
+    let (method, path) = key.split_once(' ')?;
+    let (id, _) = plan::endpoint_id(&method.to_ascii_uppercase(), path).ok()?;
+    Some(id.to_string())
+}
+
+/// Whether a field's key or value is what a message names. Messages also name an object by its
+/// display name, which is then not at fault.
+fn has_value(node: &Node<'_>, name: &str) -> bool {
+    let is_place = |text: &str| text.split_once(':').is_some_and(|(_, code)| code == name);
+    let is_value = node.text().is_some_and(|text| text == name || is_place(text));
+    node.key() == Some(name) || (is_value && node.key() != Some("name"))
+}
+
+/// The section that breaks a rule about the whole organisation.
+fn section_of_rule(code: &str) -> Option<&'static str> {
+    match code {
+        "last_owner" => Some("users"),
+        "exclusion_invalid" | "exclusion_violated" => Some("exclusions"),
+        "scope_in_use" => Some("scopes"),
+        _ => None,
+    }
+}
+
+fn locate_section(text: &str, section: &str) -> Option<String> {
+    let mut found = None;
+    yaml::search(text, |node| {
+        if node.path.len() == 1 && node.key() == Some(section) {
+            found.get_or_insert_with(|| place(node));
+        }
+    });
+    found
+}
+
+fn place(node: &Node<'_>) -> String {
+    format!("line {} (`{}`)", node.line, abbreviate(&node.dotted_path()))
+}
+
+/// Finds the first entry or value that a message quotes.
+fn locate_quoted(text: &str, code: &str, message: &str) -> Option<String> {
     let parts: Vec<&str> = message.split('`').collect();
     // Each quoted value, with the text before it.
     let quoted: Vec<(&str, &str)> = parts
@@ -36,18 +122,17 @@ pub fn locate_rejection(bytes: &[u8], code: &str, message: &str) -> Option<Strin
     let ((before, first), (_, last)) = (*quoted.first()?, *quoted.last()?);
     let (mut named, mut values) = (None, Vec::new());
     let is_reference = code.ends_with("_unknown");
-    yaml::search(&text, |node| {
-        let place = || format!("line {} (`{}`)", node.line, abbreviate(&node.dotted_path()));
+    yaml::search(text, |node| {
         let is_named = if is_reference {
             refers_to(node, before, first)
         } else {
             defines(node, before, first)
         };
         if is_named && named.is_none() {
-            named = Some(place());
+            named = Some(place(node));
         }
         if node.text() == Some(last) && values.len() < 2 {
-            values.push(place());
+            values.push(place(node));
         }
     });
     // A value that occurs twice may be valid in one of its places.

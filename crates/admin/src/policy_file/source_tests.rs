@@ -1,6 +1,7 @@
 //! Files from templates and from other organisations, and the lines of errors.
 
 use bailiwick_policy::ids::Revision;
+use bailiwick_rpc::api::RejectionBody;
 
 use super::*;
 use crate::testing::{TestBackend, acme};
@@ -122,6 +123,8 @@ fn a_rejection_is_traced_to_its_line() {
         ("concept_in_use", "concept `east` is in use", None),
         ("conflict", "the policy has changed", None),
     ] {
-        assert_eq!(locate_rejection(text.as_bytes(), code, message).as_deref(), place, "{message}");
+        let body =
+            RejectionBody { code: code.into(), message: message.into(), ..Default::default() };
+        assert_eq!(locate_rejection(text.as_bytes(), &body).as_deref(), place, "{message}");
     }
 }

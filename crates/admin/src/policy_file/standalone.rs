@@ -12,6 +12,7 @@ use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::platform::Platform;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::VersionRange;
+use bailiwick_rpc::api::RejectionBody;
 
 use super::other_org::is_owner;
 use super::{ApplyOptions, Source, load, locate_rejection, plan};
@@ -57,7 +58,13 @@ impl Standalone {
             let Outcome::Rejected(rejection) = execute(state, &envelope).outcome else {
                 return Ok(());
             };
-            let place = locate_rejection(file, rejection.code_name(), &rejection.message);
+            let body = RejectionBody {
+                code: rejection.code_name().to_owned(),
+                message: rejection.message.to_string(),
+                examples: rejection.examples.iter().map(ToString::to_string).collect(),
+                count: rejection.count,
+            };
+            let place = locate_rejection(file, &body);
             Err(format!("{}{rejection}", place.map(|place| place + ": ").unwrap_or_default()))
         };
         let init =

@@ -71,6 +71,19 @@ pub(super) fn check(before: &State, after: &State, changes: &[Delta]) -> Result<
     names::check(after, changes)
 }
 
+/// Returns the object for which [`check`] has rejected a plan, if the rejection is about one.
+pub(super) fn rejected_object(
+    before: &State,
+    after: &State,
+    changes: &[Delta],
+    rejection: &Rejection,
+) -> Option<ObjectId> {
+    let org = changes.iter().find_map(Delta::org)?;
+    let transition = Transition { after, old: before.orgs.get(org)?, new: after.orgs.get(org)? };
+    let cause = changes.iter().find(|it| transition.check_alone(it).as_ref() == Err(rejection))?;
+    cause.id().map(ObjectId::subject)
+}
+
 /// Whether a change calls for the search for an active owner, which reads every user.
 fn may_lose_owner(state: &State, change: &Delta) -> bool {
     if state.cluster_version < ClusterVersion::V2 {
@@ -127,10 +140,7 @@ impl Transition<'_> {
                     return Err(Rejection::new(RejectionCode::IdRetired, message));
                 }
                 (before, Some(object)) => {
-                    if before.is_none() {
-                        removals::not_retired(self.new, &object.id())?;
-                        names::check_new(self.old, &self.after.platform, object)?;
-                    }
+                    self.written(before.as_ref(), object)?;
                     trees |= matches!(object, Stored::Zone(_) | Stored::Concept(_));
                     members |= match (before, object) {
                         (before, Stored::User(user)) => {
@@ -153,8 +163,6 @@ impl Transition<'_> {
                         _no_member_gets_more => false,
                     };
                     owners |= may_lose_owner(self.after, change);
-                    self.object(object)?;
-                    attachments::check_identifiers(self.new, object)?;
                 }
                 (Some(object), None) => {
                     owners |= may_lose_owner(self.after, change);
@@ -193,6 +201,32 @@ impl Transition<'_> {
         users::shut_out(self.after, &self.new.org.org, &left)?;
         groups::is_allocatable(self.new, self.new.org.default_group.as_ref())?;
         if owners { users::has_owner(self.new) } else { Ok(()) }
+    }
+
+    /// Applies the rules that concern the object of one change.
+    fn check_alone(self, change: &Delta) -> Result<(), Rejection> {
+        match (&change.before, &change.after) {
+            (_, Some(Stored::Attachment(attachment))) => attachments::validate(self, attachment),
+            (_, Some(Stored::Org(org))) => {
+                groups::is_allocatable(self.new, org.default_group.as_ref())
+            }
+            (before, Some(object)) => {
+                self.written(before.as_ref(), object)?;
+                names::check(self.after, std::slice::from_ref(change))
+            }
+            (Some(object), None) => self.absence(object),
+            (None, None) => Ok(()),
+        }
+    }
+
+    /// Checks an object that is created or changed.
+    fn written(self, before: Option<&Stored>, object: &Stored) -> Result<(), Rejection> {
+        if before.is_none() {
+            removals::not_retired(self.new, &object.id())?;
+            names::check_new(self.old, &self.after.platform, object)?;
+        }
+        self.object(object)?;
+        attachments::check_identifiers(self.new, object)
     }
 
     fn object(self, object: &Stored) -> Result<(), Rejection> {

@@ -305,7 +305,9 @@ fn validate(
     authorize::check_plan(state, &after, submission, changes)?;
     // The passing of time can't be refused.
     if *submission.actor != Actor::System {
-        invariants::check(state, &after, changes)?;
+        invariants::check(state, &after, changes).map_err(|rejection| {
+            policy_files::name_object(rejection, submission.mutation, state, &after, changes)
+        })?;
         version_gate::check_changes(state.cluster_version, changes)?;
     }
     authorize::check_self_lockout(state, &after, submission.actor)?;

@@ -7,8 +7,9 @@ use super::draft::Draft;
 use super::objects::{
     check_unchanged, list_names, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
 };
-use super::time;
+use super::{invariants, time};
 use crate::model::ids::*;
+use crate::model::mutation::Mutation;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
@@ -65,6 +66,26 @@ pub(super) fn apply(
     warn_of_elapsed_bounds(draft, changes);
     shut_out.into_iter().for_each(|credential| draft.put(Stored::Credential(credential)));
     Ok(())
+}
+
+/// Adds the invalid object to the rejection of a policy file, which can have thousands.
+pub(super) fn name_object(
+    rejection: Rejection,
+    mutation: &Mutation,
+    before: &State,
+    after: &State,
+    changes: &[Delta],
+) -> Rejection {
+    if !matches!(mutation, Mutation::Apply { .. }) {
+        return rejection;
+    }
+    match invariants::rejected_object(before, after, changes, &rejection) {
+        Some(object) => {
+            let message = format!("{} (in `{object}`)", rejection.message).into();
+            Rejection { message, ..rejection }
+        }
+        None => rejection,
+    }
 }
 
 /// Returns the credentials of removed users and applications, revoked. They are revoked as with any

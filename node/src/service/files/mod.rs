@@ -23,7 +23,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, StoreCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
 use bailiwick_policy::report::list::{GroupFilter, Item};
 use bailiwick_policy::selector::{Selector, SelectorError, select_stores};
-use bailiwick_rpc::api::At;
+use bailiwick_rpc::api::{At, RejectionBody};
 use bailiwick_rpc::identity::CallerIdentity;
 use bytes::Bytes;
 use futures::executor::block_on;
@@ -195,7 +195,8 @@ impl Service {
         code: String,
         message: String,
     ) -> Result<Option<String>, FileError> {
-        let locate = move |_: &OrgView| Ok(policy_file::locate_rejection(&file, &code, &message));
+        let rejection = RejectionBody { code, message, ..Default::default() };
+        let locate = move |_: &OrgView| Ok(policy_file::locate_rejection(&file, &rejection));
         self.with_org_view(caller, org, At::Local, locate).await
     }
 
