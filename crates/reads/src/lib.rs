@@ -32,6 +32,7 @@ mod rights;
 mod schedules;
 mod subjects;
 mod tenures;
+mod test_checks;
 #[cfg(test)]
 mod testing;
 pub mod usage;

@@ -63,6 +63,7 @@ macro_rules! with_calls {
                 "suggest": SuggestRequest => SuggestReply,
                 "summaries": SummariesRequest => SummariesReply,
                 "tenures": TenuresRequest => TenuresReply,
+                "test_checks": TestChecksRequest => TestChecksReply,
                 "usage": UsageRequest => UsageReply,
                 "what_can": WhatCanRequest => WhatCanReply,
                 "who_can": WhoCanRequest => WhoCanReply,

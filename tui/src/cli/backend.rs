@@ -8,8 +8,8 @@ use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
     ApiError, AssumedAnswer, AssumedChecksReply, AssumedChecksRequest, At, AttachmentsRequest,
-    CheckReply, CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
-    WhoCanReply, WhoCanRequest, encode_command,
+    CheckRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
+    TestChecksReply, TestChecksRequest, encode_command,
 };
 use bailiwick_rpc::call::{DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest};
 
@@ -77,45 +77,48 @@ impl<A: Api> Writer for Context<'_, A> {
 }
 
 impl<A: Api> Checker for Context<'_, A> {
-    async fn check(&self, request: CheckRequest) -> Result<CheckReply, CallError> {
-        self.api.call(request).await
-    }
-
-    async fn check_assuming(
-        &self,
-        request: AssumedChecksRequest,
-    ) -> Result<AssumedChecksReply, CallError> {
+    async fn check(&self, request: TestChecksRequest) -> Result<TestChecksReply, CallError> {
         match self.api.call(request.clone()).await {
-            Err(error) if error.code() == ApiError::UNSUPPORTED => {}
-            reply => return reply,
+            Err(error) if error.code() == ApiError::UNSUPPORTED => {
+                Ok(check_on_older_node(self.api, request.assumed).await?.into())
+            }
+            reply => reply,
         }
-        // An older node plans the change again for each check.
-        let AssumedChecksRequest { org, given, checks, at } = request;
-        let mut answers = Vec::new();
-        for check in checks {
-            let request = CheckRequest {
-                org: org.clone(),
-                subject: check.subject,
-                action: check.action,
-                resource: check.resource,
-                context: check.context,
-                at: at.clone(),
-                given: given.clone(),
-                is_test: true,
-            };
-            let reply = self.api.call(ExplainRequest::new(request)).await?.reply;
-            answers.push(AssumedAnswer { reply, is_resource_unknown: false });
-        }
-        Ok(AssumedChecksReply { rejected: None, answers })
+    }
+}
+
+/// Decides the checks of policy tests on a node that has no `test_checks`.
+async fn check_on_older_node<A: Api>(
+    api: &A,
+    request: AssumedChecksRequest,
+) -> Result<AssumedChecksReply, CallError> {
+    match api.call(request.clone()).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => {}
+        reply => return reply,
     }
 
-    async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, CallError> {
-        self.api.call(request).await
+    // A still older node plans the change again for each check.
+    let AssumedChecksRequest { org, given, checks, at } = request;
+    let mut answers = Vec::new();
+    for check in checks {
+        let request = CheckRequest {
+            org: org.clone(),
+            subject: check.subject,
+            action: check.action,
+            resource: check.resource,
+            context: check.context,
+            at: at.clone(),
+            given: given.clone(),
+            is_test: true,
+        };
+        let reply = if given.is_empty() {
+            api.call(request).await?
+        } else {
+            api.call(ExplainRequest::new(request)).await?.reply
+        };
+        answers.push(AssumedAnswer { reply, is_resource_unknown: false });
     }
-
-    async fn has_partial_view(&self) -> bool {
-        self.sees_a_part().await
-    }
+    Ok(AssumedChecksReply { rejected: None, answers })
 }
 
 /// Previews commands as they are given, waiting for the node to reach `revision`.

@@ -56,7 +56,13 @@ pub(crate) async fn check<A: Api>(
     if !question.given.is_empty() {
         return Err(CliError::Usage("--if is not supported by `check`: use `explain`".to_owned()));
     }
-    Ok(match context.api.call(request(context, question)?).await {
+    let request = request(context, question)?;
+    // A live check never grants a right outside its period, so a fixed time needs `explain`.
+    let reply = match question.asked.time {
+        Some(_) => context.api.call(ExplainRequest::new(request)).await.map(|it| it.reply),
+        None => context.api.call(request).await,
+    };
+    Ok(match reply {
         Ok(reply) => {
             let is_decided = exit_code(&reply.decision) != Exit::Indeterminate;
             let stale = is_decided && context.api.is_stale(reply.staleness_ms);

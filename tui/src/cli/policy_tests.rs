@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use bailiwick_admin::policy_tests::{self, Aborted, Outcome, TestFailure, TestFile, TestReport};
+use bailiwick_admin::policy_tests::{
+    self, Aborted, Outcome, TestFailure, TestFile, TestId, TestNote, TestReport,
+};
 use bailiwick_admin::results::decision::NoDecision;
 use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::command::Command;
@@ -56,12 +58,8 @@ pub(crate) async fn run<A: Api>(
     let org = context.org.as_ref();
     // Tests usually follow a change, which the node that answers may not have applied yet.
     let at = context.at_for_change();
-    let outcome = match &assumed {
-        None => policy_tests::run(context, files, org, &at).await.map(Outcome::Finished),
-        Some(Assumed { commands, .. }) => {
-            policy_tests::run_assuming(context, files, org, &at, commands).await
-        }
-    };
+    let change = assumed.as_ref().map(|assumed| assumed.commands.as_slice());
+    let outcome = policy_tests::run(context, files, org, &at, change).await;
     Ok(match outcome {
         Ok(Outcome::Finished(report)) => TestResult::Finished(report),
         Ok(Outcome::Rejected(mut body)) => {
@@ -90,6 +88,7 @@ impl Render for TestResult {
         match self {
             Self::Finished(report) => {
                 text.lines(report.failed.iter().map(failure_line));
+                report.notes.iter().for_each(|note| text.note(note_line(note)));
                 text.line(summary(report));
             }
             Self::Rejected(Refusal(body)) => {
@@ -112,16 +111,24 @@ impl Render for TestResult {
 }
 
 fn failure_line(failure: &TestFailure) -> String {
-    let TestFailure { file, line, test, name, subject, message, broken_by_change } = failure;
-    let file = file.as_deref().unwrap_or_default();
-    let line = line.map(|line| format!(":{line}")).unwrap_or_default();
+    let TestFailure { test, message, broken_by_change } = failure;
     let cause = match broken_by_change {
         Some(true) => "; broken by the change",
         Some(false) => "; also fails without the change",
         None => "",
     };
+    format!("FAILED {}", about_test(test, &format!("{message}{cause}")))
+}
+
+fn note_line(TestNote { test, message }: &TestNote) -> String {
+    format!("note: {}", about_test(test, message))
+}
+
+fn about_test(TestId { file, line, test, name, subject }: &TestId, message: &str) -> String {
+    let file = file.as_deref().unwrap_or_default();
+    let line = line.map(|line| format!(":{line}")).unwrap_or_default();
     let name = name.as_ref().unwrap_or(subject);
-    format!("FAILED test {test} ({name}): {message}{cause} [{file}{line}]")
+    format!("test {test} ({name}): {message} [{file}{line}]")
 }
 
 fn summary(report: &TestReport) -> String {

@@ -18,11 +18,12 @@ use crate::cli::offline::{self, Message};
 const SHORT_PAGE: usize = 2;
 
 /// The reads that fail if all three nodes are in `old_builds`.
-const NEWER_READS: [&str; 5] = [
+const NEWER_READS: [&str; 6] = [
     AttachmentsRequest::NAME,
     AuditFeedRequest::NAME,
     DirectoriesRequest::NAME,
     HistoryRequest::NAME,
+    TestChecksRequest::NAME,
     VersionsRequest::NAME,
 ];
 
@@ -120,11 +121,7 @@ impl Fake {
         if request.is::<AssumedChecksRequest>() {
             return Err(unsupported());
         }
-        let check = match request.downcast_mut::<ExplainRequest>() {
-            Some(explain) => Some(&mut explain.check),
-            None => request.downcast_mut::<CheckRequest>(),
-        };
-        if let Some(CheckRequest { org: org @ None, .. }) = check {
+        if let Some(org @ None) = org_of_check(&mut *request) {
             *org = self.first_org().map(|org| org.to_string());
         }
         Box::pin(offline::serve(self.context()?, request))
@@ -164,4 +161,15 @@ fn to_error(error: Error) -> CallError {
 
 fn unsupported() -> CallError {
     CallError::new(ApiError::UNSUPPORTED, "upgrade the nodes")
+}
+
+/// The organisation that a request for decisions names.
+fn org_of_check(request: &mut dyn Any) -> Option<&mut Option<String>> {
+    if request.is::<ExplainRequest>() {
+        return Some(&mut request.downcast_mut::<ExplainRequest>()?.check.org);
+    }
+    if request.is::<TestChecksRequest>() {
+        return Some(&mut request.downcast_mut::<TestChecksRequest>()?.assumed.org);
+    }
+    Some(&mut request.downcast_mut::<CheckRequest>()?.org)
 }

@@ -2,13 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use bailiwick_policy::action_resource::parse_time;
 use bailiwick_policy::decide::request::Subject;
-use bailiwick_policy::ids::OrgCode;
-use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
+use bailiwick_policy::ids::{OrgCode, Tick};
+use bailiwick_policy::moment::moment;
+use bailiwick_rpc::api::{AssumedAnswer, AssumedCheck, CheckContext, CheckReply, TestFindings};
 use serde::Deserialize;
 
+use super::written::{Flattened, Scalars, Written};
 use crate::check::{Target, unknown_target};
 use crate::yaml::find_placeholder;
+
+const DELIBERATE: &str = "correct the property, or list it under `deliberate`";
+const OLD_NODE: &str = "the node is too old to check properties, or to apply `time` to the \
+                        periods of rights: upgrade it";
 
 #[derive(Deserialize, Debug)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -22,7 +29,10 @@ pub(super) struct TestCase {
     entity: Option<String>,
     table: Option<String>,
     #[serde(default)]
-    properties: BTreeMap<String, serde_json::Value>,
+    properties: BTreeMap<String, Written>,
+    /// The properties that are unread or of the wrong type on purpose.
+    #[serde(default)]
+    deliberate: Vec<String>,
     time: Option<String>,
     #[serde(rename = "do")]
     verb: Option<String>,
@@ -55,19 +65,39 @@ impl Decision {
     }
 }
 
+/// What a test asks the cluster.
+pub(super) struct Check {
+    pub request: AssumedCheck,
+    pub time: Option<Tick>,
+    /// The properties that no request can carry, each with a description.
+    unreadable: Vec<(String, String)>,
+}
+
+/// The result of one test.
+pub(super) struct Verdict {
+    /// `None` if the test passes.
+    pub failure: Option<String>,
+    pub notes: Vec<String>,
+}
+
 impl TestCase {
     /// Builds the check, or returns the test's failure message.
-    pub fn request(&self, org: Option<&OrgCode>, at: &At) -> Result<CheckRequest, String> {
+    pub fn check(&self, scalars: &Scalars) -> Result<Check, String> {
         if let Some(field) = self.missing_field() {
             return Err(format!("missing field {field}"));
         }
         Subject::parse(&self.subject).map_err(|error| format!("subject: {error}"))?;
-        let properties: Vec<_> =
-            self.properties.iter().map(|(name, value)| (name.clone(), value.to_string())).collect();
+        let time = self.time.as_deref().map(parse_time).transpose()?;
+
+        let properties = Flattened::new(&self.properties, scalars);
+        if let Some(name) = self.deliberate.iter().find(|name| !properties.contains(name)) {
+            return Err(format!("`deliberate` lists `{name}`, but `properties` does not have it"));
+        }
+
         let target = Target {
             table: self.table.as_deref(),
-            properties: &properties,
-            time: self.time.as_deref(),
+            properties: &properties.values,
+            time: self.time.as_deref().filter(|_| self.asks_table()),
             module: self.module.as_deref(),
             scope: self.scope.as_deref(),
             entity: self.entity.as_deref(),
@@ -76,36 +106,72 @@ impl TestCase {
             action: self.action.as_deref(),
         };
         let (action, resource) = target.action_and_resource().map_err(|error| error.to_string())?;
-        Ok(CheckRequest {
-            org: org.map(ToString::to_string),
-            subject: self.subject.clone(),
-            action,
-            resource,
-            at: at.clone(),
-            context: CheckContext {
-                place: self.place.clone(),
-                instance: self.instance,
-                created_by: self.created_by.clone(),
-                assigned_to: self.assigned_to.clone(),
-                body_type: self.body_type.clone(),
-                ..CheckContext::default()
-            },
-            is_test: true,
-            ..CheckRequest::default()
-        })
+        let context = CheckContext {
+            place: self.place.clone(),
+            instance: self.instance,
+            created_by: self.created_by.clone(),
+            assigned_to: self.assigned_to.clone(),
+            body_type: self.body_type.clone(),
+            ..CheckContext::default()
+        };
+        let request = AssumedCheck { subject: self.subject.clone(), action, resource, context };
+        Ok(Check { request, time, unreadable: properties.unreadable })
     }
 
-    /// Returns the failure message for a decision, or `None` if the test passes. A denial doesn't
-    /// reveal whether its scope or entity exists, so the caller finds that out.
-    pub fn failure(
+    /// Judges a decision. `findings` is `None` if the node is too old to have any.
+    pub fn verdict(
         &self,
         org: Option<&OrgCode>,
-        request: &CheckRequest,
-        reply: &CheckReply,
-        is_resource_unknown: bool,
+        check: &Check,
+        answer: &AssumedAnswer,
+        findings: Option<TestFindings>,
+    ) -> Verdict {
+        let mut notes = Vec::new();
+        if findings.is_none() && (self.time.is_some() || !self.properties.is_empty()) {
+            notes.push(OLD_NODE.to_owned());
+        }
+        let findings = findings.unwrap_or_default();
+        notes.extend(clock_note(&findings));
+
+        let faults = self.accidents(check, &findings);
+        let failure = match (self.wrong_decision(org, check, answer), faults) {
+            (Some(wrong), Some(faults)) => Some(format!("{wrong}; {faults}")),
+            (Some(wrong), None) => Some(wrong),
+            (None, Some(faults)) if self.expect == Decision::Deny => {
+                Some(format!("{faults}; {DELIBERATE}"))
+            }
+            (None, faults) => {
+                notes.extend(faults.map(|faults| format!("{faults}; {DELIBERATE}")));
+                None
+            }
+        };
+        Verdict { failure, notes }
+    }
+
+    /// Whether the test is about an action of an action table.
+    fn asks_table(&self) -> bool {
+        self.table.is_some() || self.resource.as_ref().is_some_and(|it| it.starts_with("action:"))
+    }
+
+    /// Describes the faulty properties that are not marked as deliberate.
+    fn accidents(&self, check: &Check, findings: &TestFindings) -> Option<String> {
+        let faults = check.unreadable.iter().chain(&findings.property_faults);
+        let accidents: Vec<&str> = faults
+            .filter(|(property, _)| !self.deliberate.contains(property))
+            .map(|(_, fault)| fault.as_str())
+            .collect();
+        (!accidents.is_empty()).then(|| accidents.join("; "))
+    }
+
+    /// Describes a decision that is unexpected, or that does not depend on the policy.
+    fn wrong_decision(
+        &self,
+        org: Option<&OrgCode>,
+        check: &Check,
+        AssumedAnswer { reply, is_resource_unknown }: &AssumedAnswer,
     ) -> Option<String> {
-        if is_resource_unknown {
-            let resource = &request.resource;
+        if *is_resource_unknown {
+            let resource = &check.request.resource;
             return Some(format!(
                 "`{resource}` not found: the check is denied regardless of the policy"
             ));
@@ -179,4 +245,14 @@ impl TestCase {
         }
         None
     }
+}
+
+/// Says how the decision depends on the real clock, if it does.
+fn clock_note(findings: &TestFindings) -> Option<String> {
+    let cause = match findings.changes_at {
+        Some(time) => format!("a period changes its decision at {}", moment(time)),
+        None if findings.reads_hours => "its action has opening hours".to_owned(),
+        None => return None,
+    };
+    Some(format!("it reads the real clock, and {cause}: add `time` to the test"))
 }

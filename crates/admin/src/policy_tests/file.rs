@@ -1,9 +1,9 @@
 //! Reads a test file.
 
 use serde::Deserialize;
-use serde_json::Value;
 
 use super::case::TestCase;
+use super::written::{Scalars, Written};
 use crate::yaml::{self, Budget, Node, YamlError};
 
 /// How messages call a test file.
@@ -19,6 +19,8 @@ pub struct TestFile {
     pub(super) cases: Vec<TestCase>,
     /// The line of each case. Empty if a whole list of cases is an alias.
     pub(super) lines: Vec<u64>,
+    /// How the values of the cases' properties are spelt.
+    pub(super) scalars: Scalars,
 }
 
 /// Why a test file is refused.
@@ -48,7 +50,7 @@ impl TestFileError {
 struct Document {
     tests: Option<Vec<TestCase>>,
     /// The content of a policy file, or its text.
-    assume: Option<Value>,
+    assume: Option<Written>,
 }
 
 /// Parses a test file. The tests of all its documents form one list.
@@ -60,13 +62,11 @@ pub fn load(bytes: &[u8], budget: Budget) -> Result<TestFile, TestFileError> {
             lines.push(node.line);
         }
     };
-    for document in yaml::parse_all::<Document>(&text, budget, KIND, note_line)? {
+    let documents = yaml::parse_all::<Document>(&text, budget, KIND, note_line)?;
+    let scalars = Scalars::of(&text);
+    for document in documents {
         cases.extend(document.tests.into_iter().flatten());
-        let policy = match document.assume {
-            None => continue,
-            Some(Value::String(text)) => text,
-            Some(content) => content.to_string(),
-        };
+        let Some(policy) = document.assume.map(|it| it.into_document(&scalars)) else { continue };
         if assume.replace(policy).is_some() {
             return Err(TestFileError::AssumedTwice);
         }
@@ -77,5 +77,5 @@ pub fn load(bytes: &[u8], budget: Budget) -> Result<TestFile, TestFileError> {
     if lines.len() != cases.len() {
         lines.clear();
     }
-    Ok(TestFile { name: None, assume, cases, lines })
+    Ok(TestFile { name: None, assume, cases, lines, scalars })
 }

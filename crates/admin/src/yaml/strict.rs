@@ -7,6 +7,9 @@ use serde::de::value::{MapAccessDeserializer, StringDeserializer};
 use serde::de::{DeserializeSeed, Error, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
+/// A field that the YAML library adds to a value whose location is requested, and then ignores.
+const LOCATION_MARKER: &str = "__serde_saphyr_private_spanned";
+
 /// A document without unknown fields.
 pub(super) struct Strict<T>(pub T);
 
@@ -25,7 +28,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Strict<T> {
         let mut unknown: Option<D::Error> = None;
         let root: Result<Root<T>, D::Error> = serde_ignored::deserialize(deserializer, |path| {
             let path = field_path(&path);
-            if unknown.is_none() && !is_extension(&path) {
+            if unknown.is_none() && !is_extension(&path) && !path.ends_with(LOCATION_MARKER) {
                 // The parser gives an error that is created here the location of the current key.
                 unknown = Some(<D::Error as Error>::unknown_field(&path, &[]));
             }

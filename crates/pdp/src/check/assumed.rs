@@ -1,16 +1,23 @@
-//! Decides many checks as if a change had been made, which is planned only once.
+//! Decides the checks of policy tests: as if a change had been made, which is planned only once,
+//! and each at its own time.
 
 use std::time::Instant;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
+use bailiwick_policy::condition::Test;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Decision, Reason};
-use bailiwick_policy::ids::Tick;
-use bailiwick_policy::report::assumed::{any_owner, is_resource_unknown, state_after};
+use bailiwick_policy::decide::target::Asked;
+use bailiwick_policy::ids::{Tick, UserId};
+use bailiwick_policy::report::assumed::{
+    any_owner, is_resource_unknown, period_limits, property_faults, state_after, state_at,
+};
+use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{
     AssumedAnswer, AssumedCheck, AssumedChecksReply, AssumedChecksRequest, CHECKS_MAX,
-    PREVIEW_COMMANDS_MAX, RejectionBody, decode_command,
+    PREVIEW_COMMANDS_MAX, RejectionBody, TestChecksReply, TestChecksRequest, TestFindings,
+    decode_command,
 };
 use bailiwick_rpc::identity::CallerIdentity;
 
@@ -23,6 +30,9 @@ use crate::authn::Authenticated;
 use crate::consistency::{ReadError, ReadView};
 use crate::{Error, Pdp};
 
+/// The later starts and ends of a subject's periods at which a test is decided again.
+const PERIOD_LIMITS_TRIED: usize = 16;
+
 impl Pdp {
     /// Decides checks on the state that the caller's commands would leave. The checks count
     /// neither as uses nor as denials.
@@ -34,13 +44,8 @@ impl Pdp {
     ) -> Result<AssumedChecksReply, Error> {
         let authenticated = self.authenticate(caller)?;
         let tenant = Tenant::from_viewer(&authenticated);
-        let memory = self.admission().admit_request(tenant, request_size(&request))?;
+        let memory = self.admission().admit_request(tenant, assumed_size(&request))?;
         authorize_check(&authenticated)?;
-        if request.given.len() > PREVIEW_COMMANDS_MAX || request.checks.len() > CHECKS_MAX {
-            return Err(Error::BadRequest(format!(
-                "the request has more than {PREVIEW_COMMANDS_MAX} commands or {CHECKS_MAX} checks"
-            )));
-        }
         let permit = memory.and(self.acquire(tenant, Work::Query, QUEUE_WAIT_MAX).await?);
         permit.run(self.clone().assume_admitted(authenticated, request, deadline)).await
     }
@@ -74,6 +79,39 @@ pub fn assume_at(
     read: &ReadView,
     now: Tick,
 ) -> Result<AssumedChecksReply, Error> {
+    Ok(decide_all(viewer, request, &[], read, now)?.assumed)
+}
+
+/// Like [`assume_at`], with a time for each check, and with what could make its test pass by
+/// accident.
+pub fn test_at(
+    viewer: &Viewer,
+    request: &TestChecksRequest,
+    read: &ReadView,
+    now: Tick,
+) -> Result<TestChecksReply, Error> {
+    authorize_check(viewer)?;
+    let mut reply = decide_all(viewer, &request.assumed, &request.times, read, now)?;
+    // No test reads the places, and they could exceed the size of a message.
+    for answer in &mut reply.assumed.answers {
+        answer.reply.places.clear();
+    }
+    Ok(reply)
+}
+
+fn decide_all(
+    viewer: &Viewer,
+    request: &AssumedChecksRequest,
+    times: &[Option<Tick>],
+    read: &ReadView,
+    now: Tick,
+) -> Result<TestChecksReply, Error> {
+    if request.given.len() > PREVIEW_COMMANDS_MAX || request.checks.len() > CHECKS_MAX {
+        return Err(Error::BadRequest(format!(
+            "the request has more than {PREVIEW_COMMANDS_MAX} commands or {CHECKS_MAX} checks"
+        )));
+    }
+
     let org = resolve_org(viewer, request.org.as_deref())?;
     let commands = request.given.iter().map(|bytes| decode_command(bytes));
     let commands = commands.collect::<Result<Vec<_>, _>>()?;
@@ -87,31 +125,99 @@ pub fn assume_at(
                 message: rejection.message.to_string(),
                 ..RejectionBody::default()
             });
-            return Ok(AssumedChecksReply { rejected, answers: Vec::new() });
+            return Ok(AssumedChecksReply { rejected, answers: Vec::new() }.into());
         }
     };
+
     let owner = any_owner(&state, org).filter(|_| viewer.sees_all(&read.view.state, org));
-    let mut answers = Vec::new();
-    for AssumedCheck { subject, action, resource, context } in &request.checks {
-        let action = normalize_action(action);
-        let parsed = Parsed::new(org, subject, &action, resource, context)?;
-        let target = parsed.target(&state, || now);
-        // A state that is only assumed has no index.
-        let selected = target.select(org, parsed.subject, |it| evaluate::decide(&state, it));
-        let check = selected.request;
-        let decision: Decision = match hidden_reason(viewer, &state, &check) {
-            Some(reason) => reason.into(),
-            None => evaluate::decide(&state, &check),
-        };
-        let reply = build_reply(decision, read, &state, &selected);
-        let is_resource_unknown = selected.reason(decision) == Reason::ScopeMissing.into()
-            && owner.is_some_and(|owner| is_resource_unknown(&state, &check, owner));
-        answers.push(AssumedAnswer { reply, is_resource_unknown });
+    let assumed = Assumed { viewer, read, state: &state, owner, now };
+    let mut reply = TestChecksReply::default();
+    for (index, check) in request.checks.iter().enumerate() {
+        let action = normalize_action(&check.action);
+        let parsed = Parsed::new(org, &check.subject, &action, &check.resource, &check.context)?;
+        let time = parsed.time().or(times.get(index).copied().flatten());
+        let (answer, findings) = assumed.decide(&parsed, time);
+        reply.assumed.answers.push(answer);
+        reply.findings.push(findings);
     }
-    Ok(AssumedChecksReply { rejected: None, answers })
+    Ok(reply)
 }
 
-fn request_size(request: &AssumedChecksRequest) -> usize {
+/// The state after a change, and who asks about it.
+struct Assumed<'a> {
+    viewer: &'a Viewer,
+    read: &'a ReadView,
+    state: &'a State,
+    /// An owner, if the viewer may learn which scopes and entities exist.
+    owner: Option<&'a UserId>,
+    now: Tick,
+}
+
+impl Assumed<'_> {
+    fn decide(&self, parsed: &Parsed<'_>, time: Option<Tick>) -> (AssumedAnswer, TestFindings) {
+        let projected = time.map(|time| state_at(self.state, parsed.org, parsed.subject, time));
+        let state = projected.as_ref().unwrap_or(self.state);
+        let target = parsed.target(state, || time.unwrap_or(self.now));
+        // A state that is only assumed has no index.
+        let selected = target.select(parsed.org, parsed.subject, |it| evaluate::decide(state, it));
+        let check = selected.request;
+
+        // The caller's own rights are those of the present.
+        if let Some(reason) = hidden_reason(self.viewer, self.state, &check) {
+            let reply = build_reply(reason.into(), self.read, state, &selected);
+            return (AssumedAnswer { reply, is_resource_unknown: false }, TestFindings::default());
+        }
+
+        let decision = evaluate::decide(state, &check);
+        let reply = build_reply(decision, self.read, state, &selected);
+        let is_resource_unknown = selected.reason(decision) == Reason::ScopeMissing.into()
+            && self.owner.is_some_and(|owner| is_resource_unknown(state, &check, owner));
+
+        let mut findings = TestFindings::default();
+        findings.property_faults = self.property_faults(parsed);
+        if time.is_none() {
+            let mut tests = target.alternatives().into_iter().flat_map(|(_, clause)| clause.tests);
+            findings.reads_hours = tests.any(|test| matches!(test, Test::Time(_)));
+            findings.changes_at = self.next_change(parsed, decision);
+        }
+        (AssumedAnswer { reply, is_resource_unknown }, findings)
+    }
+
+    fn property_faults(&self, parsed: &Parsed<'_>) -> Vec<(String, String)> {
+        let Asked::Action(action) = &parsed.asked else { return Vec::new() };
+        let table = self.state.orgs.get(parsed.org).and_then(|org| org.table_for(&action.entity));
+        let faults = property_faults(table, &action.properties, &parsed.context);
+        faults.into_iter().map(|(property, fault)| (property.to_string(), fault)).collect()
+    }
+
+    /// When the start or the end of a period next changes a decision. Opening hours stay as they
+    /// are now.
+    fn next_change(&self, parsed: &Parsed<'_>, present: Decision) -> Option<Tick> {
+        let limits = period_limits(self.state, parsed.org, parsed.subject).into_iter();
+        let mut later = limits.filter(|time| *time > self.state.clock).take(PERIOD_LIMITS_TRIED);
+        later.find(|time| self.decision_at(parsed, *time) != present)
+    }
+
+    fn decision_at(&self, parsed: &Parsed<'_>, time: Tick) -> Decision {
+        let state = state_at(self.state, parsed.org, parsed.subject, time);
+        let target = parsed.target(&state, || self.now);
+        let selected = target.select(parsed.org, parsed.subject, |it| evaluate::decide(&state, it));
+        evaluate::decide(&state, &selected.request)
+    }
+}
+
+impl Parsed<'_> {
+    /// The time that the request names instead of the cluster's.
+    pub(super) fn time(&self) -> Option<Tick> {
+        match &self.asked {
+            Asked::Action(action) => action.time,
+            Asked::Plain(_) => None,
+        }
+    }
+}
+
+/// The bytes of memory for which the sender of a request is charged.
+pub fn assumed_size(request: &AssumedChecksRequest) -> usize {
     let AssumedChecksRequest { org, given, checks, at } = request;
     let commands: usize = given.iter().map(|command| command.len()).sum();
     let checks = checks.iter().map(|AssumedCheck { subject, action, resource, context }| {

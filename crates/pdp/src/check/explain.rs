@@ -12,12 +12,15 @@ use bailiwick_policy::explain::{
 };
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::preview::preview;
+use bailiwick_policy::report::assumed::state_at;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{CheckRequest, ExplainReply, PREVIEW_COMMANDS_MAX, decode_command};
 use bailiwick_rpc::identity::CallerIdentity;
 
 use super::record::hidden_reason;
-use super::{authorize_check, build_reply, normalize_action, parse_request, request_size};
+use super::{
+    authorize_check, build_reply, is_historical, normalize_action, parse_request, request_size,
+};
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use crate::authn::Authenticated;
 use crate::consistency::{ReadError, ReadView};
@@ -76,16 +79,22 @@ pub fn explain_at(
 ) -> Result<ExplainReply, Error> {
     let action = normalize_action(&request.action);
     let parsed = parse_request(viewer, request, &action)?;
-    let hypothetical = apply_given(viewer, request, &read.view.state, now)?;
-    let state = hypothetical.as_ref().unwrap_or(&read.view.state);
+    let changed = apply_given(viewer, request, &read.view.state, now)?;
+    // The caller's own rights are those of the present, whatever time the request names.
+    let present = changed.as_ref().unwrap_or(&read.view.state);
+    // A past revision shows the periods as they were enforced.
+    let time = parsed.time().filter(|_| !is_historical(&request.at));
+    let projected = time.map(|time| state_at(present, parsed.org, parsed.subject, time));
+    let hypothetical = projected.as_ref().or(changed.as_ref());
+    let state = hypothetical.unwrap_or(present);
     // A hypothetical state has no index.
-    let decide = |request: &Request<'_>| match &hypothetical {
+    let decide = |request: &Request<'_>| match hypothetical {
         Some(state) => evaluate::decide(state, request),
         None => decide(&read.view.index, request),
     };
     let target = parsed.target(state, || now);
     let selected = target.select(parsed.org, parsed.subject, decide);
-    if let Some(reason) = hidden_reason(viewer, state, &selected.request) {
+    if let Some(reason) = hidden_reason(viewer, present, &selected.request) {
         count(reason.into());
         let reply = build_reply(reason.into(), read, state, &selected);
         return Ok(ExplainReply { reply, explanation: None });
@@ -96,7 +105,7 @@ pub fn explain_at(
     }
     let reply = build_reply(decision, read, state, &selected);
     let explanation =
-        limit_fixes(viewer, state, explain_selected(state, &parsed.asked, &selected), now);
+        limit_fixes(viewer, present, explain_selected(state, &parsed.asked, &selected), now);
     Ok(ExplainReply { reply, explanation: Some(explanation) })
 }
 

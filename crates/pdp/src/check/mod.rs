@@ -27,7 +27,7 @@ use crate::authn::{Authenticated, invitation_forbidden};
 use crate::consistency::{ReadError, ReadView, time_left};
 use crate::freshness::millis_rounded_up;
 use crate::{Error, Pdp};
-pub use assumed::assume_at;
+pub use assumed::{assume_at, assumed_size, test_at};
 pub use explain::explain_at;
 use record::Purpose;
 pub(crate) use record::loggable_path;

@@ -1,5 +1,10 @@
-//! Decisions under a change that has not been made.
+//! Decisions under assumptions: a change that has not been made, or another time.
 
+mod properties;
+mod time;
+
+pub use self::properties::property_faults;
+pub use self::time::{period_limits, state_at};
 use crate::decide::evaluate::decide;
 use crate::decide::request::{Ask, Context, Reason, Request, Subject};
 use crate::model::command::{Actor, Command};

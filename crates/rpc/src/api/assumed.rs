@@ -1,5 +1,6 @@
-//! The messages of `Reports::check_assuming`.
+//! The messages of `Reports::check_assuming`, and of the read `test_checks`.
 
+use bailiwick_policy::ids::Tick;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
@@ -50,4 +51,52 @@ pub struct AssumedAnswer {
     pub reply: CheckReply,
     /// Whether the scope or entity does not exist. Only owners and operators are told.
     pub is_resource_unknown: bool,
+}
+
+/// The checks of policy tests, to decide as if the caller had made a change, which may be empty.
+/// Nothing is changed or recorded.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct TestChecksRequest {
+    pub assumed: AssumedChecksRequest,
+    /// For each check, the time that replaces the cluster's, if any.
+    #[serde(deserialize_with = "bounded::<CHECKS_MAX, _, _>")]
+    pub times: Vec<Option<Tick>>,
+}
+
+/// The decisions on the checks of policy tests.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct TestChecksReply {
+    pub assumed: AssumedChecksReply,
+    /// For each answer, what could make a test pass by accident.
+    pub findings: Vec<TestFindings>,
+}
+
+/// What a decision depends on besides the policy.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct TestFindings {
+    /// The properties that no decision reads or that have the wrong type, each with a description.
+    pub property_faults: Vec<(String, String)>,
+    /// Whether the check has no time, although its action has opening hours.
+    pub reads_hours: bool,
+    /// For a check without a time: when the start or the end of a period changes its decision.
+    pub changes_at: Option<Tick>,
+}
+
+impl From<AssumedChecksRequest> for TestChecksRequest {
+    fn from(assumed: AssumedChecksRequest) -> Self {
+        Self { assumed, times: Vec::new() }
+    }
+}
+
+/// The reply of a node that has no `test_checks`. It has no findings.
+impl From<AssumedChecksReply> for TestChecksReply {
+    fn from(assumed: AssumedChecksReply) -> Self {
+        Self { assumed, findings: Vec::new() }
+    }
 }

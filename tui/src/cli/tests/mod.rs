@@ -26,6 +26,7 @@ mod members;
 mod openapi;
 mod people;
 mod pipelines;
+mod policy_tests;
 mod proposing;
 mod questions;
 mod reassignment;

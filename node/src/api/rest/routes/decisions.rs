@@ -62,7 +62,8 @@ struct AccessRequest {
     body_type: Option<String>,
     /// What the conditions of an action table read, by names such as `resource.amount`.
     properties: Option<Map<String, Value>>,
-    /// The RFC 3339 timestamp at which opening hours are tested. The default is now.
+    /// The RFC 3339 timestamp at which opening hours and the periods of rights are tested. The
+    /// default is now. A check with a time counts neither as a use nor as a denial.
     time: Option<String>,
     /// Only for `explain`: a policy file, which is treated as if it had been applied.
     assume: Option<Map<String, Value>>,
@@ -170,8 +171,15 @@ async fn check(
     if body.assume.is_some() {
         return Err(Problem::invalid("assume", "only `explain` accepts this field"));
     }
+    let has_time = body.time.is_some();
     let (service, request) = (call.service(), body.into_check(&call, &org, at)?);
-    let reply = service.check(call.caller(), request, Instant::now() + CHECK_WAIT).await?;
+    let deadline = Instant::now() + CHECK_WAIT;
+    // A live check never grants a right outside its period, so a fixed time needs `explain`.
+    let reply = if has_time {
+        service.explain(call.caller(), request, deadline).await?.reply
+    } else {
+        service.check(call.caller(), request, deadline).await?
+    };
     let decision = decided(&org, &reply)?;
     let stale = service.stale_after_ms().is_some_and(|bound| reply.staleness_ms > bound);
     Ok(Reply::new(&call, reply.revision, decision.staleness_ms, CheckResult { decision, stale }))

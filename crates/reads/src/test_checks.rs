@@ -1,0 +1,26 @@
+//! The checks of policy tests.
+
+use bailiwick_pdp::Error;
+use bailiwick_pdp::check::{assumed_size, test_at};
+use bailiwick_rpc::api::{TestChecksReply, TestChecksRequest};
+
+use crate::{Callers, Context, Read, Snapshot};
+
+impl Read for TestChecksRequest {
+    /// [`test_at`] admits the credentials that may send checks.
+    fn callers(&self) -> Callers {
+        Callers::Any
+    }
+
+    fn size(&self) -> usize {
+        assumed_size(&self.assumed) + size_of_val(self.times.as_slice())
+    }
+
+    async fn serve(self, cx: Context) -> Result<TestChecksReply, Error> {
+        cx.evaluate(self.assumed.at.clone(), self, reply).await
+    }
+}
+
+fn reply(snapshot: &Snapshot, request: TestChecksRequest) -> Result<TestChecksReply, Error> {
+    test_at(&snapshot.viewer()?, &request, &snapshot.read, snapshot.now)
+}
