@@ -5,6 +5,8 @@
 
 mod export;
 #[cfg(test)]
+mod export_tests;
+#[cfg(test)]
 mod fault_tests;
 mod locate;
 mod other_org;
