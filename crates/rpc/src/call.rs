@@ -58,6 +58,7 @@ macro_rules! with_calls {
                 "reviews": ReviewsRequest => ReviewsReply,
                 "revision_at": RevisionAtRequest => RevisionAtReply,
                 "rights": RightsRequest => RightsReply,
+                "schedule_objects": ScheduleObjectsRequest => ScheduleObjectsReply,
                 "schedules": SchedulesRequest => SchedulesReply,
                 "skipped": SkippedRequest => SkippedReply,
                 "suggest": SuggestRequest => SuggestReply,

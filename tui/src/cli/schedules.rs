@@ -10,6 +10,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleId, ScheduleStatus};
 use bailiwick_rpc::api::{ApiError, PreviewReply, SchedulesReply, SchedulesRequest};
+use bailiwick_rpc::call::{ScheduleObjectsReply, ScheduleObjectsRequest};
 use serde::Serialize;
 
 use super::action::Action;
@@ -62,9 +63,14 @@ async fn cancel<A: Api>(context: &Context<'_, A>, id: ScheduleId) -> Result<Comm
 async fn read<A: Api>(
     context: &Context<'_, A>,
     id: Option<ScheduleId>,
-) -> Result<SchedulesReply, CliError> {
+) -> Result<ScheduleObjectsReply, CliError> {
     let request = SchedulesRequest { org: Some(context.org().await?), id, at: context.at() };
-    Ok(context.api.call(request).await?)
+    match context.api.call(ScheduleObjectsRequest::new(request.clone())).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => {
+            Ok(ScheduleObjectsReply::new(context.api.call(request).await?, Vec::new()))
+        }
+        reply => Ok(reply?),
+    }
 }
 
 /// The result of `schedule list`.
@@ -80,9 +86,10 @@ async fn list<A: Api>(
     context: &Context<'_, A>,
     status: Option<ScheduleStatus>,
 ) -> Result<ScheduleList, CliError> {
-    let SchedulesReply { mut schedules, revision, .. } = read(context, None).await?;
-    schedules.retain(|schedule| status.is_none_or(|status| status == schedule.status));
-    let schedules = schedules.into_iter().map(Into::into).collect();
+    let reply = read(context, None).await?;
+    let SchedulesReply { schedules, revision, .. } = reply.schedules;
+    let mut schedules = ScheduleRecord::all(schedules, reply.objects);
+    schedules.retain(|record| status.is_none_or(|status| status.as_str() == record.fields.status));
     Ok(ScheduleList { schedules, revision, now: context.now().await? })
 }
 
@@ -123,17 +130,20 @@ struct ScheduleView {
 }
 
 async fn show<A: Api>(context: &Context<'_, A>, id: ScheduleId) -> Result<ScheduleView, CliError> {
-    let SchedulesReply { schedules, command, revision, .. } = read(context, Some(id)).await?;
-    let Some((schedule, command)) = schedules.into_iter().next().zip(command) else {
+    let reply = read(context, Some(id)).await?;
+    let SchedulesReply { schedules, command, revision, .. } = reply.schedules;
+    let is_pending = schedules.iter().any(|schedule| schedule.status == ScheduleStatus::Pending);
+    let record = ScheduleRecord::all(schedules, reply.objects).pop();
+    let Some((record, command)) = record.zip(command) else {
         let message = format!("schedule {id} not found: see `bailiwick schedule list`");
         return Err(CallError::new(ApiError::NOT_FOUND, message).into());
     };
-    let preview = if schedule.status == ScheduleStatus::Pending && context.common.as_of.is_none() {
+    let preview = if is_pending && context.common.as_of.is_none() {
         Some(PreviewResult(preview(context, &context.org().await?, &command, revision).await?))
     } else {
         None
     };
-    let (record, now) = (schedule.into(), context.now().await?);
+    let now = context.now().await?;
     Ok(ScheduleView { record, asked: command, at_revision: revision, preview, now })
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::report::overview::ScheduleSummary;
 use bailiwick_policy::schedule::Schedule;
+use bailiwick_rpc::call::ScheduleObjects;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -47,6 +48,25 @@ pub struct ScheduleRecord {
     pub status_at: Timestamp,
     /// The revision that set the status. For `done`, it contains the change.
     pub status_revision: u64,
+    /// The IDs of the objects that the change names, such as `store:north-7`. A list has the first
+    /// 200 for each schedule. Absent in an overview, and if the nodes are too old.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub objects: Option<Vec<String>>,
+    /// The number of those objects.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub objects_total: Option<u64>,
+}
+
+impl ScheduleRecord {
+    /// The records of some schedules. `objects` has the same order, or is empty if they are unknown.
+    pub fn all(schedules: Vec<ScheduleSummary>, objects: Vec<ScheduleObjects>) -> Vec<Self> {
+        let mut records: Vec<Self> = schedules.into_iter().map(Self::from).collect();
+        for (record, objects) in records.iter_mut().zip(objects) {
+            record.objects = Some(objects.ids);
+            record.objects_total = Some(objects.total);
+        }
+        records
+    }
 }
 
 impl From<&Schedule> for ScheduleFields {
@@ -91,6 +111,8 @@ impl From<ScheduleSummary> for ScheduleRecord {
             status_by: summary.meta.updated_by,
             status_at: summary.meta.updated_at.into(),
             status_revision: summary.meta.revision.0,
+            objects: None,
+            objects_total: None,
         }
     }
 }

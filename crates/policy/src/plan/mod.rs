@@ -78,6 +78,7 @@ use crate::model::state::{OrgState, State};
 use crate::model::stored::Delta;
 
 pub(crate) use collections::rebased;
+pub use deferred::targets;
 pub use events::ClusterEvent;
 pub(crate) use groups::unallocated;
 pub(crate) use proposals::could_decide;

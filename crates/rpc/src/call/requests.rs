@@ -10,7 +10,9 @@ use bailiwick_policy::report::zone_groups::ZoneGroups;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use crate::api::{At, AuditQuery, CheckRequest, HoldersRequest, RowFault};
+use crate::api::{
+    At, AuditQuery, CheckRequest, HoldersRequest, RowFault, SchedulesReply, SchedulesRequest,
+};
 
 macro_rules! requests {
     ($($(#[$attribute:meta])* $name:ident { $($field:ident: $kind:ty),* })*) => {$(
@@ -84,6 +86,13 @@ requests! {
     RetentionRequest {}
     /// The retention period, and the revision before which entries have been deleted.
     RetentionReply { days: Option<u32>, pruned_before: Option<Revision> }
+    /// Reads scheduled changes, with the objects that each is about.
+    ScheduleObjectsRequest { schedules: SchedulesRequest }
+    /// The schedules, and their objects in the same order.
+    ScheduleObjectsReply { schedules: SchedulesReply, objects: Vec<ScheduleObjects> }
+    /// The objects of one schedule as `kind:id`, sorted, and their number. A list of schedules has
+    /// only the first objects of each.
+    ScheduleObjects { ids: Vec<String>, total: u64 }
     /// Returns the status of every member. With `hashes`, each member hashes its whole state.
     StatusRequest { hashes: bool }
     /// Describes audit log entries in one sentence each. Those that the caller doesn't see are left out.

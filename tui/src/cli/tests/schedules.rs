@@ -52,6 +52,18 @@ fn a_change_is_scheduled_shown_audited_and_cancelled() {
 }
 
 #[test]
+fn a_schedule_lists_the_ids_of_its_objects_in_every_status() {
+    let fake = acme();
+    let made = done(&fake, "--json schedule --when 2h suspend store north-7").json();
+    assert_eq!(listed(&fake)[0]["objects"], json!(["store:north-7"]));
+
+    let id = &made["revision"];
+    done(&fake, &format!("schedule cancel {id}"));
+    let shown = done(&fake, &format!("--json schedule show {id}")).json();
+    assert_eq!(json!([shown["objects"], shown["objects_total"]]), json!([["store:north-7"], 1]));
+}
+
+#[test]
 fn a_duration_in_the_command_counts_from_the_due_time() {
     let fake = acme();
     done(&fake, "permission-set create Care --grant 'Member Care/Customer Profile=VE'");

@@ -6,11 +6,13 @@
 //! has come to mean another object.
 
 mod references;
+mod targets;
 mod voiding;
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
+pub use targets::targets;
 pub(super) use voiding::{fail_distrusted, may_void, warn_of_voided};
 
 use super::draft::Draft;

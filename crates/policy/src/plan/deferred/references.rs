@@ -55,7 +55,12 @@ pub(super) fn is_any_lost(work: Pending<'_>, before: &State, after: &State) -> b
     references.any(|reference| matches(before, reference) && !matches(after, reference))
 }
 
-fn find(state: &State, org: &OrgState, kind: BundleKind, text: &Arc<str>) -> Option<Arc<str>> {
+pub(super) fn find(
+    state: &State,
+    org: &OrgState,
+    kind: BundleKind,
+    text: &Arc<str>,
+) -> Option<Arc<str>> {
     let reference = &Reference(text.clone());
     Some(match kind {
         BundleKind::AccessGroup => org.group(text)?.id.clone().into(),
@@ -78,11 +83,7 @@ fn of_mutation(mutation: &Mutation) -> References {
         }
         Mutation::Widen { org, request } => of_command(&request.assignment(org)),
         Mutation::Reassign { request: Reassignment::Transfer { kind, from, to, .. }, .. } => {
-            let kind = match kind {
-                Transferable::PermissionSet => BundleKind::PermissionSet,
-                Transferable::UserGroup => BundleKind::UserGroup,
-                Transferable::Role => BundleKind::Role,
-            };
+            let kind = kind_of(*kind);
             &one(kind, from) | &one(kind, to)
         }
         Mutation::Reassign {
@@ -137,6 +138,14 @@ fn of_command(command: &Command) -> References {
             assigned(Role, roles)
         }
         _only_ids => References::new(),
+    }
+}
+
+pub(super) fn kind_of(kind: Transferable) -> BundleKind {
+    match kind {
+        Transferable::PermissionSet => BundleKind::PermissionSet,
+        Transferable::UserGroup => BundleKind::UserGroup,
+        Transferable::Role => BundleKind::Role,
     }
 }
 

@@ -5,6 +5,7 @@ use bailiwick_admin::results::schedules::ScheduleRecord;
 use bailiwick_admin::schedule::substitute_for_preview;
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleId, ScheduleStatus};
 use bailiwick_rpc::api::{At, PreviewReply, SchedulesReply, SchedulesRequest};
+use bailiwick_rpc::call::ScheduleObjectsRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -108,16 +109,19 @@ async fn list(
         Problem::invalid("cursor", "expected the `next_cursor` of the previous page")
     })?;
     let request = SchedulesRequest { org: Some(org), id: None, at };
-    let SchedulesReply { mut schedules, revision, staleness_ms, .. } =
-        call.service().read(call.caller(), request).await?;
-    let status = filter.status.map(ScheduleStatus::from);
-    schedules.retain(|it| Some(it.id) > after && status.is_none_or(|status| status == it.status));
-    schedules.sort_by_key(|schedule| schedule.id);
-    let has_more = schedules.len() > paging.limit;
-    schedules.truncate(paging.limit);
-    let last = schedules.last().filter(|_| has_more);
-    let next_cursor = last.map(|schedule| Paging::cursor(&schedule.id.to_string()));
-    let items = schedules.into_iter().map(Into::into).collect();
+    let reply = call.service().read(call.caller(), ScheduleObjectsRequest::new(request)).await?;
+    let SchedulesReply { schedules, revision, staleness_ms, .. } = reply.schedules;
+
+    let status = filter.status.map(|status| ScheduleStatus::from(status).as_str());
+    let mut items = ScheduleRecord::all(schedules, reply.objects);
+    items.retain(|item| status.is_none_or(|status| status == item.fields.status));
+    items.retain(|item| Some(ScheduleId(item.fields.id)) > after);
+    items.sort_by_key(|item| item.fields.id);
+
+    let has_more = items.len() > paging.limit;
+    items.truncate(paging.limit);
+    let last = items.last().filter(|_| has_more);
+    let next_cursor = last.map(|item| Paging::cursor(&item.fields.id.to_string()));
     Ok(Reply::new(&call, revision, Some(staleness_ms), Page { items, next_cursor }))
 }
 
@@ -128,19 +132,22 @@ async fn get(
 ) -> Result<Reply<ScheduleDetails>, Problem> {
     let (service, caller, id) = (call.service(), call.caller(), path.id()?);
     let request = SchedulesRequest { org: Some(org.clone()), id: Some(id), at: At::Linearizable };
-    let SchedulesReply { schedules, command, revision, .. } = service.read(caller, request).await?;
-    let Some((schedule, command)) = schedules.into_iter().next().zip(command) else {
+    let reply = service.read(caller, ScheduleObjectsRequest::new(request)).await?;
+    let SchedulesReply { schedules, command, revision, .. } = reply.schedules;
+    let is_pending = schedules.iter().any(|schedule| schedule.status == ScheduleStatus::Pending);
+    let schedule = ScheduleRecord::all(schedules, reply.objects).pop();
+    let Some((schedule, command)) = schedule.zip(command) else {
         return Err(Problem::not_found(format!("schedule:{id}")));
     };
     let mut preview = None;
-    if schedule.status == ScheduleStatus::Pending {
+    if is_pending {
         let mut reply = service.preview_batches(caller, vec![(*command).clone()], revision).await?;
         if let Some(substitute) = substitute_for_preview(&org, &command, &reply) {
             reply = service.preview_batches(caller, vec![substitute], revision).await?;
         }
         preview = Some(SchedulePreview::from(reply));
     }
-    Ok(Reply::new(&call, revision, None, ScheduleDetails { schedule: schedule.into(), preview }))
+    Ok(Reply::new(&call, revision, None, ScheduleDetails { schedule, preview }))
 }
 
 async fn cancel(
