@@ -23,6 +23,7 @@ use super::out::Out;
 use super::render::{Render, Text};
 use super::write::{self, PreviewResult, WriteResult};
 use crate::api::{Api, CallError, SubmitOutcome};
+use crate::sentence;
 
 /// The outcome of an approval.
 #[derive(Serialize)]
@@ -90,6 +91,8 @@ impl Render for Approval {
 pub(crate) struct ProposalView {
     #[serde(flatten)]
     record: ItemRecord,
+    /// The proposed change in words.
+    change: String,
     /// The proposed command.
     asked: Arc<Command>,
     at_revision: Revision,
@@ -112,12 +115,19 @@ pub(crate) async fn show<A: Api>(
     let reply = preview_approval(context, proposal, revision).await?;
     Ok(ProposalView {
         record: (&item).into(),
+        change: describe(context, proposal).await,
         asked: proposal.command.clone(),
         at_revision: revision,
         digest: reply.rejected.is_none().then(|| reply.digest.clone()),
         preview: PreviewResult(reply),
         summary: proposal.as_ref().into(),
     })
+}
+
+async fn describe<A: Api>(context: &Context<'_, A>, proposal: &Proposal) -> String {
+    let mentioned = sentence::mentioned(&proposal.command).into_iter().collect();
+    let names = sentence::look_up(context.api, mentioned, &context.at()).await;
+    sentence::instruction(&proposal.command, &names, proposal.meta.created_at)
 }
 
 /// Previews the approval, or a command with the same effect if the caller may not approve.
@@ -143,6 +153,7 @@ impl Render for ProposalView {
         let proposal = &self.summary;
         text.line(format!("proposal  {}", proposal.id));
         text.line(format!("command   {}", proposal.command));
+        text.line(format!("change    {}", self.change));
         text.lines(proposal.due.iter().map(|due| format!("due       {due}")));
         text.line(format!("by        {} ({})", proposal.proposed_by, proposal.credential));
         text.line(format!("at        {}, revision {}", proposal.proposed_at, proposal.planned_at));

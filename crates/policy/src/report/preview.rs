@@ -7,11 +7,13 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::model::codec::IdKind;
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::ids::{ObjectId, RequestId, Revision, Tick};
+use crate::model::mutation::Mutation;
 use crate::model::outcome::Rejection;
 use crate::model::state::State;
 use crate::model::stored::{Delta, RecordId};
 use crate::plan::{plan, plan_outcome};
 use crate::report::impact::{Impact, impact};
+use crate::report::overview::schedules;
 
 /// The result of a preview.
 #[derive(Clone, Debug, Default)]
@@ -87,6 +89,7 @@ pub fn preview(
                 result.changes.extend(plan.changes);
                 result.reads.extend(plan.reads);
                 result.warnings.extend(plan.warnings);
+                result.warnings.extend(warn_of_cancellation(state, actor, command));
             }
         }
     }
@@ -116,4 +119,20 @@ pub fn preview(
         result.impact = impact(state, &after, &result.changes);
     }
     result
+}
+
+/// Tells the approver of a cancellation what will not happen. The impact compares only the present
+/// policy, so it is empty even if the schedule was to take access away.
+fn warn_of_cancellation(state: &State, actor: &Actor, command: &Command) -> Option<Arc<str>> {
+    if !matches!(command, Command::Approve { .. }) {
+        return None;
+    }
+    let Mutation::CancelSchedule { org, id } = Mutation::from(&*effective_command(state, command))
+    else {
+        return None;
+    };
+
+    let viewer = Viewer::of_actor(state, actor)?;
+    let schedule = schedules(state, &viewer, &org, Some(id))?.pop()?;
+    Some(format!("the approval cancels schedule {id}, which was to {}", schedule.change).into())
 }

@@ -1,6 +1,9 @@
 //! Proposals on the command line: one person proposes a change, another approves or declines it, or
 //! it is withdrawn.
 
+use bailiwick_policy::version::ClusterVersion;
+
+use super::in_acme::done;
 use super::{Exit, Seen, bailiwick, shelled};
 use crate::testing::Fake;
 
@@ -147,6 +150,34 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
         "ada"
     );
     assert!(bailiwick(&fake, "audit list").stdout.contains("approve allocate by ada"));
+}
+
+#[test]
+fn the_first_approver_of_a_request_sees_what_it_grants() {
+    let fake = Fake::acme_at(ClusterVersion::V3);
+    for line in [
+        "user create bob --type owner",
+        "user create kim --name Kim --place store:north-7",
+        "permission-set create Care --grant 'Member Care/Customer Profile=VE'",
+        "credential create owner ada-key --user ada",
+        "credential create owner bob-key --user bob",
+        "credential create user kim-key --user kim",
+        "org settings --approval required",
+    ] {
+        done(&fake, line);
+    }
+    let fake = as_(fake, "kim-key");
+    done(&fake, "propose user sets add kim Care --place store:north-7 --until 3d");
+
+    let fake = as_(fake, "bob-key");
+    let id = waiting(&fake);
+    let shown = done(&fake, &format!("proposal show {id}")).stdout;
+    assert!(shown.contains("change    give Kim Care at Hexham until"), "{shown}");
+    assert!(shown.contains("gains permission Member Care/Customer Profile:edit"), "{shown}");
+
+    let approved = done(&fake, &format!("approve {id}")).stderr;
+    assert!(approved.contains("gains permission"), "{approved}");
+    assert!(approved.contains("a second person must approve"), "{approved}");
 }
 
 #[test]

@@ -4,8 +4,9 @@ use bailiwick_admin::proposal::substitute_for_approval;
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_admin::results::object::ProposalRecord;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, RequestId};
+use bailiwick_policy::ids::{ObjectId, RequestId, Tick};
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::report::sentence::{Vocabulary, describe};
 use bailiwick_rpc::api::{At, PreviewReply};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -40,6 +41,8 @@ struct ProposalPath {
 struct ProposalDetails {
     #[serde(flatten)]
     proposal: ProposalRecord,
+    /// The proposed change in words, with the IDs of its objects.
+    change: String,
     /// Why the approval would be rejected, or null. The fields below are then empty.
     rejection: Option<ProblemDetails>,
     /// The first 200 changed objects.
@@ -49,6 +52,21 @@ struct ProposalDetails {
     /// The `expect` of the approval. Null if the caller cannot approve the proposal.
     digest: Option<String>,
     warnings: Vec<String>,
+}
+
+/// Calls every object by its ID.
+struct ById {
+    now: Tick,
+}
+
+impl Vocabulary for ById {
+    fn name(&self, _: &ObjectId) -> Option<String> {
+        None
+    }
+
+    fn now(&self) -> Tick {
+        self.now
+    }
 }
 
 fn record(entry: &Entry) -> Option<ProposalRecord> {
@@ -85,6 +103,7 @@ async fn get(
     let PreviewReply { revision, rejected, changes, changes_total, impact, warnings, .. } = reply;
     let details = ProposalDetails {
         proposal: proposal.as_ref().into(),
+        change: describe(&proposal.command, &ById { now: proposal.meta.created_at }),
         rejection: rejected.map(|(_, rejection)| Problem::from(rejection).into_details()),
         changes: changes.iter().map(Into::into).collect(),
         changes_total,
