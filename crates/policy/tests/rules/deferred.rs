@@ -5,9 +5,11 @@ use bailiwick_policy::codec;
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::intent::Intent;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::plan::targets;
 use bailiwick_policy::schedule::{ScheduleId, ScheduleStatus};
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta, RecordId};
 use bailiwick_policy::version::ClusterVersion;
@@ -194,6 +196,22 @@ fn work_from_cluster_version_2_still_takes_effect() {
     world.state.cluster_version = NEWEST;
     assert!(world.ok_as(by("acme-bob"), approve(proposal)).changed);
     assert!(run(&mut world, id).row.is_some() && !world.store("north-1").active);
+}
+
+#[test]
+fn the_targets_of_a_command_are_ids() {
+    let world = world();
+    let both = compound(vec![close("north-1"), give("sid", "Care", "zone:South")], Vec::new());
+    for (command, expected) in [
+        (allocate(&["south-1", "north-2"], Some("Admin")), ["store:north-2", "store:south-1"]),
+        (group_sets::enter("sam"), ["user-group:nobody", "user:sam"]),
+        (both, ["store:north-1", "user:sid"]),
+    ] {
+        let found = targets(&world.state, world.acme_state(), &Mutation::from(&command));
+        let mut found = Vec::from_iter(found.iter().map(ToString::to_string));
+        found.sort();
+        assert_eq!(found, expected);
+    }
 }
 
 #[test]
