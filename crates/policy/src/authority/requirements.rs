@@ -558,6 +558,12 @@ fn reverts(change: &Delta) -> Requirements<'_> {
         {
             reassigns(before, after)
         }
+        (Some(Stored::User(before)), Some(Stored::User(after))) if is_move(before, after) => {
+            let [had, has] = [before, after].map(|user| BTreeSet::from_iter(&user.more().places));
+            let ends = had.symmetric_difference(&has).map(|place| (*place).clone());
+            let manages = Requirements::Manages(vec![&after.id], None);
+            Requirements::All(vec![manages, Requirements::AdminAt(ends.collect())])
+        }
         // As with the commands for these: the places of the controls are judged by what the change
         // leaves.
         (Some(Stored::UserGroup(before)), Some(Stored::UserGroup(after)))
@@ -575,6 +581,8 @@ fn reverts(change: &Delta) -> Requirements<'_> {
         (_, Some(Stored::Tombstone(_))) | (Some(Stored::Tombstone(_)), _) => {
             Requirements::Holds(Vec::new())
         }
+        // Whether the undo of one exclusion or module conflicts would reveal that entry.
+        _ if matches!(change.attachment_key(), Some((_, ObjectId::Org(_)))) => Requirements::Owner,
         // `attachments::check` authorizes attachments, and planning refuses to undo the others.
         _ if matches!(
             change.object(),
@@ -625,4 +633,17 @@ fn only_assignments(before: &User, after: &User) -> bool {
         (user.name.clone(), user.user_type, user.active, more)
     };
     plain(before) == plain(after)
+}
+
+/// Returns whether two versions of a user differ as by a move or its undo: in their assignments, and
+/// in at most one place on each side (UM-39).
+fn is_move(before: &User, after: &User) -> bool {
+    let [had, has] = [before, after].map(|user| BTreeSet::from_iter(&user.more().places));
+    let mut unmoved = after.more().clone();
+    unmoved.places.clone_from(&before.more().places);
+
+    !has.is_empty()
+        && had.difference(&has).count() <= 1
+        && has.difference(&had).count() <= 1
+        && only_assignments(before, &after.with_more(unmoved))
 }

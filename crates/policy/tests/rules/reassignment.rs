@@ -115,6 +115,24 @@ fn um_39_an_admin_moves_only_within_their_places_and_only_rights_that_they_have(
 }
 
 #[test]
+fn um_39_an_admin_undoes_only_a_move_that_they_could_make() {
+    let mut world = with_manager();
+    let before = content(&world.state);
+    let moved = world.try_as(by("acme-nor"), relocate("mia", "store:north-1", "store:north-2"));
+    world.ok_as(by("acme-nor"), undo(&moved.row.expect("a move")));
+    assert_eq!(content(&world.state), before);
+
+    world.ok(relocate("mia", "store:north-1", "store:south-1"));
+    let arrival = world.ok_row(relocate("mia", "store:south-1", "store:north-1"));
+    assert_eq!(world.rejection_as(by("acme-nor"), undo(&arrival)).code_name(), "store_unknown");
+
+    world.ok(give("mia", "Desk", "store:north-1"));
+    let with_desk = world.ok_row(relocate("mia", "store:north-1", "store:north-2"));
+    let refusal = world.rejection_as(by("acme-nor"), undo(&with_desk));
+    assert_eq!(refusal.code_name(), "delegation_exceeds_own");
+}
+
+#[test]
 fn um_39_a_move_from_a_wrong_or_temporary_place_is_refused() {
     let mut world = with_manager();
     let wrong = world.rejection(relocate("mia", "store:north-2", "store:south-1"));
