@@ -37,7 +37,7 @@ const FAULTS: &[(&str, &str, &str)] = &[
     ("endpoints", "GET /gifts/{id}", "{scopes: [gift.wrap]}"),
     ("endpoints", "GET /gifts/{id}", "{permissions: ['Gifts/Cards:view']}"),
     ("endpoints", "GET /gifts/{id}", "{class: secret}"),
-    ("access-groups", "kiosk", "{name: Kiosk, grants: {Gifts: {data: All}}}"),
+    ("access-groups", "kiosk", "{name: Kiosk, grants: {Gifts: {data: Most}}}"),
     ("access-groups", "kiosk", "{name: POS}"),
     ("scopes", "order.order_read", "{}"),
     ("entities", "order", "Order"),
