@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::deferred::{self, Pending};
 use super::draft::Draft;
-use super::{Origin, Plan, org as org_of, patch, planned, quotas, requests};
+use super::{Origin, Plan, org as org_of, patch, planned, quotas, requests, schedules};
 use crate::authority::authorize;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{PROPOSAL_MS, PROPOSAL_MS_MAX};
@@ -241,7 +241,7 @@ pub(super) fn approve(
         draft.warn("the proposed change has no effect on the current policy");
     }
     draft.take(Plan { warnings, ..plan });
-    deferred::record_approver(draft, org, &reviewer.credential);
+    schedules::record_approval(draft, submission, &proposal, &reviewer.credential)?;
     draft.remove(&ObjectId::Proposal(org.clone(), id));
     Ok(())
 }

@@ -16,17 +16,18 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{
     SCHEDULE_AHEAD_MS_MAX, SCHEDULE_BYTES_MAX, SCHEDULES_FINISHED_MAX, TEXT_CHARS_MAX,
 };
-use crate::model::ids::{ObjectId, OrgCode, Tick};
+use crate::model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use crate::model::intent::Intent;
 use crate::model::moment::moment;
 use crate::model::mutation::{Deferred, Edit, Mutation, Nesting, Operation, Submission, Urgency};
 use crate::model::name::{Name, abbreviate};
 use crate::model::not_found;
+use crate::model::object::Proposal;
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{
-    AttachmentKind, AttachmentValue, Delta, Record, RecordId, RecordValue, Stored,
+    Attachment, AttachmentKind, AttachmentValue, Delta, Record, RecordId, RecordValue, Stored,
 };
 use crate::model::version::ClusterVersion;
 
@@ -81,7 +82,7 @@ pub(super) fn create(
     let intent = match proposed {
         Some(intent) => intent.clone(),
         None => Intent {
-            differences: intended_differences(draft, org, nested, due, &plan)?,
+            differences: intended_differences(draft, org, nested, due, &plan, None)?,
             ..deferred::intent(state, &scheduled.mutation, &plan)
         },
     };
@@ -117,7 +118,35 @@ pub(super) fn create(
     Ok(())
 }
 
-/// The changes that the run of a new schedule is limited to. `plan` is its current outcome.
+/// If an approval has created a schedule, records its approver, and limits its run to what they
+/// were shown. That can be less than was proposed, such as a copy of a user who has lost a right.
+pub(super) fn record_approval(
+    draft: &mut Draft<'_>,
+    approval: Submission<'_>,
+    proposal: &Proposal,
+    approver: &CredentialId,
+) -> Result<(), Rejection> {
+    let Some((target, proposed)) = deferred::new_intent(draft.changes()) else { return Ok(()) };
+    let Mutation::Schedule { org, scheduled, due, .. } = Mutation::from(proposal) else {
+        return Ok(());
+    };
+    let target = target.clone();
+    let mut intent = Intent { approver: Some(approver.clone()), ..proposed.clone() };
+
+    let scheduled = approval.nested(&scheduled.mutation);
+    let shown = outcome(draft.state, scheduled, due, Some(&intent))?;
+    let current = org_of(draft.state, &org)?;
+    intent.differences =
+        intended_differences(draft, current, scheduled, due, &shown, Some(&intent))?;
+
+    let value = AttachmentValue::Intent(intent);
+    let attachment = Attachment { org, target, value, meta: draft.new_meta() };
+    draft.rewrite([(attachment.id(), Some(attachment.into()))].into());
+    Ok(())
+}
+
+/// The changes that the run of a new schedule is limited to. `plan` is its current outcome. They
+/// stay within those of `proposed`.
 ///
 /// A schedule often reverses an earlier one, such as an allocation for the holidays, so it also
 /// covers what it would change after the earlier schedules. A revocation is not limited: it removes
@@ -128,6 +157,7 @@ fn intended_differences(
     scheduled: Submission<'_>,
     due: Tick,
     plan: &Plan,
+    proposed: Option<&Intent>,
 ) -> Result<Vec<Vec<Delta>>, Rejection> {
     let Operation { edit, urgency, .. } = scheduled.mutation.operation();
     let state = draft.state;
@@ -139,7 +169,7 @@ fn intended_differences(
     }
     let mut differences = vec![patch::storable(plan.changes.clone())?];
     if let Cow::Owned(later) = after_earlier_schedules(draft, org, due)
-        && let Ok(Plan { mut changes, .. }) = outcome(&later, scheduled, due, None)
+        && let Ok(Plan { mut changes, .. }) = outcome(&later, scheduled, due, proposed)
     {
         changes.retain(|change| change.id().is_some_and(|id| state.get(&id) != change.before));
         warn_of_reversal(draft, scheduled, &changes);

@@ -23,6 +23,7 @@ use bailiwick_policy::version::ClusterVersion;
 use crate::attachments::{compound, world};
 use crate::maker::{approval, approve, propose};
 use crate::people::*;
+use crate::reassignment::copy;
 use crate::world::*;
 
 pub const HOUR: u64 = 3_600_000;
@@ -353,4 +354,33 @@ fn the_stored_form_never_changes() {
     );
     assert_eq!(serde_json::to_string(&record.value).unwrap(), value);
     assert_eq!(object.id().to_string(), "schedule:100");
+}
+
+#[test]
+fn an_approved_schedule_gives_no_more_than_its_approver_was_shown() {
+    let mut world = world();
+    let proposal = world.proposed("acme-ann", at(world.now + HOUR, copy("new", None, "sam")));
+    world.ok(assign("sam", Verb::Remove, &[("Desk", &[])]));
+    let copying = ScheduleId(world.ok_as(by("acme-bob"), approve(proposal)).revision.0);
+    assert!(run(&mut world.clone(), copying).row.is_some());
+
+    world.ok(give("sam", "Desk", "zone:North"));
+    assert_eq!(rejection_of_run(&mut world, copying), "conflict");
+}
+
+#[test]
+fn an_approved_schedule_can_reverse_an_earlier_one() {
+    let mut world = world();
+    world.ok(allocate(&["north-1"], Some("POS")));
+    let earlier = schedule(&mut world, "acme-ann", allocate(&["north-1"], Some("Admin")));
+    let reversal = at(world.now + 2 * HOUR, allocate(&["north-1"], Some("POS")));
+    let proposal = world.proposed("acme-ann", reversal);
+
+    let approved = world.ok_as(by("acme-bob"), approve(proposal));
+    assert!(approved.warnings.iter().any(|it| it.contains("reverse what earlier schedules do")));
+
+    for id in [earlier, ScheduleId(approved.revision.0)] {
+        assert!(run(&mut world, id).row.is_some());
+    }
+    assert_eq!(world.store("north-1").group.as_ref(), Some(&world.group("POS").id));
 }

@@ -15,7 +15,6 @@ use std::sync::Arc;
 pub use targets::targets;
 pub(super) use voiding::{fail_distrusted, may_void, warn_of_voided};
 
-use super::draft::Draft;
 use super::{Origin, Plan, planned, proposals, schedules};
 use crate::limits::REPLANNED_OBJECTS_MAX;
 use crate::model::codec;
@@ -199,13 +198,4 @@ pub(super) fn new_intent(changes: &[Delta]) -> Option<(&ObjectId, &Intent)> {
         Attachment { target, value: AttachmentValue::Intent(intent), .. } => Some((target, intent)),
         _other => None,
     })
-}
-
-/// Records who approved the schedule that the draft creates, if it creates one.
-pub(super) fn record_approver(draft: &mut Draft<'_>, org: &OrgCode, approver: &CredentialId) {
-    let Some((target, intent)) = new_intent(draft.changes()) else { return };
-    let intent = Intent { approver: Some(approver.clone()), ..intent.clone() };
-    let (org, target, meta) = (org.clone(), target.clone(), draft.new_meta());
-    let attachment = Attachment { org, target, value: AttachmentValue::Intent(intent), meta };
-    draft.rewrite([(attachment.id(), Some(attachment.into()))].into());
 }
