@@ -6,13 +6,14 @@
 //! now and at every later moment at which something begins or ends. `CHANGES=1000000 SEED=7` makes
 //! a longer run. A failure names the seed that repeats it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bailiwick_policy::authority::rights::{AdminModule, AdminRights};
-use bailiwick_policy::codec;
+use bailiwick_policy::codec::{self, IdKind};
 use bailiwick_policy::command::*;
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
+use bailiwick_policy::decide::request::{Ask, Context, Subject, Verdict};
+use bailiwick_policy::decide::target::Asked;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
@@ -50,6 +51,12 @@ pub const SCOPES: [&str; 5] = [
     "order.order_manage",
     "wish.wish_manage",
     "wish.wish_readOwn",
+];
+/// Actions that a table can limit, with amounts on both sides of the limits that are drawn.
+const ACTIONS: [&str; 3] = [
+    "action:order/update?resource.amount=100",
+    "action:order/update?resource.amount=5000",
+    "action:wish/update?resource.amount=5000",
 ];
 const PERMISSIONS: [&str; 3] = [
     "Member Care/Customer Profile:view",
@@ -136,33 +143,28 @@ pub fn acme() -> World {
 /// For each question at each moment, what is permitted. The key is a line of text and the moment.
 pub type Access = BTreeMap<(String, u64), Vec<bool>>;
 
+/// The present, and every later moment at which something begins or ends.
 pub fn moments(before: &State, after: &State) -> Vec<Tick> {
-    let mut all = vec![after.clock];
-    for state in [before, after] {
-        all.extend(
-            state.moments.iter().map(|(moment, _)| *moment).filter(|moment| *moment > after.clock),
-        );
-    }
-    all.sort();
-    all.dedup();
-    // The first two moments and the last.
-    let last = all.len().saturating_sub(1);
-    all.into_iter()
-        .enumerate()
-        .filter(|(at, _)| *at < 2 || *at == last)
-        .map(|(_, moment)| moment)
-        .collect()
+    let boundaries = before.moments.iter().chain(&after.moments);
+    let later = boundaries.filter(|(moment, id)| *moment > after.clock && !is_paperwork(id));
+    let all: BTreeSet<Tick> = later.map(|(moment, _)| *moment).chain([after.clock]).collect();
+    all.into_iter().collect()
+}
+
+/// Whether an object is a proposal, a schedule or a review, which no decision reads.
+fn is_paperwork(id: &ObjectId) -> bool {
+    matches!(id, ObjectId::Proposal(..)) || matches!(id.classify(), IdKind::Record(_))
 }
 
 /// Returns whether a change could affect a subject. A change of one user or application affects
 /// only that one.
 fn concerns(changes: &[Delta], subject: &Subject<'_>) -> bool {
-    changes.iter().any(|change| match change.id() {
-        Some(ObjectId::User(_, user)) => *subject == Subject::User(user.as_str()),
-        Some(ObjectId::Application(_, application)) => {
+    changes.iter().filter_map(Delta::id).any(|id| match id.subject() {
+        ObjectId::User(_, user) => *subject == Subject::User(user.as_str()),
+        ObjectId::Application(_, application) => {
             *subject == Subject::Application(application.as_str())
         }
-        Some(_) | None => true,
+        other => !is_paperwork(&other),
     })
 }
 
@@ -178,40 +180,47 @@ fn at_moment(state: &State, clock: Tick) -> State {
     later
 }
 
-/// What people and applications may do at each store: scopes, permissions and endpoints.
+/// What the people and applications whom some changes concern may do at each store.
 pub fn access(state: &State, moments: &[Tick], changes: &[Delta]) -> Access {
-    let mut all = Access::new();
     let org = &state.orgs["acme"];
-    let (users, applications) =
-        (org.users.keys().map(|id| id.as_str()), org.applications.keys().map(|id| id.as_str()));
-    let subjects: Vec<Subject<'_>> =
-        users.map(Subject::User).chain(applications.map(Subject::Application)).collect();
-    let scopes = SCOPES.iter().map(|scope| Ask::Scope { scope });
-    let permissions = PERMISSIONS.iter().filter_map(|permission| permission.rsplit_once(':'));
-    let modules = permissions.map(|(module, action)| Ask::Module {
-        module,
-        action: action.parse::<Action>().expect("an action"),
-    });
-    let asks: Vec<Ask<'_>> = scopes
-        .chain(modules)
-        .chain(CALLS.iter().map(|(method, path)| Ask::Endpoint { method, path }))
-        .collect();
+    let users = org.users.keys().map(|id| Subject::User(id.as_str()));
+    let applications = org.applications.keys().map(|id| Subject::Application(id.as_str()));
+    let subjects = Vec::from_iter(users.chain(applications).filter(|it| concerns(changes, it)));
+    if subjects.is_empty() {
+        return Access::new();
+    }
+
+    let questions = questions();
+    let mut targets = Vec::new();
+    for place in STORE_PLACES {
+        let context = Context { place: Some(place), ..Context::default() };
+        targets.extend(questions.iter().map(|it| it.target(state, "acme", context, || None)));
+    }
+
+    let mut all = Access::new();
     for moment in moments {
         let index = Index::build(&at_moment(state, *moment));
-        for subject in subjects.iter().filter(|subject| concerns(changes, subject)) {
-            let permits = |(place, ask): (&'static str, Ask<'_>)| {
-                let context = Context { place: Some(place), ..Context::default() };
-                decide(&index, &Request { org: "acme", subject: *subject, ask, context }).verdict()
-                    == Verdict::Permit
-            };
-            let answers = STORE_PLACES
-                .iter()
-                .flat_map(|place| asks.iter().map(move |ask| (*place, *ask)))
-                .map(permits);
+        for subject in &subjects {
+            let answers = targets.iter().map(|target| {
+                let selected = target.select("acme", *subject, |it| decide(&index, it));
+                decide(&index, &selected.request).verdict() == Verdict::Permit
+            });
             all.insert((subject.to_string(), moment.0), answers.collect());
         }
     }
     all
+}
+
+/// Scopes, actions, permissions and endpoints, in this order.
+fn questions() -> Vec<Asked<'static>> {
+    let scopes = SCOPES.map(|scope| Asked::Plain(Ask::Scope { scope }));
+    let actions = ACTIONS.map(|action| Asked::parse("", action).expect("an action"));
+    let permissions = PERMISSIONS.map(|permission| {
+        let (module, action) = permission.rsplit_once(':').expect("a permission");
+        Asked::Plain(Ask::Module { module, action: id(action) })
+    });
+    let calls = CALLS.map(|(method, path)| Asked::Plain(Ask::Endpoint { method, path }));
+    scopes.into_iter().chain(actions).chain(permissions).chain(calls).collect()
 }
 
 const CALLS: [(&str, &str); 5] = [
@@ -223,7 +232,9 @@ const CALLS: [(&str, &str); 5] = [
 ];
 pub const STORE_PLACES: [&str; 4] =
     ["store:north-1", "store:north-2", "store:south-1", "store:south-2"];
-pub const QUESTIONS: usize = SCOPES.len() + PERMISSIONS.len() + CALLS.len();
+/// The number of leading questions that scopes decide.
+pub const SCOPED: usize = SCOPES.len() + ACTIONS.len();
+pub const QUESTIONS: usize = SCOPED + PERMISSIONS.len() + CALLS.len();
 
 /// Whether somebody administers anything at a store.
 pub fn administers(rights: &AdminRights<'_>, place: &Place) -> bool {
@@ -268,6 +279,9 @@ pub fn with_stores_open(state: &State) -> State {
 pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> Option<String> {
     let moments = moments(before, after);
     let (had, has) = (access(before, &moments, changes), access(after, &moments, changes));
+    if had == has {
+        return None;
+    }
     let rights = AdminRights::for_user(before, "acme", actor)?;
     let of_actor = Delta { before: None, after: Some(Stored::User(rights.user.clone().into())) };
     let own = access(&with_stores_open(before), &moments, &[of_actor]);
@@ -301,7 +315,7 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
             let place: Place = place.parse().expect("a place");
             // An application may act by privileges and access groups, which users don't hold in
             // that form.
-            let by_other_means = subject.starts_with("application:") && question >= SCOPES.len();
+            let by_other_means = subject.starts_with("application:") && question >= SCOPED;
             let given =
                 own(*moment, at) || by_other_means || (moves && administers(&rights, &place));
             // A call that is open to everybody is permitted without regard to the place, even if

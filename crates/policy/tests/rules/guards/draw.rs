@@ -1,18 +1,24 @@
 //! Draws a change and its sender, for every variant of `Mutation`.
 
+mod overlap;
+
+use bailiwick_policy::action_table::{Row, Table};
 use bailiwick_policy::audit_retention::Floor;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::*;
+use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::place::Bounds;
 use bailiwick_policy::provider_session::{ProviderSession, SessionId};
 use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::reviews::{ItemFilter, review_page};
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus};
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::user_of;
 use crate::attachments::{compound, external};
@@ -27,6 +33,14 @@ use crate::{labels, reassignment, sign_ins, temporary_places};
 
 /// The names that user groups pass around.
 pub const NAMES: [&str; 3] = ["Leads", "Cover", "Former"];
+
+/// The entities that can have a table, with a scope for its row.
+const ENTITIES: [(&str, &str); 4] = [
+    ("authzen.order", "order.order_manage"),
+    ("authzen.order", "order.order_read"),
+    ("authzen.wish", "wish.wish_manage"),
+    ("wish", "wish.wish_manage"),
+];
 
 type Sent = (Actor, Command);
 type Generator = fn(&mut Draw<'_>) -> Sent;
@@ -46,7 +60,7 @@ macro_rules! generators {
 }
 
 generators! {
-    Basic: 44, |draw| draw.basic();
+    Basic: 52, |draw| draw.basic();
     Apply: 1, |draw| draw.by_person(Draw::policy_file);
     Revert: 3, |draw| draw.by_person(Draw::undo);
     Propose: 8, |draw| draw.by_person(Draw::proposal);
@@ -71,14 +85,14 @@ generators! {
 
 /// Draws the next change. It may let time pass first.
 pub fn next(dice: &mut Dice, world: &mut World, rows: &[AuditRow], number: u64) -> Sent {
-    let proposals = &world.acme_state().proposals;
-    if let Some((oldest, proposal)) = proposals.get_min().filter(|_| proposals.len() > 4) {
-        let actor = if proposal.maker.as_str() == "operator-1" { "sid" } else { "operator-1" };
-        return (by(actor), if dice.one_in(2) { approve(*oldest) } else { decline(*oldest) });
+    let mut draw = Draw { dice, world, rows, number };
+    if let Some(sent) = overlap::next(&mut draw).or_else(|| draw.backlog()) {
+        return sent;
     }
+
     let all = || GENERATORS.iter().flat_map(|(_, weight, it)| std::iter::repeat_n(it, *weight));
-    let generator = dice.nth(all().count(), all()).expect("a generator");
-    generator(&mut Draw { dice, world, rows, number })
+    let generator = draw.dice.nth(all().count(), all()).expect("a generator");
+    generator(&mut draw)
 }
 
 pub struct Draw<'a> {
@@ -95,13 +109,27 @@ impl Draw<'_> {
         if self.world.acme_state().approval_required() && self.dice.one_in(2) {
             command = propose(command);
         }
-        let mut people = [(); 4].map(|()| by(&self.user_credential())).to_vec();
-        people.push(by(some(self.dice, &["acme-ann", "acme-bob", "acme-bob", "sid"])));
-        let last = people.len() - 1;
-        let is_allowed =
-            |actor: &Actor| self.world.clone().try_as(actor.clone(), command.clone()).row.is_some();
-        let index = people.iter().position(is_allowed).unwrap_or(last);
-        (people.swap_remove(index), command)
+        (self.sender_of(&command), command)
+    }
+
+    fn sender_of(&mut self, command: &Command) -> Actor {
+        let people = [(); 4].map(|()| by(&self.user_credential()));
+        let fallback = by(some(self.dice, &["acme-ann", "acme-bob", "acme-bob", "sid"]));
+        people.into_iter().find(|actor| self.is_accepted(actor, command)).unwrap_or(fallback)
+    }
+
+    fn is_accepted(&self, actor: &Actor, command: &Command) -> bool {
+        self.world.clone().try_as(actor.clone(), command.clone()).row.is_some()
+    }
+
+    /// Approves or withdraws the oldest proposal, if many are waiting and either is accepted.
+    fn backlog(&self) -> Option<Sent> {
+        let proposals = &self.world.acme_state().proposals;
+        let (oldest, proposal) = proposals.get_min().filter(|_| proposals.len() > 4)?;
+        let approvals = ["operator-1", "acme-ann"].map(|it| (by(it), approve(*oldest)));
+        let withdrawal = (Actor::Credential(proposal.maker.clone()), withdraw(*oldest));
+        let mut all = approvals.into_iter().chain([withdrawal]);
+        all.find(|(actor, command)| self.is_accepted(actor, command))
     }
 
     fn user_credential(&mut self) -> String {
@@ -139,8 +167,18 @@ impl Draw<'_> {
         self.world.now + (1 + self.dice.below(4) as u64) * HOUR / 2
     }
 
+    /// The start of the present hour. Periods count from it, so that they share their boundaries.
+    fn hour(&self) -> u64 {
+        self.world.now - self.world.now % HOUR
+    }
+
+    fn period(&mut self) -> Bounds {
+        let hour = self.hour();
+        bounds(self.dice, hour)
+    }
+
     fn basic(&mut self) -> Sent {
-        match self.dice.below(44) {
+        match self.dice.below(52) {
             0 => {
                 self.world.now = self.soon();
                 (Actor::System, Command::Tick { to: Tick(self.world.now) })
@@ -155,6 +193,7 @@ impl Draw<'_> {
             20..=24 => self.by_person(|it| {
                 deferred::rename_user_group(some(it.dice, &GROUPS), some(it.dice, &NAMES))
             }),
+            25..=32 => self.by_person(Self::limits),
             _ => self.by_person(Self::change),
         }
     }
@@ -171,15 +210,15 @@ impl Draw<'_> {
 
     /// A change of the policy that can be deferred.
     fn change(&mut self) -> Command {
-        let (user, now) = (self.user(), self.world.now);
-        match self.dice.below(20) {
+        let user = self.user();
+        match self.dice.below(22) {
             0..=3 => self.group_sets(),
             4 | 5 => Command::AssignMembers {
                 org: id("acme"),
                 group: self.group().into(),
                 verb: Verb::Add,
                 users: vec![id(user)],
-                bounds: bounds(self.dice, now),
+                bounds: self.period(),
                 applications: Vec::new(),
             },
             6 => retyped(user, [UserType::Standard, UserType::Admin][self.dice.below(2)]),
@@ -192,11 +231,34 @@ impl Draw<'_> {
             10 => {
                 let (place, set) = (some(self.dice, &PLACES), some(self.dice, &["care", "desk"]));
                 let assign = group_sets::at(set, &["zone:North", place]);
-                let sets = vec![Assign { bounds: bounds(self.dice, now), ..assign }];
+                let sets = vec![Assign { bounds: self.period(), ..assign }];
                 let (org, user, permissions) = (id("acme"), id(user), Vec::new());
                 Command::AssignSets { org, user, verb: Verb::Add, sets, permissions }
             }
-            _ => wish(self.dice, self.world, &[], self.number),
+            11 | 12 => self.limits(),
+            _ => {
+                let mut world = self.world.clone();
+                world.now = self.hour();
+                wish(self.dice, &world, &[], self.number)
+            }
+        }
+    }
+
+    /// A change of an action table, or of the entity that carries it.
+    fn limits(&mut self) -> Command {
+        let (entity, scope) = ENTITIES[self.dice.below(ENTITIES.len())];
+        let target = ObjectId::Entity(id("acme"), id(entity));
+        if self.world.state.get(&target).is_none() {
+            return create_entity(entity);
+        }
+
+        match self.dice.below(6) {
+            0 | 1 => Command::Remove { target, force: self.dice.one_in(2) },
+            2 => {
+                let clear = AttachmentEdit::Clear { target, kind: AttachmentKind::ActionTable };
+                compound(Vec::new(), vec![clear])
+            }
+            _ => limit(entity, scope, [50, 500, 50_000][self.dice.below(3)]),
         }
     }
 
@@ -270,14 +332,19 @@ impl Draw<'_> {
         let (verb, set) = (verb(self.dice), some(self.dice, &["care", "care", "desk", "keeper"]));
         let mut assign = Assign::new(set).at(at(self.dice));
         if verb != Verb::Remove {
-            assign.bounds = bounds(self.dice, self.world.now);
+            assign.bounds = self.period();
         }
         group_sets::group_sets(self.group(), verb, vec![assign])
     }
 
     fn widening(&mut self) -> Command {
-        let (user, place) = (self.user(), some(self.dice, &PLACES));
-        let bounds = bounds(self.dice, self.world.now);
+        let user = self.user();
+        self.widening_of(user)
+    }
+
+    fn widening_of(&mut self, user: &str) -> Command {
+        let place = some(self.dice, &PLACES);
+        let bounds = self.period();
         if self.dice.one_in(2) {
             temporary_places::promote(user, some(self.dice, &SETS), &[place], bounds)
         } else {
@@ -286,22 +353,27 @@ impl Draw<'_> {
     }
 
     fn reassignment(&mut self) -> Command {
-        let (user, other) = (self.user(), some(self.dice, &PLACES));
+        let user = self.user();
+        self.reassignment_of(user)
+    }
+
+    fn reassignment_of(&mut self, user: &str) -> Command {
+        let other = some(self.dice, &PLACES);
         let held =
             self.world.acme_state().users.get(user).map(|it| it.more().clone()).unwrap_or_default();
         let named = if self.dice.one_in(3) { Vec::new() } else { vec![user] };
-        match self.dice.below(5) {
-            0 | 1 => {
+        match self.dice.below(7) {
+            0..=3 => {
                 let from =
                     self.dice.choose(&held.places).map_or("org".to_owned(), ToString::to_string);
                 reassignment::relocate(user, &from, other)
             }
-            2 => reassignment::copy(
-                self.user(),
-                if self.dice.one_in(2) { None } else { Some(other) },
-                user,
-            ),
-            3 => {
+            4 => {
+                let new = format!("like-{}", self.number);
+                let copy = if self.dice.one_in(6) { self.user() } else { &new };
+                reassignment::copy(copy, self.dice.one_in(2).then_some(other), user)
+            }
+            5 => {
                 let from = self.dice.choose(&held.sets).map_or("care", |it| it.set.as_str());
                 reassignment::transfer(
                     Transferable::PermissionSet,
@@ -379,6 +451,23 @@ impl Draw<'_> {
         };
         request.into_command(&id("acme"))
     }
+}
+
+pub fn create_entity(entity: &str) -> Command {
+    Command::CreateEntity { org: id("acme"), id: id(entity), name: id(entity) }
+}
+
+/// Sets a table by which the holders of a scope may update instances up to an amount.
+pub fn limit(entity: &str, scope: &str, amount: u32) -> Command {
+    let tests = format!("resource.amount >= 0 and resource.amount <= {amount}");
+    let require = parse_all(&tests).expect("tests");
+    let row = Row { action: "update".into(), when: None, require, scopes: vec![id(scope)] };
+    let mut table = Table { rows: vec![row], ..Table::default() };
+    table.declare_properties();
+
+    let target = ObjectId::Entity(id("acme"), id(entity));
+    let value = AttachmentValue::ActionTable(table);
+    compound(Vec::new(), vec![AttachmentEdit::Set { target, value }])
 }
 
 fn failure(id: ScheduleId) -> Sent {

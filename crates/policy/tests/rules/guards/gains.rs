@@ -1,5 +1,5 @@
 //! Nobody gains what those responsible for a change do not hold. Whoever sets a means by which a
-//! subject authenticates counts as gaining all of that subject's access.
+//! subject authenticates counts as gaining all of that subject's access. Only owners change limits.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 
 use super::{Step, Verdict, ensure, user_of};
-use crate::histories::{QUESTIONS, SCOPES, access, fault, with_stores_open};
+use crate::histories::{QUESTIONS, SCOPED, access, fault, with_stores_open};
 use crate::world::*;
 
 pub fn judge(step: &Step<'_>, responsible: &[CredentialId]) -> Verdict {
@@ -32,6 +32,9 @@ pub fn judge(step: &Step<'_>, responsible: &[CredentialId]) -> Verdict {
             continue;
         }
         fault(before, after, user.as_str(), step.changes).map_or(Ok(()), Err)?;
+        ensure(before.orgs["acme"].tables().eq(after.orgs["acme"].tables()), || {
+            format!("`{user}` changes an action table without being an owner")
+        })?;
         for subject in subjects.iter().filter(|it| **it != user_id(user.as_str())) {
             ensure(holds_all_of(before, after, rights.user, subject), || {
                 format!("`{user}` can become `{subject}`, who has more access")
@@ -78,7 +81,7 @@ fn holds_all_of(before: &State, after: &State, user: &User, subject: &ObjectId) 
     let compared = match after.get(subject) {
         Some(Stored::User(other)) if rank(&other) <= rank(user) => QUESTIONS,
         // An application also acts by an access group, which users do not hold in that form.
-        Some(Stored::Application(_)) => SCOPES.len(),
+        Some(Stored::Application(_)) => SCOPED,
         _other => return false,
     };
     let answers = |state: &State, of: &ObjectId| -> Vec<bool> {

@@ -1,30 +1,36 @@
 //! Random histories in which all features meet. Every kind of mutation is drawn, by people, a
 //! directory, operators and the cluster, while proposals and schedules wait and time passes.
 //!
-//! Each accepted change is judged by four oracles: `gains`, `losses`, `pending` and `identity`.
-//! `CHANGES=200000 SEED=7` makes a longer run. A failure names the seed that repeats it.
+//! Each accepted change is judged by five oracles: `gains`, `previews`, `reviewed`, `pending` and
+//! `identity`. `CHANGES=200000 SEED=7` makes a longer run. A failure names the seed that repeats
+//! it.
 
+mod assignments;
 mod draw;
 mod gains;
 mod identity;
-mod losses;
 mod pending;
 mod periods;
+mod previews;
+mod reviewed;
+mod work;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
-use bailiwick_policy::ids::{CredentialId, Tick, UserId};
+use bailiwick_policy::ids::{CredentialId, ObjectId, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::{AuditRow, Outcome};
+use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::{Preview, preview};
 use bailiwick_policy::review::ReviewCommand;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 use bailiwick_policy::version::ClusterVersion;
 
+use crate::ac::controls;
 use crate::credential_terms::bind;
 use crate::deferred::rename_user_group;
 use crate::dice::Dice;
@@ -54,6 +60,22 @@ impl Step<'_> {
         if let Actor::Credential(id) = self.actor { Some(id) } else { None }
     }
 
+    /// The proposal that this step approves, or the schedule that it runs.
+    fn settled_work(&self) -> Option<ObjectId> {
+        match self.mutation {
+            Mutation::Basic(Command::Approve { org, proposal }) => {
+                Some(ObjectId::Proposal(org.clone(), *proposal))
+            }
+            Mutation::RunSchedule { id, .. } => Some(work::schedule_id(*id)),
+            _other => None,
+        }
+    }
+
+    /// The proposal or the schedule that this step creates. An approval can create either.
+    fn created_work(&self) -> Option<ObjectId> {
+        work::created(&self.after.state, self.changes)
+    }
+
     fn warns(&self, text: &str) -> bool {
         self.warnings.iter().any(|warning| warning.contains(text))
     }
@@ -73,8 +95,8 @@ fn user_of<'a>(state: &'a State, credential: &CredentialId) -> Option<&'a UserId
     }
 }
 
-/// The people of `histories`, with a second owner, a directory, single sign-on, and a gateway whose
-/// operator has the name of a user.
+/// The people of `histories`, with a second owner, a directory, single sign-on, a limit on orders,
+/// and a gateway whose operator has the name of a user.
 fn world() -> World {
     let mut world = histories::acme();
     // Opened before the upgrade, so that its rights are not recorded yet.
@@ -89,6 +111,8 @@ fn world() -> World {
         Command::PutIssuer { org: id("acme"), issuer: issuer("login") },
         offer(client("cli")),
         give("kim", "Integrator", "org"),
+        give("kim", "Cataloguer", "org"),
+        give("adm", "Cataloguer", "org"),
         give("lee", "Keeper", "zone:North"),
         rename_user_group("keepers", draw::NAMES[0]),
         rename_user_group("nobody", draw::NAMES[1]),
@@ -96,6 +120,9 @@ fn world() -> World {
         create_directory("okta", "zone:North", 70),
         link("okta", group_id("pickers")),
         link("okta", user_id("sam")),
+        controls("pickers", Verb::Add, vec![at("Orders Manager", &["zone:North"])]),
+        draw::create_entity("authzen.order"),
+        draw::limit("authzen.order", "order.order_manage", 500),
     ] {
         world.ok(command);
     }
@@ -103,10 +130,29 @@ fn world() -> World {
     world
 }
 
-/// Plays a history, and counts its accepted changes by the variant of their mutation.
-fn play(mut world: World, seed: u64, accepted: &mut BTreeMap<&'static str, usize>) {
+/// What the histories of a run have exercised.
+#[derive(Default, Debug)]
+struct Coverage {
+    /// The accepted changes, by the variant of their mutation.
+    accepted: BTreeMap<&'static str, usize>,
+    /// See [`reviewed::Ledger::overtaken`].
+    overtaken: usize,
+}
+
+impl Coverage {
+    fn changes(&self) -> usize {
+        self.accepted.values().sum()
+    }
+
+    fn has_every_variant(&self) -> bool {
+        draw::GENERATORS.iter().all(|(variant, ..)| self.accepted.contains_key(variant))
+    }
+}
+
+fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
     let (mut dice, mut rows) = (Dice::new(seed), Vec::<AuditRow>::new());
     let (mut pending, mut identity) = (pending::Ledger::default(), identity::Ledger::default());
+    let mut reviewed = reviewed::Ledger::default();
     for number in 0..STEPS {
         let (actor, command) = draw::next(&mut dice, &mut world, &rows, number);
         let (before, mutation) = (world.clone(), Mutation::from(&command));
@@ -127,33 +173,50 @@ fn play(mut world: World, seed: u64, accepted: &mut BTreeMap<&'static str, usize
             warnings: &warnings,
         };
         let verdict = gains::judge(&step, &pending.responsible(&step))
-            .and_then(|()| losses::judge(&step))
+            .and_then(|()| previews::judge(&step))
+            .and_then(|()| reviewed.judge(&step))
             .and_then(|()| pending.judge(&step))
             .and_then(|()| identity.judge(&step));
-        assert_eq!(verdict, Ok(()), "seed {seed}, step {number}, {actor:?}: {mutation:?}");
-        *accepted.entry(draw::variant(&mutation)).or_default() += 1;
+        *coverage.accepted.entry(draw::variant(&mutation)).or_default() += 1;
+        if let Err(fault) = verdict {
+            let changes = coverage.changes();
+            panic!(
+                "seed {seed}, step {number}, change {changes}: {fault}\n{actor:?}: {mutation:?}"
+            );
+        }
         rows.push(row);
     }
+    coverage.overtaken += reviewed.overtaken;
 }
 
 #[test]
 fn removing_or_renaming_the_group_of_a_request_warns_of_it() {
-    for seed in [19, 50] {
-        play(world(), seed, &mut BTreeMap::new());
+    let mut world = world();
+    let (org, group, users) = (id("acme"), draw::NAMES[0].into(), vec![id("max")]);
+    let (verb, bounds, applications) = (Verb::Add, Bounds::ALWAYS, Vec::new());
+    let join = Command::AssignMembers { org, group, verb, users, bounds, applications };
+    world.proposed("acme-sam", join);
+
+    let removal = forced(ObjectId::UserGroup(id("acme"), id("keepers")));
+    for change in [rename_user_group("keepers", "Other"), removal] {
+        // Kim administers user groups, but lacks what this one gives, and so cannot grant it.
+        let warnings = world.clone().ok_as(by("acme-kim"), change).warnings;
+        assert!(warnings.iter().any(|it| it.contains("voids")), "{warnings:?}");
     }
 }
 
 #[test]
 fn no_history_gets_past_a_guard() {
     let ((wanted, first), world) = (run_length(500), world());
-    let mut accepted = BTreeMap::new();
+    let mut coverage = Coverage::default();
     for seed in first.. {
-        play(world.clone(), seed, &mut accepted);
-        let has_all = draw::GENERATORS.iter().all(|(variant, ..)| accepted.contains_key(variant));
-        if has_all && accepted.values().sum::<usize>() >= wanted {
+        play(world.clone(), seed, &mut coverage);
+        let has_all = coverage.has_every_variant();
+        if has_all && coverage.changes() >= wanted {
             break;
         }
-        assert!(has_all || seed < first + 20, "some variants are never accepted: {accepted:?}");
+        assert!(has_all || seed < first + 20, "some variants are never accepted: {coverage:?}");
     }
-    println!("from seed {first} on: {accepted:?}");
+    assert!(coverage.overtaken * 100 >= coverage.changes(), "too little overlap: {coverage:?}");
+    println!("from seed {first} on: {coverage:?}");
 }

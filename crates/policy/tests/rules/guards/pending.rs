@@ -7,13 +7,12 @@ use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserGroupId};
 use bailiwick_policy::mutation::{Mutation, Sender};
-use bailiwick_policy::schedule::{ScheduleId, ScheduleStatus};
+use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, RecordId};
 
+use super::work::{self, schedule_id};
 use super::{Step, Verdict, ensure, user_of};
 use crate::histories::{QUESTIONS, STORE_PLACES, access, administers};
-use crate::maker::approve;
 use crate::schedules::{run, stored};
 use crate::world::*;
 
@@ -60,13 +59,7 @@ impl Ledger {
     }
 
     fn taking_effect(&self, step: &Step<'_>) -> Option<&Work> {
-        self.0.get(&match step.mutation {
-            Mutation::Basic(Command::Approve { org, proposal }) => {
-                ObjectId::Proposal(org.clone(), *proposal)
-            }
-            Mutation::RunSchedule { id, .. } => schedule_id(*id),
-            _other => return None,
-        })
+        self.0.get(&step.settled_work()?)
     }
 
     /// A cancellation must need the rights, and the approval, that the schedule needed.
@@ -84,13 +77,8 @@ impl Ledger {
             return Ok(());
         }
         // What the schedule would have done after the earlier ones.
-        let mut world = step.before.clone();
-        let position = |id: ScheduleId| (stored(step.before, id).due, id);
-        let mut earlier: Vec<_> = pending_schedules(before).map(position).collect();
-        earlier.sort();
-        for (_, earlier) in earlier.into_iter().take_while(|it| *it < position(id)) {
-            run(&mut world, earlier);
-        }
+        let position = (stored(step.before, id).due, id);
+        let mut world = work::after_schedules(step.before, |due, id| (due, id) < position);
         let unrun = world.state.clone();
         let changes = run(&mut world, id).changes;
         let [had, has] =
@@ -147,13 +135,8 @@ impl Ledger {
             Some(proposal) => Work { credentials: submitted.credentials, ..proposal.clone() },
             None => submitted,
         };
-        let proposals = after.orgs["acme"].proposals.keys();
-        let pending: Vec<ObjectId> = (pending_schedules(after).map(schedule_id))
-            .chain(proposals.map(|proposal| ObjectId::Proposal(id("acme"), *proposal)))
-            .collect();
-        for id in step.changes.iter().filter(|it| it.before.is_none()).filter_map(Delta::id) {
-            self.0.insert(id, work.clone());
-        }
+        self.0.extend(step.created_work().map(|id| (id, work)));
+        let pending = work::pending(after);
         self.0.retain(|id, _| pending.contains(id));
 
         let is_distrusted = |credential: &CredentialId| {
@@ -167,29 +150,11 @@ impl Ledger {
     }
 }
 
-fn schedule_id(schedule: ScheduleId) -> ObjectId {
-    RecordId::Schedule(schedule).object_id(&id("acme"))
-}
-
-fn pending_schedules(state: &State) -> impl Iterator<Item = ScheduleId> {
-    let all = state.orgs["acme"].records.schedules().map(|(_, schedule)| schedule);
-    all.filter(|it| it.status == ScheduleStatus::Pending).map(|it| it.id)
-}
-
-/// Runs a schedule, or approves a proposal, as if nothing else happened first.
+/// Whether some work could take effect at a time.
 fn outcome_of(world: &World, now: u64, work: &ObjectId) -> Verdict {
-    let attempt = |actor: &str| {
-        let mut world = world.clone();
-        world.now = now;
-        let schedule = pending_schedules(&world.state).find(|id| schedule_id(*id) == *work);
-        let executed = match (work, schedule) {
-            (ObjectId::Proposal(_, proposal), _) => world.try_as(by(actor), approve(*proposal)),
-            (_, Some(id)) => run(&mut world, id),
-            (_, None) => return Err("it is no longer pending".to_owned()),
-        };
-        ensure(executed.row.is_some(), || format!("{:?}", executed.outcome))
-    };
-    attempt("operator-1").or_else(|why| attempt("sid").map_err(|_| why))
+    let mut world = world.clone();
+    world.now = now;
+    work::settle(&world, work, &["operator-1", "sid"]).map(drop)
 }
 
 fn named_group(state: &State, mutation: &Mutation) -> Option<UserGroupId> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::command::{Actor, Command, Field, PutMode, UserRow};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::{Ask, Context};
 use bailiwick_policy::ids::{Revision, Tick};
@@ -14,6 +14,8 @@ use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest};
 use super::{draw, world};
 use crate::dice::Dice;
 use crate::histories::run_length;
+use crate::people::{places, put_users};
+use crate::world::{id, store_id, suspend};
 
 const STEPS: usize = 150;
 const RIGHTS: [(&str, &str); 6] = [
@@ -60,10 +62,25 @@ fn report(
 }
 
 #[test]
+fn an_owner_is_listed_for_a_store_that_closes_outside_their_places() {
+    let mut world = world();
+    let row = UserRow { places: Field::To(places(&["zone:North"])), ..UserRow::new(id("bob")) };
+    let start = world.ok(put_users(PutMode::Edit, vec![row])).revision;
+    let rows = [world.ok_row(suspend(store_id("south-1")))];
+
+    let ask = Ask::parse(RIGHTS[0].0, RIGHTS[0].1).expect("a right");
+    let context = Context { place: Some("store:south-1"), ..Context::default() };
+    let request = SubjectlessRequest { org: "acme", ask, context };
+    let tenures = report(&PolicyView::new(world.state), &rows, start, request, 1_000);
+
+    let tenure = tenures.into_iter().flatten().find(|it| it.subject == "user:bob");
+    assert_eq!(tenure.and_then(|it| it.ended).map(|it| it.revision), Some(rows[0].revision));
+}
+
+#[test]
 fn a_period_lists_what_who_can_lists_at_each_revision() {
     let ((changes, first), mut ended) = (run_length(200), 0);
-    // In seed 55, a store changes outside the places of an owner.
-    for seed in (first..).take(changes.div_ceil(STEPS)).chain([55]) {
+    for seed in (first..).take(changes.div_ceil(STEPS)) {
         let (mut world, mut dice, mut rows) = (world(), Dice::new(seed), Vec::new());
         let viewer = world.viewer("sid");
         let mut views = vec![PolicyView::new(world.state.clone())];
