@@ -8,7 +8,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::*;
 use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::document::Document;
-use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::ids::{ObjectId, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, UserType};
 use bailiwick_policy::outcome::AuditRow;
@@ -61,15 +61,15 @@ macro_rules! generators {
 
 generators! {
     Basic: 52, |draw| draw.basic();
-    Apply: 1, |draw| draw.by_person(Draw::policy_file);
+    Apply: 3, |draw| draw.by_person(Draw::policy_file);
     Revert: 3, |draw| draw.by_person(Draw::undo);
     Propose: 8, |draw| draw.by_person(Draw::proposal);
     Compound: 8, |draw| draw.by_person(Draw::compound);
     Expiring: 2, |draw| draw.by_person(|it| it.credential().with_expiry(Tick(it.soon())));
     Provision: 5, |draw| (by("okta"), draw.provision());
-    SetUsersActive: 2, |draw| draw.by_person(Draw::set_active);
+    SetUsersActive: 3, |draw| draw.by_person(Draw::set_active);
     SignIn: 4, |draw| (sign_ins::node(), draw.sign_in());
-    EraseUser: 2, |draw| draw.by_person(|it| erasure::erase(it.leaver()));
+    EraseUser: 3, |draw| draw.by_person(|it| erasure::erase(it.leaver()));
     AssignGroupSets: 4, |draw| draw.by_person(Draw::group_sets);
     Widen: 3, |draw| draw.by_person(Draw::widening);
     Reassign: 5, |draw| draw.by_person(Draw::reassignment);
@@ -79,8 +79,8 @@ generators! {
     FailSchedule: 1, |draw| draw.fail();
     Review: 3, |draw| draw.by_person(Draw::review);
     RecordReview: 2, |_| (Actor::System, Mutation::RecordReview { org: id("acme"), id: id("q4") }.into_command());
-    SetAuditRetention: 1, |draw| draw.retention();
-    PruneAudit: 1, |draw| draw.pruning();
+    SetAuditRetention: 2, |draw| draw.retention();
+    PruneAudit: 2, |draw| draw.pruning();
 }
 
 /// Draws the next change. It may let time pass first.
@@ -145,12 +145,14 @@ impl Draw<'_> {
         if self.dice.one_in(8) { "bob" } else { some(self.dice, &USERS[1..]) }
     }
 
-    /// A user who is not active, if one of a few is.
+    /// A user who is suspended or removed, if there is one.
     fn leaver(&mut self) -> &'static str {
-        let few = [(); 4].map(|()| self.user());
-        let has_left =
-            |user: &&str| self.world.acme_state().users.get(*user).is_none_or(|it| !it.active);
-        few.into_iter().find(has_left).unwrap_or(few[0])
+        let leavers = Vec::from_iter(USERS.into_iter().filter(|user| !self.is_active(user)));
+        self.dice.choose(&leavers).copied().unwrap_or_else(|| self.user())
+    }
+
+    fn is_active(&self, user: &str) -> bool {
+        self.world.acme_state().users.get(user).is_some_and(|it| it.active)
     }
 
     /// The ID or a name of a user group.
@@ -307,12 +309,19 @@ impl Draw<'_> {
         }
     }
 
+    /// The first of a few requests that the directory may make, if any.
     fn provision(&mut self) -> Command {
-        directory_histories::request(self.dice, self.world, self.number as usize)
+        let number = self.number as usize;
+        let [first, others @ ..] =
+            [(); 4].map(|()| directory_histories::request(self.dice, self.world, number));
+        others.into_iter().find(|it| self.is_accepted(&by("okta"), it)).unwrap_or(first)
     }
 
     fn set_active(&mut self) -> Command {
-        let (users, active) = (vec![id(self.user()), id(self.user())], !self.dice.one_in(3));
+        let user = if self.dice.one_in(2) { self.leaver() } else { self.user() };
+        let active = !self.is_active(user);
+        let mut users = vec![id(user)];
+        users.extend(self.dice.one_in(2).then(|| id::<UserId>(self.user())));
         Mutation::SetUsersActive { org: id("acme"), users, active }.into_command()
     }
 
