@@ -8,10 +8,12 @@ use super::draft::Draft;
 use super::{Plan, proposals};
 use crate::limits::REQUEST_BYTES_MAX;
 use crate::model::command::{Command, Verb};
+use crate::model::ids::{OrgCode, UserId};
 use crate::model::intent::Intent;
 use crate::model::mutation::{Deferred, Mutation, Submission};
 use crate::model::object::Proposal;
 use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::place::Place;
 use crate::model::reassignment::Reassignment;
 use crate::model::state::State;
 use crate::model::version::ClusterVersion;
@@ -45,6 +47,26 @@ fn asks_for_access(mutation: &Mutation) -> bool {
         }
         _other => false,
     }
+}
+
+/// Whether a requested move starts at a place that its user has before a change, but not after it.
+pub(super) fn loses_origin(requested: &Mutation, before: &State, after: &State) -> bool {
+    match requested {
+        Mutation::Reassign { org, request: Reassignment::Move { users, from, .. } } => users
+            .iter()
+            .any(|user| has_place(before, org, user, from) && !has_place(after, org, user, from)),
+        Mutation::Compound { parts, .. } => {
+            parts.iter().any(|part| loses_origin(part, before, after))
+        }
+        _other => false,
+    }
+}
+
+/// Whether a user acts at a place, or has a permission set there.
+fn has_place(state: &State, org: &OrgCode, user: &UserId, place: &Place) -> bool {
+    let Some(user) = state.orgs.get(org).and_then(|org| org.users.get(user)) else { return false };
+    let more = user.more();
+    more.places.contains(place) || more.sets.iter().any(|grant| grant.places.contains(place))
 }
 
 /// The intent of a new request.

@@ -8,6 +8,7 @@ use bailiwick_policy::version::ClusterVersion;
 
 use crate::maker::{approve, checked, propose, two_owners};
 use crate::people::*;
+use crate::reassignment::relocate;
 use crate::world::*;
 
 fn at_v3(mut world: World) -> World {
@@ -91,4 +92,18 @@ fn requests_have_a_quota_of_their_own() {
     }
     assert_eq!(world.rejection_as(by("acme-nor"), propose(request())).code, RejectionCode::TooMany);
     world.proposed("acme-nor", assign("sam", Verb::Remove, &[("Desk", &[])]));
+}
+
+#[test]
+fn moving_a_user_warns_of_a_requested_move_that_the_actor_could_not_grant() {
+    let mut world = crate::attachments::world();
+    world.ok(assign("sam", Verb::Remove, &[("Desk", &[])]));
+    world.proposed("acme-sam", relocate("sam", "zone:North", "zone:South"));
+    let voids = |command| {
+        let warnings = world.clone().ok_as(by("acme-nor"), command).warnings;
+        warnings.iter().any(|it| it.contains("voids"))
+    };
+
+    assert!(voids(relocate("sam", "zone:North", "store:north-1")));
+    assert!(!voids(give("sam", "Care", "zone:North")));
 }

@@ -15,6 +15,7 @@ use crate::model::stored::{Delta, Stored};
 use crate::model::version::ClusterVersion;
 use crate::plan::draft::Draft;
 use crate::plan::objects::list_names;
+use crate::plan::requests;
 use crate::plan::{Plan, schedules};
 
 /// Fails the work that a revoked credential, or a suspended or removed user, has submitted or
@@ -100,8 +101,7 @@ pub(in crate::plan) fn warn_of_voided(
     let unchecked = limit_replanning(state, &mut work);
     work.retain(|work| {
         (!would_succeed(*work, after, actor, now) && would_succeed(*work, state, actor, now))
-            // The actor may be unable to grant a request, and still rename what it asks for.
-            || (work.is_request(state) && references::is_any_lost(*work, state, after))
+            || (work.is_request(state) && loses_premise(*work, state, after))
     });
 
     let (voided, mut warnings) = (Vec::from_iter(work.into_iter().map(Pending::id)), Vec::new());
@@ -119,6 +119,14 @@ pub(in crate::plan) fn warn_of_voided(
         ));
     }
     warnings.into_iter().map(Arc::from).collect()
+}
+
+/// Whether a change takes away something that a request names. Its actor may be unable to grant the
+/// request, and planning it with other rights could reveal hidden objects.
+fn loses_premise(request: Pending<'_>, before: &State, after: &State) -> bool {
+    let mutation = Mutation::from(request.command());
+    references::is_any_lost(request, before, after)
+        || requests::loses_origin(&mutation, before, after)
 }
 
 /// A schedule is judged by the time limits that hold when it is due.
