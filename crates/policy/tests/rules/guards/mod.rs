@@ -180,7 +180,7 @@ fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
         *coverage.accepted.entry(draw::variant(&mutation)).or_default() += 1;
         if let Err(fault) = verdict {
             let changes = coverage.changes();
-            panic!(
+            unreachable!(
                 "seed {seed}, step {number}, change {changes}: {fault}\n{actor:?}: {mutation:?}"
             );
         }
