@@ -202,7 +202,7 @@ fn set_table(
     };
     let stored = current.and_then(table_of);
     let has_conditions = stored.as_ref().is_some_and(|table| table.properties.is_some());
-    if let Some(table) = &body.actions {
+    if let Some(table) = body.actions.0.value() {
         check_new_tests(table, stored.as_ref())?;
     }
     let wanted = body.actions.or(stored);
