@@ -62,7 +62,8 @@ fn narrowing_a_follower_is_urgent() {
     assert_eq!(urgency(&world, &create), Growth);
     world.ok(create);
 
-    let edits: [(fn(&mut Follower), Urgency); 5] = [
+    type Edit = fn(&mut Follower);
+    let edits: [(Edit, Urgency); 5] = [
         (|it| it.enforcement_points.clear(), Urgent),
         (|it| it.place = id("store:north-1"), Urgent),
         (|it| it.offline_seconds = 60, Urgent),

@@ -34,7 +34,7 @@ fn shop(rows: &[&[&str]]) -> Json {
 }
 
 fn check(view: &PolicyView, user: &str, resource: &str) -> (DecisionReason, Option<String>) {
-    let asked = Asked::parse("", resource).unwrap();
+    let asked = Asked::parse("", resource).expect("an action");
     let target = asked.target(&view.state, "acme", Context::default(), || None);
     let selected = target.select("acme", Subject::User(user), |it| decide(&view.index, it));
     let decision = decide(&view.index, &selected.request);
@@ -42,7 +42,7 @@ fn check(view: &PolicyView, user: &str, resource: &str) -> (DecisionReason, Opti
 }
 
 fn detail(view: &PolicyView, query: &str) -> String {
-    check(view, "clerk", &format!("action:pay/issue?{query}")).1.unwrap()
+    check(view, "clerk", &format!("action:pay/issue?{query}")).1.expect("a detail")
 }
 
 #[test]

@@ -16,14 +16,14 @@ fn write(properties: &[(&str, &str)]) -> Result<ActionResource, String> {
 
 /// The properties as a node reads them from the resource of a check.
 fn send(properties: &[(&str, &str)]) -> Properties {
-    let sent = write(properties).unwrap();
-    let received = ActionResource::parse(&sent.to_string()).unwrap().unwrap();
+    let sent = write(properties).expect("valid properties");
+    let received = ActionResource::parse(&sent.to_string()).expect("valid").expect("an action");
     assert_eq!(received, sent);
     received.properties
 }
 
 fn holds(test: &str, properties: &Properties) -> bool {
-    test.parse::<Test>().unwrap().holds(properties)
+    test.parse::<Test>().expect("a test").holds(properties)
 }
 
 #[track_caller]
