@@ -116,7 +116,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     if model.org.is_some() {
         let request = AttachmentsRequest {
             org: model.org.clone(),
-            kind: Some(AttachmentKind::Follower),
+            kind: AttachmentKind::Follower.released(),
             at: model.at(),
             ..AttachmentsRequest::default()
         };
