@@ -1,6 +1,7 @@
 //! Credentials: who can sign in, and as what.
 
 use bailiwick_policy::credential::Principal;
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::object::{Credential, CredentialKind};
 use bailiwick_policy::report::abilities::Ability;
 use bailiwick_policy::stored::AttachmentKind;
@@ -12,7 +13,7 @@ use crate::cli::args::{CredentialOf, CredentialVerb, NewCredential};
 use crate::console::abilities;
 use crate::parse::{parse_lifetime, parse_switch};
 
-/// The settings of the organisation's followers, which tell their credentials from gateways'.
+/// The attachments of the listed enforcement points, which tell followers from gateways.
 const FOLLOWERS: QueryKey = QueryKey::Data(View::Credentials, u8::MAX);
 
 pub static SCREEN: Screen = Screen {
@@ -113,10 +114,16 @@ pub static SCREEN: Screen = Screen {
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
-    if model.org.is_some() {
+    let rows = model.rows(QueryKey::Rows(model.view, 0)).iter().take(PAGE_ROWS_MAX);
+    let targets: Vec<ObjectId> = (rows.filter_map(as_credential))
+        .filter(|credential| matches!(credential.kind, CredentialKind::EnforcementPoint { .. }))
+        .map(|credential| ObjectId::Credential(credential.id.clone()))
+        .collect();
+
+    if model.org.is_some() && !targets.is_empty() {
         let request = AttachmentsRequest {
             org: model.org.clone(),
-            kind: AttachmentKind::Follower.released(),
+            targets,
             at: model.at(),
             ..AttachmentsRequest::default()
         };
@@ -128,8 +135,9 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 /// Who holds a credential. Only the followers of the current organisation are recognised.
 pub(super) fn principal(model: &Model, credential: &Credential) -> Principal {
     let target = ObjectId::Credential(credential.id.clone());
-    if let Some((_, Response::Attachments(followers))) = model.requests.reply(FOLLOWERS)
-        && let Some(follower) = followers.iter().find(|it| it.target == target)
+    if let Some((_, Response::Attachments(attached))) = model.requests.reply(FOLLOWERS)
+        && let Some(follower) = (attached.iter())
+            .find(|it| it.target == target && it.value.kind() == AttachmentKind::Follower)
     {
         return Principal::Follower { org: follower.org.clone() };
     }
