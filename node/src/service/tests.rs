@@ -18,15 +18,16 @@ use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::call::{
     ActionMatrixRequest, AuditEntryRequest, DiffRequest, FaultsRequest, FollowersRequest,
-    GetRequest, HistoryRequest, InverseRequest, LintRequest, ListRequest, OutcomeRequest,
-    SummariesRequest, TenuresRequest, WhoAmIRequest, ZoneGroupsRequest,
+    GetRequest, HistoryRequest, HistoryStartRequest, InverseRequest, LintRequest, ListRequest,
+    OutcomeRequest, ScheduleObjectsRequest, SummariesRequest, TenuresRequest, WhoAmIRequest,
+    ZoneGroupsRequest,
 };
 use tokio::sync::Semaphore;
 
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 33] = [
+const BROWSE: [&str; 35] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -51,12 +52,14 @@ const BROWSE: [&str; 33] = [
     "zone_groups",
     "action_matrix",
     "revision_at",
+    "history_start",
     "denials",
     "abilities",
     "overview",
     "reviews",
     "review",
     "schedules",
+    "schedule_objects",
     "rights",
     "attachments",
     "decision_history",
@@ -147,6 +150,7 @@ async fn call_all(
         ("check", service.check(caller, check(At::Local), deadline()).await.err()),
         ("check_many", service.check_many(caller, batch(At::Local, 2), deadline()).await.err()),
         ("explain", service.explain(caller, check(At::Local), deadline()).await.err()),
+        ("test_checks", service.read(caller, TestChecksRequest::default()).await.err()),
         ("submit", service.submit(caller, submission(&rename("Acme")), options()).await.err()),
         ("outcome", service.read(caller, OutcomeRequest::new(RequestId(1))).await.err()),
         ("change", service.change(caller, change).await.err()),
@@ -201,6 +205,7 @@ async fn call_all(
             service.read(caller, ActionMatrixRequest::new(None, At::Local)).await.err(),
         ),
         ("revision_at", service.read(caller, RevisionAtRequest::default()).await.err()),
+        ("history_start", service.read(caller, HistoryStartRequest::new()).await.err()),
         ("denials", service.read(caller, DenialsRequest::default()).await.err()),
         ("abilities", service.read(caller, AbilitiesRequest::default()).await.err()),
         ("overview", service.read(caller, OverviewRequest::default()).await.err()),
@@ -213,6 +218,13 @@ async fn call_all(
                 .err(),
         ),
         ("schedules", service.read(caller, SchedulesRequest::default()).await.err()),
+        (
+            "schedule_objects",
+            service
+                .read(caller, ScheduleObjectsRequest::new(SchedulesRequest::default()))
+                .await
+                .err(),
+        ),
         ("rights", service.read(caller, RightsRequest::default()).await.err()),
         ("attachments", service.read(caller, AttachmentsRequest::default()).await.err()),
         ("decision_history", service.read(caller, DecisionHistoryRequest::default()).await.err()),
@@ -346,8 +358,17 @@ async fn each_kind_of_credential_may_call_only_its_operations() {
         served(&fixture, caller, |error| matches!(error, Error::Forbidden(_))).await
     };
 
-    let everyone =
-        ["check", "check_many", "explain", "submit", "outcome", "change", "replay", "whoami"];
+    let everyone = [
+        "check",
+        "check_many",
+        "explain",
+        "test_checks",
+        "submit",
+        "outcome",
+        "change",
+        "replay",
+        "whoami",
+    ];
     let subject = ["what_can", "effective_scopes", "holdings"];
     assert_eq!(
         allowed(&fixture.gateway().await.identity).await,
