@@ -74,7 +74,7 @@ impl Metrics {
         &self.http_listener
     }
 
-    pub(crate) fn count_decision(&self, reason: DecisionReason) {
+    pub fn count_decision(&self, reason: DecisionReason) {
         let released = reason.to_released();
         if let Some((_, count)) =
             Reason::ALL.iter().zip(&self.decisions).find(|(known, _)| **known == released)

@@ -6,6 +6,7 @@ use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadView;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
 use bailiwick_policy::report::fleet::Contacts;
@@ -104,4 +105,7 @@ pub trait Host: Send + Sync + 'static {
 
     /// The problems that this node has with fetching the keys of an organisation's issuers.
     fn key_set_findings(&self, state: &State, org: &OrgState) -> Vec<Finding>;
+
+    /// Counts a decision in the metrics, if the host has any.
+    fn count_decision(&self, _reason: DecisionReason) {}
 }

@@ -2,6 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::{assumed_size, test_at};
+use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_rpc::api::{TestChecksReply, TestChecksRequest};
 
 use crate::{Callers, Context, Read, Snapshot};
@@ -17,7 +18,18 @@ impl Read for TestChecksRequest {
     }
 
     async fn serve(self, cx: Context) -> Result<TestChecksReply, Error> {
-        cx.evaluate(self.assumed.at.clone(), self, reply).await
+        let assumes_change = !self.assumed.given.is_empty();
+        let reply = cx.evaluate(self.assumed.at.clone(), self, reply).await?;
+
+        // The metrics count every decision on the real policy, including those of tests.
+        if !assumes_change {
+            let codes =
+                reply.assumed.answers.iter().map(|answer| answer.reply.reason_and_detail().0);
+            for reason in codes.filter_map(DecisionReason::from_code) {
+                cx.count_decision(reason);
+            }
+        }
+        Ok(reply)
     }
 }
 

@@ -7,6 +7,7 @@ use bailiwick_pdp::consistency::ReadView;
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
 use bailiwick_policy::report::fleet::Contacts;
@@ -122,6 +123,10 @@ impl Host for NodeHost {
         items: &'a mut [Item],
     ) -> BoxFuture<'a, Result<(), Error>> {
         Box::pin(credential_expiry::complete(&self.0.service, items.iter_mut()))
+    }
+
+    fn count_decision(&self, reason: DecisionReason) {
+        self.0.service.pdp.metrics().count_decision(reason);
     }
 
     fn key_set_findings(&self, state: &State, org: &OrgState) -> Vec<Finding> {
