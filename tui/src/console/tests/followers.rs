@@ -33,6 +33,6 @@ fn the_credential_of_a_follower_is_not_shown_as_a_gateway() {
     world.given(create(&id(ORG), [new]).into_command());
     let mut driver = Driver::over(world);
     open_tab(&mut driver.model, View::Credentials);
-    driver.press("/").type_text("dover-pc").press("enter").seconds(1).press("enter");
-    assert_shows(&driver, &["a follower"], &["an enforcement point"]);
+    driver.press("/").type_text("dover-pc").press("enter").seconds(1);
+    assert_shows(&driver, &["dover-pc follower"], &["dover-pc gateway"]);
 }

@@ -34,14 +34,11 @@ fn a_limit_is_edited_in_its_cell() {
         ],
         &[],
     );
-    driver.press("e ctrl-u").type_text("resource.amount <= thirty").press("enter");
+    driver.press("e tab ctrl-u").type_text("resource.amount <= thirty").press("enter");
     assert_shows(&driver, &["invalid test"], &[]);
-    driver
-        .press("backtab ctrl-u")
-        .type_text("resource.amount <= 30")
-        .press("enter enter enter enter");
+    driver.press("backtab ctrl-u").type_text("resource.amount <= 30").press("enter enter enter");
     apply(&mut driver);
-    assert_shows(&driver, &[">= 0 <= 50 +2", "<= 30 +2"], &["<= 20"]);
+    assert_shows(&driver, &[">= 0 <= 50 +2", ">= 0 <= 30 +2"], &["<= 20"]);
     driver.press("W").type_text("issue payback").press("enter");
     assert_shows(&driver, &["Cashier", "resource.amount"], &[]);
 }
