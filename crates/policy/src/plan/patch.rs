@@ -199,8 +199,7 @@ fn merged(
     {
         return Ok(replanned.after.clone());
     }
-    let attachment = replanned.attachment_key();
-    if let Some((AttachmentKind::TemporaryPlaces, user)) = &attachment {
+    if let Some((AttachmentKind::TemporaryPlaces, user)) = &replanned.attachment_key() {
         return Ok(merged_temporary_places(draft, patch, user, replanned));
     }
     let temporary = match id {
@@ -214,13 +213,33 @@ fn merged(
             _other => Ok(replanned.before.clone()),
         };
     };
+    let apply_to = |current| three_way(draft, id, proposed, temporary.copied(), current);
+
     // An earlier schedule has another revision and time when it runs than when it was projected.
-    if content(proposed.before.as_ref()) == content(replanned.before.as_ref()) {
-        return Ok(replanned.after.clone());
+    if content(proposed.before.as_ref()) != content(replanned.before.as_ref()) {
+        return apply_to(&replanned.before);
     }
-    let sides = [&proposed.before, &proposed.after, &replanned.before];
-    let stored = replanned.object().and_then(Stored::attachment);
-    match attachment {
+
+    // The object is as it was, so the command's result stands, unless it does more than the patch.
+    // It can: an approval stores what its approver saw, which may be the result of a merge.
+    let result = content(replanned.after.as_ref());
+    let exceeds_patch = content(proposed.after.as_ref()) != result
+        && apply_to(&replanned.after).is_ok_and(|patched| content(patched.as_ref()) == result);
+    if exceeds_patch { apply_to(&replanned.before) } else { Ok(replanned.after.clone()) }
+}
+
+/// Applies a stored difference to another version of its object. For a user, `temporary` is the
+/// difference in their temporary places.
+fn three_way(
+    draft: &Draft<'_>,
+    id: &ObjectId,
+    proposed: &Delta,
+    temporary: Option<&Delta>,
+    current: &Option<Stored>,
+) -> Result<Option<Stored>, Conflict> {
+    let sides = [&proposed.before, &proposed.after, current];
+    let stored = current.as_ref().or(proposed.object()).and_then(Stored::attachment);
+    match proposed.attachment_key() {
         Some((AttachmentKind::IssuerOptions, ObjectId::Settings(org))) => {
             let [base, wanted, current] =
                 sides.map(|side| issuer_options::stored_options(side.as_ref()));

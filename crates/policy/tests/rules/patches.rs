@@ -8,6 +8,7 @@ use bailiwick_policy::object::Object;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Change, RejectionCode};
 use bailiwick_policy::place::Bounds;
+use bailiwick_policy::schedule::ScheduleId;
 
 use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::preview::{effective_command, preview};
@@ -17,6 +18,7 @@ use bailiwick_policy::version::ClusterVersion;
 use crate::issuers::issuer;
 use crate::maker::{approve, propose, two_owners};
 use crate::people::*;
+use crate::schedules::{HOUR, at, run};
 use crate::world::*;
 
 const GET: &str = "GET /v2/customers";
@@ -371,4 +373,20 @@ fn clients_cannot_send_a_patch() {
     assert!(matches!(changes[0], Change { after: Some(Object::Proposal(_)), .. }));
     assert_eq!(world.no(patch.clone()), RejectionCode::WrongKind);
     assert_eq!(world.no(propose(patch)), RejectionCode::WrongKind);
+}
+
+#[test]
+fn an_approved_schedule_keeps_what_changed_before_its_approval() {
+    let mut world = world_at(NEWEST);
+    world.ok(profile("Old", "+4711111111"));
+    let renaming = at(world.now + HOUR, profile("New", "+4711111111"));
+    let proposal = world.proposed("acme-ann", renaming);
+    world.ok(profile("Old", "+4722222222"));
+
+    let approval = world.ok_as(by("acme-bob"), approve(proposal));
+    assert!(run(&mut world, ScheduleId(approval.revision.0)).row.is_some());
+
+    let profile = &world.state.orgs["acme"].users["sam"].more().profile;
+    assert_eq!(profile.last.as_deref(), Some("New"));
+    assert_eq!(profile.mobile.as_deref(), Some("+4722222222"));
 }
