@@ -7,6 +7,8 @@ pub mod actions;
 pub mod assumed;
 pub mod attachments;
 pub mod audit;
+#[doc(hidden)]
+pub mod cancel;
 pub mod compare;
 pub mod directories;
 pub mod document;
