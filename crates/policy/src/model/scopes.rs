@@ -1,13 +1,14 @@
 //! Scopes: which exist, which others they include, and which ones a user or an application holds
 //! (the AC rules).
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::model::ids::*;
 use crate::model::object::{Application, User, UserType};
 use crate::model::place::{Bounds, Place};
-use crate::model::platform::{Platform, ScopeLevel};
+use crate::model::platform::{Platform, PlatformScope, ScopeLevel};
 use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
 
@@ -43,33 +44,85 @@ pub struct ScopeInfo {
 
 /// Finds a scope by id, in all tiers.
 pub fn find(platform: &Platform, org: &OrgState, id: &ScopeId) -> Option<ScopeInfo> {
-    if let Some(scope) = platform.scope(id.as_str()) {
-        return Some(ScopeInfo {
+    Some(match Definition::find(platform, org, id)? {
+        Definition::Platform(scope) => ScopeInfo {
             tier: Tier::Platform,
-            domain: scope.domain.to_string(),
+            domain: scope.domain.as_str().to_owned(),
             entity: Some(scope.entity.clone()),
             level: Some(scope.level),
             own: scope.level.is_own(),
-        });
-    }
-    if let Some(scope) = org.scopes.get(id) {
-        let domain = id.as_str().split('.').next().unwrap_or_default().to_owned();
-        return Some(ScopeInfo {
+        },
+        Definition::Tenant { own } => ScopeInfo {
             tier: Tier::Tenant,
-            domain,
+            domain: id.as_str().split('.').next().unwrap_or_default().to_owned(),
             entity: None,
             level: None,
-            own: scope.own,
-        });
-    }
-    let (entity, level) = of_entity(org, id)?;
-    Some(ScopeInfo {
-        tier: Tier::Generated,
-        domain: entity.to_string(),
-        entity: Some(entity),
-        level: Some(level),
-        own: level.is_own(),
+            own,
+        },
+        Definition::Generated(entity, level) => ScopeInfo {
+            tier: Tier::Generated,
+            domain: entity.as_str().to_owned(),
+            entity: Some(entity.clone()),
+            level: Some(level),
+            own: level.is_own(),
+        },
     })
+}
+
+/// What defines a scope. Finding it allocates nothing, because reports look up every scope of every
+/// user.
+#[derive(Clone, Copy)]
+enum Definition<'a> {
+    Platform(&'a PlatformScope),
+    Tenant { own: bool },
+    Generated(&'a EntityId, ScopeLevel),
+}
+
+impl<'a> Definition<'a> {
+    fn find(platform: &'a Platform, org: &'a OrgState, id: &ScopeId) -> Option<Self> {
+        if let Some(scope) = platform.scope(id.as_str()) {
+            return Some(Self::Platform(scope));
+        }
+        if let Some(scope) = org.scopes.get(id) {
+            return Some(Self::Tenant { own: scope.own });
+        }
+        let (entity, level) = of_entity(org, id)?;
+        Some(Self::Generated(entity, level))
+    }
+
+    fn level(self) -> Option<ScopeLevel> {
+        match self {
+            Self::Platform(scope) => Some(scope.level),
+            Self::Tenant { .. } => None,
+            Self::Generated(_, level) => Some(level),
+        }
+    }
+
+    /// Returns the scopes that this one includes directly (AC-12): by its level, and by declaration
+    /// in the platform's catalogue.
+    fn included(self, platform: &'a Platform) -> impl Iterator<Item = ScopeId> + 'a {
+        let levels = self.level().map_or(&[][..], ScopeLevel::implies);
+        let declared: &'a [ScopeId] = match self {
+            Self::Platform(scope) => &scope.implies,
+            Self::Tenant { .. } | Self::Generated(..) => &[],
+        };
+        let by_level = levels.iter().filter_map(move |level| self.at_level(platform, *level));
+        by_level.chain(declared.iter().cloned())
+    }
+
+    /// Returns the scope of the same entity at another level.
+    fn at_level(self, platform: &Platform, level: ScopeLevel) -> Option<ScopeId> {
+        match self {
+            Self::Platform(scope) => platform
+                .scopes
+                .iter()
+                .filter(|other| other.level == level)
+                .find(|other| other.entity == scope.entity && other.domain == scope.domain)
+                .map(|other| other.id.clone()),
+            Self::Tenant { .. } => None,
+            Self::Generated(entity, _) => generated(entity, level),
+        }
+    }
 }
 
 /// Every scope that there is, of all tiers, in order.
@@ -88,19 +141,23 @@ pub fn all(platform: &Platform, org: &OrgState) -> BTreeSet<ScopeId> {
 
 /// The scope that an entity generates at a level (AC-13).
 pub fn generated(entity: &EntityId, level: ScopeLevel) -> Option<ScopeId> {
-    format!("{entity}.{entity}{}", level.suffix()).parse().ok()
+    [entity.as_str(), ".", entity.as_str(), level.suffix()].concat().parse().ok()
 }
 
 /// Returns the custom entity and the level of a generated scope. The id must be canonical.
-fn of_entity(org: &OrgState, id: &ScopeId) -> Option<(EntityId, ScopeLevel)> {
+fn of_entity<'a>(org: &'a OrgState, id: &ScopeId) -> Option<(&'a EntityId, ScopeLevel)> {
     // The name is the entity, a dot, the entity again, and a suffix. The entity may contain dots
     // itself.
-    let named = |level: ScopeLevel| {
-        let twice = id.as_str().strip_suffix(level.suffix())?;
-        let (entity, _) = org.entities.get_key_value(twice.get(..twice.len() / 2)?)?;
-        (generated(entity, level).as_ref() == Some(id)).then(|| (entity.clone(), level))
-    };
-    ScopeLevel::ALL.into_iter().find_map(named)
+    let (twice, level) = ScopeLevel::ALL
+        .into_iter()
+        .find_map(|level| Some((id.as_str().strip_suffix(level.suffix())?, level)))?;
+    let (first, rest) = twice.split_at_checked(twice.len() / 2)?;
+    if rest.strip_prefix('.') != Some(first) {
+        return None;
+    }
+
+    let (entity, _) = org.entities.get_key_value(first)?;
+    Some((entity, level))
 }
 
 /// Returns the canonical name of a scope. For scopes of a custom entity, `_read_own` and
@@ -117,44 +174,13 @@ pub fn canonical(org: &OrgState, id: &ScopeId) -> ScopeId {
         .unwrap_or_else(|| id.clone())
 }
 
-/// Returns the scopes that a scope includes directly (AC-12): by its level, and by declaration in
-/// the platform's catalogue.
-fn included(platform: &Platform, org: &OrgState, id: &ScopeId) -> Vec<ScopeId> {
-    let Some(info) = find(platform, org, id) else { return Vec::new() };
-    let declared =
-        platform.scope(id.as_str()).map(|scope| scope.implies.clone()).unwrap_or_default();
-    let Some(level) = info.level else { return declared };
-    level
-        .implies()
-        .iter()
-        .filter_map(|lower| at_level(platform, &info, *lower))
-        .chain(declared)
-        .collect()
-}
-
-/// The scope of the same entity at another level.
-fn at_level(platform: &Platform, info: &ScopeInfo, level: ScopeLevel) -> Option<ScopeId> {
-    let entity = info.entity.as_ref()?;
-    match info.tier {
-        Tier::Generated => generated(entity, level),
-        Tier::Platform | Tier::Tenant => {
-            let of_entity = |scope: &&crate::model::platform::PlatformScope| {
-                scope.domain.as_str() == info.domain
-                    && scope.entity == *entity
-                    && scope.level == level
-            };
-            platform.scopes.iter().find(of_entity).map(|scope| scope.id.clone())
-        }
-    }
-}
-
 /// For a scope that covers one's own instances, returns the scopes of the same entity that cover
 /// all instances and include it. The holder of one of those isn't limited to their own instances
 /// (AC-15, AC-17). Empty for any other scope.
 pub fn wider(platform: &Platform, org: &OrgState, id: &ScopeId) -> Vec<ScopeId> {
-    let Some(info) = find(platform, org, id) else { return Vec::new() };
-    let levels = info.level.map_or(&[][..], ScopeLevel::wider);
-    levels.iter().filter_map(|level| at_level(platform, &info, *level)).collect()
+    let Some(definition) = Definition::find(platform, org, id) else { return Vec::new() };
+    let levels = definition.level().map_or(&[][..], ScopeLevel::wider);
+    levels.iter().filter_map(|level| definition.at_level(platform, *level)).collect()
 }
 
 /// Returns the given scopes and all that they include, directly or not. Each is mapped to the scope
@@ -165,18 +191,25 @@ pub fn closure<'a>(
     org: &OrgState,
     held: impl IntoIterator<Item = &'a ScopeId>,
 ) -> BTreeMap<ScopeId, Option<ScopeId>> {
-    let mut all: BTreeMap<ScopeId, Option<ScopeId>> = held
-        .into_iter()
-        .map(|id| canonical(org, id))
-        .filter(|id| find(platform, org, id).is_some())
-        .map(|id| (id, None))
-        .collect();
-    let mut fresh: Vec<ScopeId> = all.keys().cloned().collect();
-    while let Some(next) = fresh.pop() {
-        for lower in included(platform, org, &next) {
-            if !all.contains_key(&lower) && find(platform, org, &lower).is_some() {
-                all.insert(lower.clone(), Some(next.clone()));
-                fresh.push(lower);
+    let mut all = BTreeMap::new();
+    let mut pending = Vec::new();
+    for id in held {
+        let id = canonical(org, id);
+        if let Some(definition) = Definition::find(platform, org, &id) {
+            all.insert(id.clone(), None);
+            pending.push((id, definition));
+        }
+    }
+    // The scope that is named as including another must not depend on the order of `held`.
+    pending.sort_unstable_by(|a, b| a.0.cmp(&b.0));
+
+    while let Some((id, definition)) = pending.pop() {
+        for lower in definition.included(platform) {
+            if let Entry::Vacant(entry) = all.entry(lower)
+                && let Some(definition) = Definition::find(platform, org, entry.key())
+            {
+                pending.push((entry.key().clone(), definition));
+                entry.insert(Some(id.clone()));
             }
         }
     }
