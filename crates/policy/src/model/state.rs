@@ -21,6 +21,7 @@ use crate::model::ids::*;
 use crate::model::issuer::{Issuer, IssuerOptions, SignIn, TokenSubject};
 use crate::model::object::*;
 use crate::model::outcome::Recorded;
+use crate::model::place::Place;
 use crate::model::schedule::ScheduleId;
 use crate::model::stored::{ErasureMarker, Stored, Tombstone};
 use crate::model::version::ClusterVersion;
@@ -29,6 +30,7 @@ mod attachments;
 mod authors;
 mod credentials;
 mod names;
+mod places;
 mod put;
 mod records;
 mod requests;
@@ -187,6 +189,8 @@ pub struct OrgState {
     pub set_users: OrdMap<SetId, OrdSet<UserId>>,
     /// Derived: users by internal role.
     pub role_users: OrdMap<RoleId, OrdSet<UserId>>,
+    /// Derived: users by own place, with owners under the org. Read by [`OrgState::users_at`].
+    place_users: OrdMap<Place, OrdSet<UserId>>,
     /// Derived: applications by role.
     pub role_applications: OrdMap<RoleId, OrdSet<ApplicationId>>,
     /// Derived: applications by access group.
@@ -252,6 +256,7 @@ impl OrgState {
             control_groups: OrdMap::new(),
             set_users: OrdMap::new(),
             role_users: OrdMap::new(),
+            place_users: OrdMap::new(),
             role_applications: OrdMap::new(),
             group_applications: OrdMap::new(),
             allocated: OrdMap::new(),

@@ -22,6 +22,7 @@ mod million;
 mod paths;
 mod peers;
 mod people;
+mod places;
 mod reasons;
 mod rights;
 mod sizes;

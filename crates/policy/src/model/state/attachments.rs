@@ -14,6 +14,7 @@ use crate::model::issuer::OptionsByIssuer;
 use crate::model::labels::Labels;
 use crate::model::name::fold;
 use crate::model::object::SetGrant;
+use crate::model::place::Place;
 use crate::model::provider_session::ProviderSessions;
 use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Grants, Stored};
 
@@ -29,6 +30,8 @@ pub struct Attachments {
     group_sets: OrdMap<UserGroupId, Arc<Vec<SetGrant>>>,
     /// Derived: user groups by permission set.
     set_groups: OrdMap<SetId, OrdSet<UserGroupId>>,
+    /// Derived: users by temporary place, including places that start later.
+    pub(super) temporary_users: OrdMap<Place, OrdSet<UserId>>,
     /// Derived: the attachment of each store that has labels.
     labelled: OrdMap<StoreCode, Arc<Attachment>>,
     /// Derived: the followers, revoked ones too.
@@ -242,6 +245,9 @@ impl Attachments {
             sets.iter().for_each(|grant| join(&mut self.set_groups, &grant.set, group));
             self.group_sets.insert(group.clone(), Arc::new(sets.clone()));
         }
+        if let Grants::TemporaryPlaces(user, places) = attachment.grants() {
+            places.iter().for_each(|it| join(&mut self.temporary_users, &it.place, user));
+        }
 
         if let (AttachmentKind::Labels, ObjectId::Store(_, store)) = (kind, &target) {
             self.labelled.insert(store.clone(), attachment.clone());
@@ -273,6 +279,9 @@ impl Attachments {
         {
             sets.iter().for_each(|grant| leave(&mut self.set_groups, &grant.set, group));
             self.group_sets.remove(group);
+        }
+        if let Grants::TemporaryPlaces(user, places) = old.grants() {
+            places.iter().for_each(|it| leave(&mut self.temporary_users, &it.place, user));
         }
     }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+use super::places::own_places;
 use super::{ClassKey, Members, OrgState, State};
 use crate::model::codec::IdKind;
 use crate::model::ids::*;
@@ -410,6 +411,7 @@ impl OrgState {
             .for_each(|membership| leave(&mut self.group_users, &membership.group, id));
         more.sets.iter().for_each(|grant| leave(&mut self.set_users, &grant.set, id));
         more.roles.iter().for_each(|grant| leave(&mut self.role_users, &grant.role, id));
+        own_places(&old).iter().for_each(|place| leave(&mut self.place_users, place, id));
     }
 
     fn put_user(&mut self, user: &Arc<User>) {
@@ -420,6 +422,7 @@ impl OrgState {
             .for_each(|membership| join(&mut self.group_users, &membership.group, &user.id));
         more.sets.iter().for_each(|grant| join(&mut self.set_users, &grant.set, &user.id));
         more.roles.iter().for_each(|grant| join(&mut self.role_users, &grant.role, &user.id));
+        own_places(user).iter().for_each(|place| join(&mut self.place_users, place, &user.id));
         self.users.insert(user.id.clone(), user.clone());
     }
 

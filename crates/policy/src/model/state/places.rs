@@ -1,0 +1,67 @@
+//! Finds users by place, without reading the organisation's other users.
+//!
+//! A user's own places limit everything that the user holds (UM-2), so these lookups give the
+//! candidates for any question about a place. They include suspended users, and temporary places
+//! that start later.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::OrgState;
+use crate::model::ids::{StoreCode, UserId};
+use crate::model::object::{User, UserType};
+use crate::model::place::Place;
+
+impl OrgState {
+    /// The users who may act at a place or in a part of it, ordered by ID: those with an own place
+    /// that [may meet](Place::may_meet) it. For a store, that is the store itself, a zone or a
+    /// concept above it, or the org.
+    pub fn users_at(&self, place: &Place) -> Vec<&Arc<User>> {
+        if let Place::Store(store) = place {
+            return self.users_with_places(&self.places_covering(store));
+        }
+
+        let named = self.place_users.keys().chain(self.attachments.temporary_users.keys());
+        self.users_with_places(named.filter(|own| own.may_meet(self, place)))
+    }
+
+    /// The users whose own places name any of these, ordered by ID. The trees are ignored. An
+    /// owner's only place is the org.
+    pub fn users_with_places<'a>(
+        &self,
+        places: impl IntoIterator<Item = &'a Place>,
+    ) -> Vec<&Arc<User>> {
+        let mut ids = BTreeSet::<&UserId>::new();
+        for place in places {
+            ids.extend(self.place_users.get(place).into_iter().flatten());
+
+            let temporary = self.attachments.temporary_users.get(place).into_iter().flatten();
+            ids.extend(temporary.filter(|id| !self.is_owner(id)));
+        }
+
+        ids.into_iter().filter_map(|id| self.users.get(id)).collect()
+    }
+
+    /// A store, the zones and concepts above it, and the org.
+    fn places_covering(&self, code: &StoreCode) -> Vec<Place> {
+        let mut places = vec![Place::Org, Place::Store(code.clone())];
+        if let Some(store) = self.stores.get(code) {
+            places.extend(self.zones_above(store.zone.as_ref()).cloned().map(Place::Zone));
+            places.extend(self.concepts_above(store.concept.as_ref()).cloned().map(Place::Concept));
+        }
+        places
+    }
+
+    fn is_owner(&self, id: &UserId) -> bool {
+        self.users.get(id).is_some_and(|user| user.user_type == UserType::Owner)
+    }
+}
+
+/// The places under which a user is indexed.
+pub(super) fn own_places(user: &User) -> &[Place] {
+    static EVERYWHERE: [Place; 1] = [Place::Org];
+    match user.user_type {
+        UserType::Owner => &EVERYWHERE,
+        UserType::Admin | UserType::Standard => &user.more().places,
+    }
+}
