@@ -234,6 +234,25 @@ impl Delta {
         if before == after { Vec::new() } else { vec![before, after] }
     }
 
+    /// Whether this changes at most the name and the description of a scope, an entity, a bundle or
+    /// a user group, and so leaves the access of all its holders as it was.
+    pub(crate) fn is_relabelling(&self) -> bool {
+        let (Some(before), Some(after)) = (&self.before, &self.after) else { return false };
+        match (before, after) {
+            (Stored::Scope(old), Stored::Scope(new)) => old.own == new.own,
+            (Stored::Entity(_), Stored::Entity(_)) => true,
+            (Stored::Control(old), Stored::Control(new)) => {
+                old.scopes == new.scopes && old.audience == new.audience
+            }
+            (Stored::UserGroup(old), Stored::UserGroup(new)) => {
+                old.controls == new.controls && old.audience == new.audience
+            }
+            (Stored::Set(old), Stored::Set(new)) => old.grants == new.grants,
+            (Stored::Role(old), Stored::Role(new)) => old.rights == new.rights,
+            _other => false,
+        }
+    }
+
     /// Whether this changes an [internal](AttachmentKind::is_internal) attachment.
     pub fn is_internal(&self) -> bool {
         self.object().and_then(Stored::attachment).is_some_and(|it| it.value.kind().is_internal())

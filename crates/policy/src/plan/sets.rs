@@ -169,6 +169,10 @@ pub(super) fn validate(org: Transition<'_>, set: &PermissionSet) -> Result<(), R
     if let Some(group) = org.new.attachments.groups_with_set(set.id.as_str()).next() {
         group_sets::check_not_reserved(org.after, org.new, group, &set.id)?;
     }
+    // Every type of user may hold a set without reserved permissions.
+    if rights::reserved(grants_of_set(org.after, org.new, &set.id)).is_none() {
+        return Ok(());
+    }
     let mut users = org
         .new
         .set_users

@@ -1,10 +1,13 @@
 //! The index gives the same answers as the reference evaluator, whether it was built at once or
 //! updated change by change.
 
+use std::sync::Arc;
+
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::{decide, decide_batch};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -46,7 +49,39 @@ fn same_answers(
     Ok(())
 }
 
+/// The object with another description or name, if it is of a kind that users can hold.
+fn relabelled(mut object: Stored) -> Option<Stored> {
+    let text = Arc::<str>::from("edited");
+    match &mut object {
+        Stored::Scope(scope) => Arc::make_mut(scope).description = text,
+        Stored::Entity(entity) => Arc::make_mut(entity).name = text.parse().unwrap(),
+        Stored::Control(control) => Arc::make_mut(control).description = text,
+        Stored::UserGroup(group) => Arc::make_mut(group).description = text,
+        Stored::Set(set) => Arc::make_mut(set).description = text,
+        Stored::Role(role) => Arc::make_mut(role).description = text,
+        _other => return None,
+    }
+    Some(object)
+}
+
 proptest! {
+    #[test]
+    fn a_new_description_rebuilds_no_holder(
+        mut state in state(),
+        questions in (vec(question(), 1..12), vec(inquiry(), 4..24)),
+    ) {
+        let mut index = Index::build(&state);
+        let written = index.written();
+
+        let acts: Vec<Act> = state.objects().filter_map(relabelled).map(Act::Put).collect();
+        let changes = play(&mut state, &acts);
+        index.apply(&state, &changes);
+
+        // Each change counts as one record itself.
+        prop_assert_eq!(index.written() - written, changes.len() as u64);
+        same_answers(&state, &index, &questions)?;
+    }
+
     #[test]
     fn an_index_built_answers_as_the_reference(state in state(), questions in (vec(question(), 1..40), vec(inquiry(), 4..40))) {
         same_answers(&state, &Index::build(&state), &questions)?;

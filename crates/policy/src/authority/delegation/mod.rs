@@ -49,6 +49,7 @@ use crate::model::place_set::PlaceSet;
 use crate::model::scopes::tighter;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Grants, Stored};
+use crate::model::version::ClusterVersion;
 
 /// Rejects a plan that grants access which `giver` does not hold. `giver` belongs to the state
 /// before the plan, and `after` is the state after it.
@@ -127,6 +128,10 @@ impl<'a> Delegation<'a> {
             // Only two removals can grant access: that of an endpoint, which is checked below, and
             // that of an action table, which is reserved for owners.
             let Some(object) = &change.after else { continue };
+            // A new name or description grants nothing, however many hold the object.
+            if change.is_relabelling() && self.after.state.cluster_version >= ClusterVersion::V2 {
+                continue;
+            }
             match object {
                 Stored::User(user) => {
                     recipients.users.insert(&user.id);

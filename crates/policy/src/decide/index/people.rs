@@ -174,9 +174,12 @@ pub enum Touched {
 }
 
 impl Touched {
-    /// Returns what a change affects, by the object before it and the object after it.
+    /// Returns what a change affects, by the object before it and the object after it. A new name
+    /// or description affects nobody.
     pub fn by(change: &Delta) -> impl Iterator<Item = (OrgCode, Self)> + '_ {
-        change.before.iter().chain(&change.after).filter_map(Self::by_object)
+        let affects_holders = !change.is_relabelling();
+        let sides = change.before.iter().chain(&change.after);
+        sides.filter(move |_| affects_holders).filter_map(Self::by_object)
     }
 
     fn by_object(object: &Stored) -> Option<(OrgCode, Self)> {
