@@ -6,21 +6,20 @@
 //! A [`Selection`] only shares objects with the state, so it is cheap to make and to compare. `redact`
 //! then removes what a shop does not need.
 
+mod ambiguous;
 mod redact;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::decide::names;
-use crate::decide::request::Subject;
 use crate::model::follower::{Extent, Follower};
 use crate::model::ids::{ObjectId, Revision, Tick};
 use crate::model::issuer::{Issuer, KeySource, PublicKey};
-use crate::model::object::{Secret, User, UserType};
+use crate::model::object::Secret;
 use crate::model::place::Place;
-use crate::model::state::{OrgState, State, external_id_of};
+use crate::model::state::{OrgState, State};
 use crate::model::stored::Stored;
 use crate::model::version::VersionRange;
 
@@ -28,12 +27,8 @@ use crate::model::version::VersionRange;
 pub struct Projector<'a> {
     state: &'a State,
     org: &'a OrgState,
-    /// The users by their own places, including future ones.
-    staff: BTreeMap<&'a Place, Vec<&'a Arc<User>>>,
-    /// The attachments that decisions read, by target.
-    attached: BTreeMap<ObjectId, Vec<Stored>>,
-    /// The names that mean several subjects.
-    ambiguous: Vec<(&'a str, Vec<Subject<'a>>)>,
+    /// The ambiguous names of applications, which every copy includes.
+    ambiguous: Vec<&'a str>,
     certificates: Arc<BTreeSet<Secret>>,
 }
 
@@ -50,31 +45,11 @@ pub struct Part {
 }
 
 impl<'a> Projector<'a> {
-    /// Reads every user and attachment of the organisation.
+    /// Reads no user: each selection looks up those that it includes.
     pub fn new(state: &'a State, org: &'a OrgState) -> Self {
-        let mut staff: BTreeMap<&Place, Vec<_>> = BTreeMap::new();
-        for user in org.users.values() {
-            if user.user_type == UserType::Owner {
-                staff.entry(&Place::Org).or_default().push(user);
-                continue;
-            }
-            let temporary = org.temporary_places(&user.id).iter().map(|it| &it.place);
-            for place in user.more().places.iter().chain(temporary) {
-                staff.entry(place).or_default().push(user);
-            }
-        }
-        let mut attached: BTreeMap<ObjectId, Vec<Stored>> = BTreeMap::new();
-        for object in org.attachments.objects() {
-            if let Some(it) = object.attachment().filter(|it| redact::is_sent(it.value.kind())) {
-                attached.entry(it.target.clone()).or_default().push(object);
-            }
-        }
-        // Planning keeps all other names apart.
-        let external_ids = org.attachments.iter().filter_map(external_id_of).map(|it| it.as_str());
-        let ambiguous = (external_ids.filter(|name| name.contains(['@', ':'])))
-            .map(|name| (name, names::owners(org, name)))
-            .filter(|(_, subjects)| names::unique(subjects.iter().copied()).is_none())
-            .collect();
+        let applications = org.applications.values();
+        let ambiguous = applications.flat_map(|it| ambiguous::of_application(org, it)).collect();
+
         let first = (Secret::CertificateFingerprint([0; 32]), false, Arc::default());
         let certificates = (state.by_secret.range(first..))
             .filter_map(|(_, _, id)| state.credentials.get(&**id))
@@ -84,14 +59,7 @@ impl<'a> Projector<'a> {
                     && state.principal(it).subject().is_some()
             })
             .map(|it| it.secret.clone());
-        Self {
-            state,
-            org,
-            staff,
-            attached,
-            ambiguous,
-            certificates: Arc::new(certificates.collect()),
-        }
+        Self { state, org, ambiguous, certificates: Arc::new(certificates.collect()) }
     }
 
     /// The catalogue, the bundles and the applications. A follower never contacts an issuer, so
@@ -131,12 +99,12 @@ impl<'a> Projector<'a> {
     /// A follower's places, people and enforcement points.
     pub fn local(&self, follower: &Follower) -> Selection {
         let Self { state, org, .. } = self;
-        let (mut all, mut users) = (Vec::new(), BTreeMap::new());
-        for place in self.places(follower) {
-            users.extend(
-                self.staff.get(&place).into_iter().flatten().map(|it| (it.id.as_str(), *it)),
-            );
-            match &place {
+        let places = self.places(follower);
+        let users = org.users_with_places(&places);
+
+        let mut all = Vec::new();
+        for place in &places {
+            match place {
                 Place::Org => {}
                 Place::Zone(code) => all.extend(org.zones.get(code).cloned().map(Stored::Zone)),
                 Place::Concept(code) => {
@@ -149,24 +117,24 @@ impl<'a> Projector<'a> {
                 }
             }
         }
-        let groups = BTreeSet::from_iter(
-            users.values().flat_map(|it| &it.more().groups).map(|it| &it.group),
-        );
+        let groups =
+            BTreeSet::from_iter(users.iter().flat_map(|it| &it.more().groups).map(|it| &it.group));
         for group in groups.into_iter().filter_map(|id| org.user_groups.get(id)) {
             self.push(&mut all, Stored::UserGroup(group.clone()));
         }
-        users.values().for_each(|user| self.push(&mut all, Stored::User(Arc::clone(user))));
+        for &user in &users {
+            self.push(&mut all, Stored::User(user.clone()));
+        }
         let points = follower.enforcement_points.iter().filter_map(|id| state.credentials.get(id));
         all.extend(points.cloned().map(Stored::Credential));
 
-        let is_included = |subject: &Subject<'_>| !matches!(subject, Subject::User(id) if !users.contains_key(id));
-        let ambiguous =
-            self.ambiguous.iter().filter(|(_, subjects)| subjects.iter().any(is_included));
+        let of_users = users.iter().flat_map(|&user| ambiguous::of_user(org, user));
+        let ambiguous = self.ambiguous.iter().copied().chain(of_users);
         let extent = Extent {
             place: follower.place.clone(),
             has_emails: follower.emails,
             certificates: self.certificates.clone(),
-            ambiguous_names: ambiguous.map(|(name, _)| Arc::from(*name)).collect(),
+            ambiguous_names: ambiguous.map(Arc::<str>::from).collect(),
         };
         Selection(Part { objects: all, extent: Some(extent) })
     }
@@ -201,9 +169,9 @@ impl<'a> Projector<'a> {
 
     /// Adds an object with its attachments.
     fn push(&self, all: &mut Vec<Stored>, object: Stored) {
-        let attached = self.attached.get(&object.id());
+        let attached = self.org.attachments.objects_of(object.id());
         all.push(object);
-        all.extend(attached.into_iter().flatten().cloned());
+        all.extend(attached.filter(redact::is_sent));
     }
 }
 

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use bailiwick_policy::decide::evaluate::people::places;
 use bailiwick_policy::decide::request::{Context, Request, Subject, Verdict};
-use bailiwick_policy::decide::{PolicyView, decide, evaluate};
+use bailiwick_policy::decide::{PolicyView, decide, evaluate, names};
 use bailiwick_policy::follower::Follower;
-use bailiwick_policy::object::User;
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::object::{Meta, User, UserMore};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reach::Reach;
 use bailiwick_policy::report::projection::{Projector, assemble};
-use bailiwick_policy::state::State;
+use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -18,6 +20,48 @@ use proptest::sample::select;
 use crate::support::*;
 
 const PLACES: [&str; 6] = ["org", "zone:z1", "zone:z2", "concept:c1", "store:north-1", "store:s"];
+
+const EMAILS: [&str; 3] = ["ann@acme.example", "Bob@acme.example", "cy@acme.example"];
+const EXTERNAL_IDS: [&str; 9] = [
+    "17",
+    "ann@acme.example",
+    "ANN@acme.example",
+    "bob@acme.example",
+    "user:ann",
+    "user:17",
+    "user:Cy@acme.example",
+    "application:widget",
+    "application:17",
+];
+
+/// Gives the users addresses, and gives each subject the next of the external IDs.
+fn name_subjects(state: &mut State, external_ids: &[&str]) {
+    let org = state.orgs["acme"].clone();
+    let code = &org.org.org;
+    for (user, email) in org.users.values().zip(EMAILS) {
+        let more = UserMore { email: Some(email.into()), ..user.more().clone() };
+        state.put(&Stored::User(Arc::new(user.with_more(more))));
+    }
+
+    let users = org.users.keys().map(|id| ObjectId::User(code.clone(), id.clone()));
+    let applications =
+        org.applications.keys().map(|id| ObjectId::Application(code.clone(), id.clone()));
+    for (target, id) in users.chain(applications).zip(external_ids) {
+        let value = AttachmentValue::ExternalId(id.parse().unwrap());
+        let attachment = Attachment { org: code.clone(), target, value, meta: Meta::default() };
+        state.put(&Stored::from(attachment));
+    }
+}
+
+/// Every subject that a name can mean in the whole organisation.
+fn meanings<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
+    let typed = match name.split_once(':') {
+        Some(("user", rest)) => names::users(org, rest),
+        Some(("application", rest)) => names::applications(org, rest),
+        _untyped => [None; 3],
+    };
+    names::users(org, name).into_iter().chain(typed).flatten().collect()
+}
 
 fn copy_of(state: &State, follower: &Follower) -> PolicyView {
     let projector = Projector::new(state, &state.orgs["acme"]);
@@ -27,6 +71,33 @@ fn copy_of(state: &State, follower: &Follower) -> PolicyView {
 }
 
 proptest! {
+    #[test]
+    fn a_copy_hides_the_ambiguous_names_of_its_subjects(
+        mut state in state(),
+        (place, org_wide_users) in (select(&PLACES), any::<bool>()),
+        replaced in vec(select(&EXTERNAL_IDS[..]), 5),
+        external_ids in vec(select(&EXTERNAL_IDS[..]), 5),
+    ) {
+        name_subjects(&mut state, &replaced);
+        name_subjects(&mut state, &external_ids);
+        let mut follower = Follower::new(place.parse().unwrap());
+        follower.org_wide_users = org_wide_users;
+
+        let view = copy_of(&state, &follower);
+        let (copy, org) = (&view.state.orgs["acme"], &state.orgs["acme"]);
+        for name in EXTERNAL_IDS.into_iter().filter(|name| name.contains(['@', ':'])) {
+            let is_used = org.attachments.user_with_external_id(name).is_some()
+                || org.attachments.application_with_external_id(name).is_some();
+            let meant = meanings(org, name);
+            let is_ambiguous = names::unique(meant.iter().copied()).is_none();
+            let is_included = meant.iter().any(|subject| match subject {
+                Subject::User(id) => copy.users.contains_key(*id),
+                _application => true,
+            });
+            prop_assert_eq!(copy.hides_namesake(name), is_used && is_ambiguous && is_included, "{}", name);
+        }
+    }
+
     #[test]
     fn a_copy_never_permits_more_and_agrees_at_its_place(
         mut state in state(),

@@ -24,6 +24,8 @@ pub struct Attachments {
     by_target: OrdMap<(ObjectId, AttachmentKind), Arc<Attachment>>,
     /// Derived: external IDs with their targets.
     by_external_id: OrdSet<(Arc<str>, ObjectId, AttachmentKind)>,
+    /// Derived: the external IDs that have a [`qualified_key`], by that key.
+    by_qualified_key: OrdSet<(String, ObjectId, AttachmentKind)>,
     /// Derived: what is linked to each directory.
     linked: OrdMap<ApplicationId, Linked>,
     /// Derived: the permission sets of each user group that has any.
@@ -118,6 +120,15 @@ impl Attachments {
             .by_external_id
             .range((wanted.clone(), ObjectId::Cluster, AttachmentKind::ExternalId)..);
         from.take_while(move |(id, ..)| *id == wanted).map(|(_, target, _)| target)
+    }
+
+    /// The external IDs that equal a name, ignoring the case of the letters A to Z. Only finds
+    /// those that have the form of an email address or of `user:NAME`.
+    pub(crate) fn qualified_ids_like(&self, name: &str) -> Vec<&ExternalId> {
+        let Some(key) = qualified_key(name) else { return Vec::new() };
+        let first = (key.clone(), ObjectId::Cluster, AttachmentKind::ExternalId);
+        let found = self.by_qualified_key.range(first..).take_while(|(other, ..)| *other == key);
+        found.filter_map(|(_, target, kind)| external_id_of(self.get(target, *kind)?)).collect()
     }
 
     pub fn is_service_account(&self, org: &OrgCode, user: &UserId) -> bool {
@@ -230,11 +241,21 @@ impl Attachments {
         self.by_target.values().cloned().map(Stored::Attachment)
     }
 
+    /// Like [`Self::by_target`], as stored objects.
+    pub(crate) fn objects_of(&self, target: ObjectId) -> impl Iterator<Item = Stored> {
+        let from = self.by_target.range((target.clone(), AttachmentKind::ExternalId)..);
+        let own = from.take_while(move |((of, _), _)| *of == target);
+        own.map(|(_, attachment)| Stored::Attachment(attachment.clone()))
+    }
+
     pub(super) fn put(&mut self, attachment: Arc<Attachment>) {
         let (target, kind) = (attachment.target.clone(), attachment.value.kind());
         self.remove(&target, kind);
         if let Some(id) = external_id_of(&attachment) {
             self.by_external_id.insert((id.clone().into(), target.clone(), kind));
+            if let Some(key) = qualified_key(id.as_str()) {
+                self.by_qualified_key.insert((key, target.clone(), kind));
+            }
         }
         if let AttachmentValue::Link(link) = &attachment.value {
             self.add_link(&target, link);
@@ -270,6 +291,9 @@ impl Attachments {
         }
         if let Some(id) = external_id_of(&old) {
             self.by_external_id.remove(&(id.clone().into(), target.clone(), kind));
+            if let Some(key) = qualified_key(id.as_str()) {
+                self.by_qualified_key.remove(&(key, target.clone(), kind));
+            }
         }
         if let AttachmentValue::Link(link) = &old.value {
             self.remove_link(target, link);
@@ -316,6 +340,12 @@ impl Attachments {
 /// The external ID by which an attachment lets requests name its target.
 pub(crate) fn external_id_of(attachment: &Attachment) -> Option<&ExternalId> {
     if let Grants::Identity(id) = attachment.grants() { Some(id) } else { None }
+}
+
+/// The lookup key of a name that can be read as an email address or as a typed name. Planning keeps
+/// all other external IDs apart from the names of other subjects.
+fn qualified_key(name: &str) -> Option<String> {
+    name.contains(['@', ':']).then(|| name.to_ascii_lowercase())
 }
 
 fn folded_user_name(link: &Link) -> String {

@@ -31,8 +31,9 @@ impl Selection {
 }
 
 /// Whether an attachment accompanies its object to a follower.
-pub(super) fn is_sent(kind: AttachmentKind) -> bool {
-    match kind {
+pub(super) fn is_sent(object: &Stored) -> bool {
+    let Some(attachment) = object.attachment() else { return false };
+    match attachment.value.kind() {
         AttachmentKind::ExternalId
         | AttachmentKind::ActionTable
         | AttachmentKind::Link
