@@ -20,7 +20,7 @@ use tarpc::Response;
 use tarpc::server::{BaseChannel, Channel, Serve};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-
+use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::{TlsAcceptor, TlsStream};
 use tokio_util::sync::CancellationToken;
@@ -129,6 +129,9 @@ pub struct Connection<I> {
     pub from: String,
     /// What messages may take. None is as much as they like.
     pub memory: Option<MessageMemory>,
+    /// Called for each request that is read. If it returns true, the task yields before it serves
+    /// the request or reads another.
+    pub should_yield: Option<Arc<dyn Fn() -> bool + Send + Sync>>,
     /// Once this is cancelled, no more requests are read; those in progress have their grace. The
     /// server's stop cancels it too.
     pub stop: CancellationToken,
@@ -164,7 +167,7 @@ impl<I> Connection<I> {
         S::Req: DeserializeOwned + Send + 'static,
         S::Resp: Serialize,
     {
-        let Self { hello, from, io, limits, stop, memory, .. } = self;
+        let Self { hello, from, io, limits, stop, memory, should_yield, .. } = self;
         let writer = AnswerWriter { memory: memory.clone(), format: (&hello).into() };
         let transport = ServerTransport::<S::Req>::new(io, stop.clone(), limits.idle_max, memory);
         let borne = limits.in_flight_max.saturating_mul(2).max(1);
@@ -186,7 +189,8 @@ impl<I> Connection<I> {
                 }
                 ready(request.is_ok())
             })
-            .filter_map(|request| ready(request.ok()));
+            .filter_map(|request| ready(request.ok()))
+            .then(move |request| yield_if(should_yield.as_ref().is_some_and(|ask| ask()), request));
         // Not limited here: a stream that isn't polled neither writes answers nor notices
         // cancellations. The channel refuses what is above its limit instead.
         let work = readable.for_each_concurrent(None, |request| {
@@ -208,6 +212,13 @@ impl<I> Connection<I> {
             ),
         }
     }
+}
+
+async fn yield_if<T>(should_yield: bool, request: T) -> T {
+    if should_yield {
+        yield_now().await;
+    }
+    request
 }
 
 fn source_of(error: &dyn std::error::Error) -> String {
@@ -334,7 +345,17 @@ where
                 preface::send(&mut io, &ServerHello::Accepted(self.accepted(protocol))).await?;
                 let (limits, stop) = (self.limits.clone(), self.stop.child_token());
                 Ok(Some((
-                    Connection { hello, who, protocol, from, memory: None, stop, io, limits },
+                    Connection {
+                        hello,
+                        who,
+                        protocol,
+                        from,
+                        memory: None,
+                        should_yield: None,
+                        stop,
+                        io,
+                        limits,
+                    },
                     admitted,
                     place,
                 )))

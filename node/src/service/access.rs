@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use bailiwick_pdp::admission::{Permit, QUEUE_WAIT_MAX, Tenant, Work};
+use bailiwick_pdp::admission::{Permit, QUEUE_WAIT_MAX, Tenant, Turns, Work};
 use bailiwick_pdp::authn::{
     Authenticated, follower_forbidden, invitation_forbidden, role_forbidden,
 };
@@ -244,6 +244,11 @@ impl Session {
     /// The memory that the connection's messages may take.
     pub fn message_memory(&self) -> MessageMemory {
         self.pdp.message_memory(&self.authenticated)
+    }
+
+    /// Schedules the connection among those of its organisation.
+    pub fn turns(&self) -> Turns {
+        self.pdp.admission().turns(Tenant::from_viewer(&self.authenticated))
     }
 
     /// Waits until the credential is no longer valid, the client certificate has expired, or the

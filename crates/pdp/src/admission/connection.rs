@@ -7,7 +7,7 @@ use bailiwick_rpc::accept::PendingConnection;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::{Admission, Limit, Overloaded, Permit, QUEUE_WAIT_MAX, Tenant};
+use super::{Admission, Limit, Overloaded, Permit, QUEUE_WAIT_MAX, Tenant, Turns};
 
 /// Tracks which credential a connection is charged to: that of its latest admitted request. A
 /// proxy can send the requests of many credentials over one connection.
@@ -15,6 +15,7 @@ pub struct ConnectionSlot {
     /// The listener's limit on authenticated connections.
     listener: Arc<Semaphore>,
     state: Mutex<SlotState>,
+    turns: Turns,
 }
 
 enum SlotState {
@@ -30,7 +31,12 @@ enum SlotState {
 impl ConnectionSlot {
     /// Creates the slot of a new connection. `pending` is released once a request is admitted.
     pub fn new(listener: Arc<Semaphore>, pending: Option<PendingConnection>) -> Self {
-        Self { listener, state: Mutex::new(SlotState::Pending(pending)) }
+        Self { listener, state: Mutex::new(SlotState::Pending(pending)), turns: Turns::default() }
+    }
+
+    /// The turns of the organisation that the connection is charged to.
+    pub fn turns(&self) -> &Turns {
+        &self.turns
     }
 
     /// The credential that the connection is charged to.
@@ -55,6 +61,7 @@ impl Admission {
             SlotState::Admitted { credential, quota, .. } => {
                 *quota = self.acquire_connection(tenant)?;
                 *credential = tenant.credential.clone();
+                self.scheduler.assign(&slot.turns, tenant.org);
             }
             SlotState::Pending(pending) => {
                 let full = || self.reject(tenant, Limit::Connections, QUEUE_WAIT_MAX);
@@ -65,8 +72,11 @@ impl Admission {
                 }
                 let credential = tenant.credential.clone();
                 *state = SlotState::Admitted { credential, quota, _listener: listener };
+                self.scheduler.assign(&slot.turns, tenant.org);
             }
         }
+
+        slot.turns.record_request();
         Ok(())
     }
 }

@@ -7,15 +7,17 @@
 //! | rate | all requests except checks, and checks if configured | rejected |
 //! | concurrency | queries, requests to other nodes, writes | waits up to a second |
 //! | write rate | writes, on the leader | waits up to a second |
+//! | [`Turns`] | request threads, while several organisations are active | waits |
 //!
 //! Each credential has half of its organisation's quota, and each user three quarters, so neither
 //! can starve the others. Platform operators have only a connection quota. By default, a check of
-//! the latest view touches nothing in this module.
+//! the latest view is subject only to turns.
 
 mod account;
 mod connection;
 #[cfg(test)]
 mod tests;
+mod turns;
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -34,10 +36,12 @@ use tokio::time::{Instant, timeout_at};
 use tracing::warn;
 
 pub use connection::ConnectionSlot;
+pub use turns::{InTurns, Turns};
 
 use crate::task::{BackgroundPool, ticker};
 use crate::{Error, Pdp};
 use account::{Account, Bucket};
+use turns::Scheduler;
 
 /// Maximum number of authenticated connections on the client listener, and on the HTTP listener.
 /// One organisation can open half this number in total.
@@ -236,6 +240,7 @@ pub struct Admission {
     quotas: ArcSwap<Quotas>,
     pool: BackgroundPool,
     accounts: DashMap<AccountKey, Arc<Account>>,
+    scheduler: Scheduler,
     operator_connections: Arc<Semaphore>,
     last_rejection: Mutex<Option<Instant>>,
     rejections: Family<[(&'static str, &'static str); 1], Counter>,
@@ -253,6 +258,7 @@ impl Admission {
             quotas: ArcSwap::from_pointee(quotas),
             pool,
             accounts: DashMap::new(),
+            scheduler: Scheduler::new(),
             operator_connections: Arc::new(Semaphore::new(CONNECTIONS_MAX / 2)),
             last_rejection: Mutex::default(),
             rejections,
@@ -280,6 +286,13 @@ impl Admission {
             Ok(permit) => Ok(Permit { held: vec![permit], pool: None }),
             Err(_) => Err(self.reject(tenant, Limit::Connections, QUEUE_WAIT_MAX)),
         }
+    }
+
+    /// Schedules a connection whose tenant never changes. Must be called on a request thread.
+    pub fn turns(&self, tenant: Tenant<'_>) -> Turns {
+        let turns = Turns::default();
+        self.scheduler.assign(&turns, tenant.org);
+        turns
     }
 
     /// Admits a request other than a plain check: charges the request rate and reserves memory.
@@ -371,6 +384,7 @@ impl Admission {
             ticks.tick().await;
             self.accounts
                 .retain(|_, account| Arc::strong_count(account) > 1 || account.is_active());
+            self.scheduler.evict_unused();
         }
     }
 

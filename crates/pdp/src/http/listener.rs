@@ -1,8 +1,10 @@
 //! Serves a router over TLS or plain TCP, with HTTP/1.1 and HTTP/2 on one port.
 //!
 //! Anyone can connect. Until a request is admitted, a connection takes one of a limited number of
-//! slots and can be evicted. From then on it counts against its credential's connection quota.
+//! slots and can be evicted. From then on it counts against its credential's connection quota,
+//! and takes turns with its organisation's other connections.
 
+use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -11,18 +13,21 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::Router;
+use axum::response::Response;
 use bailiwick_rpc::accept::{Accepted, accept_connections};
 use bailiwick_rpc::identity::{CallerIdentity, Source};
 use bailiwick_rpc::net::{Io, Listener};
 use bailiwick_rpc::tls::{CallerTls, ServerTls};
 use hyper::Request;
 use hyper::body::Incoming;
+use hyper::rt::Executor;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use rustls::ServerConfig;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Semaphore;
+use tokio::task::yield_now;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
@@ -31,7 +36,7 @@ use tracing::debug;
 
 use super::Connection;
 use crate::Pdp;
-use crate::admission::{CONNECTIONS_MAX, ConnectionSlot};
+use crate::admission::{CONNECTIONS_MAX, ConnectionSlot, Turns};
 
 /// Maximum number of unauthenticated connections on the HTTP listener.
 // limits.md: gateways
@@ -154,11 +159,12 @@ impl Server {
         expiry: Option<u64>,
         router: Router,
     ) {
+        let turns = connection.slot.turns();
         let service = service_fn(|mut request: Request<Incoming>| {
             request.extensions_mut().insert(connection.clone());
-            router.clone().oneshot(request)
+            respond(router.clone(), request, turns.should_yield())
         });
-        let builder = connection_builder();
+        let builder = connection_builder(turns.clone());
         let mut serving = pin!(builder.serve_connection(TokioIo::new(Unvectored(io)), service));
         let closing = async {
             tokio::select! {
@@ -167,16 +173,27 @@ impl Server {
             }
         };
         let result = tokio::select! {
-            result = serving.as_mut() => result,
+            result = turns.run(serving.as_mut()) => result,
             () = closing => {
                 serving.as_mut().graceful_shutdown();
-                timeout(GRACE_PERIOD, serving).await.unwrap_or(Ok(()))
+                timeout(GRACE_PERIOD, turns.run(serving)).await.unwrap_or(Ok(()))
             }
         };
         if let Err(error) = result {
             debug!(from, %error, "HTTP connection failed");
         }
     }
+}
+
+async fn respond(
+    router: Router,
+    request: Request<Incoming>,
+    should_yield: bool,
+) -> Result<Response, Infallible> {
+    if should_yield {
+        yield_now().await;
+    }
+    router.oneshot(request).await
 }
 
 /// The current TLS configuration of the client listener, with ALPN added.
@@ -191,8 +208,8 @@ fn is_loopback(address: &str) -> bool {
     address.parse::<SocketAddr>().is_ok_and(|address| address.ip().to_canonical().is_loopback())
 }
 
-fn connection_builder() -> Builder<TokioExecutor> {
-    let mut builder = Builder::new(TokioExecutor::new());
+fn connection_builder(turns: Turns) -> Builder<StreamExecutor> {
+    let mut builder = Builder::new(StreamExecutor(turns));
     builder
         .http1()
         .timer(TokioTimer::new())
@@ -206,6 +223,20 @@ fn connection_builder() -> Builder<TokioExecutor> {
         .max_pending_accept_reset_streams(PENDING_RESETS_MAX)
         .keep_alive_interval(IDLE_TIMEOUT);
     builder
+}
+
+/// Runs each HTTP/2 stream as a task that takes turns, as its connection does.
+#[derive(Clone)]
+struct StreamExecutor(Turns);
+
+impl<F> Executor<F> for StreamExecutor
+where
+    F: Future + Send + 'static,
+    F::Output: Send + 'static,
+{
+    fn execute(&self, stream: F) {
+        tokio::spawn(self.0.run(Box::pin(stream)));
+    }
 }
 
 /// Hides vectored writes. HTTP/2 then sends a short gRPC response and its trailers in one write

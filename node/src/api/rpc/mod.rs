@@ -4,7 +4,7 @@ mod sign_in;
 #[cfg(test)]
 pub(crate) mod testing;
 
-use std::pin::pin;
+use std::sync::Arc;
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
@@ -68,6 +68,14 @@ impl Handler<CallerIdentity> for RpcApi {
             return Box::pin(sign_in::serve(self.0.clone(), connection));
         };
         connection.memory = Some(session.message_memory());
+
+        let turns = session.turns();
+        let request_turns = turns.clone();
+        connection.should_yield = Some(Arc::new(move || {
+            request_turns.record_request();
+            request_turns.should_yield()
+        }));
+
         let adapter = Adapter {
             service: self.0.clone(),
             caller: CallerIdentity {
@@ -78,7 +86,7 @@ impl Handler<CallerIdentity> for RpcApi {
         };
         let (expiry, stop) = (connection.certificate_ends(), connection.stop.clone());
         Box::pin(async move {
-            let mut serving = pin!(adapter.serve_connection(connection));
+            let mut serving = turns.run(Box::pin(adapter.serve_connection(connection)));
             tokio::select! {
                 () = &mut serving => return,
                 () = session.expired(expiry) => stop.cancel(),
