@@ -134,6 +134,8 @@ async fn a_leader_that_is_stopped_hands_leadership_over() {
         let file = cluster.config(node.id);
         let mut config = Config::load(&file, &Overrides::default()).expect("a configuration");
         (config.raft.election_ms_min, config.raft.election_ms_max) = (600_000, 900_000);
+        // A follower also starts an election if a stopped leader misses two heartbeats.
+        config.raft.heartbeat_ms = 200_000;
         std::fs::write(&file, toml::to_string(&config).expect("TOML")).expect("written");
         cluster.stop(node.id);
         cluster.start_node(node.id).await;

@@ -164,6 +164,7 @@ pub enum WriteResult {
 pub struct Counters {
     pub has_leader: bool,
     pub leader_changes: u64,
+    pub early_elections: u64,
     pub log_syncs: u64,
     pub log_sync_us: u64,
     /// How long a sync takes while the disk is slow, and otherwise 0.
@@ -189,10 +190,7 @@ impl ClusterApi for Cluster {
 
     fn leader(&self, wait: Duration) -> BoxFuture<'_, Option<Leader>> {
         Box::pin(async move {
-            if self.consensus.is_leader() {
-                return Some(Leader::Local);
-            }
-            let (id, _) = self.consensus.leader_within(wait).await?;
+            let id = self.failover.leader_for_change(wait).await?;
             Some(if id == self.consensus.id { Leader::Local } else { Leader::Remote(id) })
         })
     }
@@ -254,6 +252,7 @@ impl ClusterApi for Cluster {
         Counters {
             has_leader: status::has_leader(self),
             leader_changes: self.consensus.leader_changes(),
+            early_elections: self.failover.elections(),
             log_syncs,
             log_sync_us,
             slow_sync_ms: self.disk_watch.slow_sync_ms().unwrap_or(0),

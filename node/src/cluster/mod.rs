@@ -20,6 +20,7 @@ mod discovery;
 mod disk_space;
 mod divergence;
 mod erasure;
+mod failover;
 mod incoming_snapshots;
 mod last_known;
 mod membership;
@@ -81,6 +82,7 @@ use clock::Clock;
 use consensus::Consensus;
 use disk_space::DiskSpaceMonitor;
 use divergence::Divergence;
+use failover::Failover;
 use last_known::LastKnown;
 use membership::Membership;
 use past_views::PastViews;
@@ -105,6 +107,7 @@ pub(crate) struct Cluster {
     views: Views,
     storage: Arc<Storage>,
     consensus: Consensus,
+    failover: Failover,
     clock: Arc<Clock>,
     membership: Arc<Membership>,
     divergence: Arc<Divergence>,
@@ -140,6 +143,7 @@ impl Cluster {
         let (consensus, proposals) =
             Consensus::start(&config, peers, log, machine, pool.clone()).await?;
 
+        let failover = Failover::new(consensus.clone(), &config);
         let clock = Arc::new(Clock::new(consensus.clone(), views.clone()));
         let membership = Arc::new(Membership::new(
             config.clone(),
@@ -200,6 +204,7 @@ impl Cluster {
             views,
             storage,
             consensus,
+            failover,
             clock,
             membership,
             divergence,
@@ -238,6 +243,7 @@ impl Cluster {
             self.task("freshness", async |cluster| {
                 cluster.replica.keep_fresh(&cluster.config).await
             }),
+            self.task("failover", async |cluster| cluster.failover.run().await),
             self.task("state age", async |cluster| last_known::run(&cluster).await),
             self.task("snapshots", async |cluster| {
                 let Cluster { consensus, storage, views, config, .. } = &*cluster;

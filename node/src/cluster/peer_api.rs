@@ -30,7 +30,9 @@ use super::membership::{self, ChangeResult, ForwardedChange, Operation};
 use super::peers::incarnation;
 use super::raft_wire::{self, Message, SnapshotHeader};
 use super::versions::{self, Upgrader};
-use super::{Cluster, PeerRequests, appends, clock, disk_space, divergence, new_request_id, wire};
+use super::{
+    Cluster, PeerRequests, appends, clock, disk_space, divergence, failover, new_request_id, wire,
+};
 
 /// How long a node has to respond at its own address when a connection claims that it restarted.
 const PROBE_WAIT: Duration = Duration::from_secs(1);
@@ -361,6 +363,10 @@ impl Peer for PeerConnection {
                 let request = wire::decode(&request).map_err(malformed)?;
                 let chunk = self.cluster.audit_transfer.chunk(request).await.map_err(failed)?;
                 wire::encode(&chunk).map_err(malformed)
+            }
+            failover::TOPIC => {
+                self.ensure_member()?;
+                wire::encode(&self.cluster.failover.report().await).map_err(malformed)
             }
             clock::TOPIC => wire::encode(&wall_clock()).map_err(malformed),
             disk_space::TOPIC => wire::encode(&self.cluster.disk_space.local()).map_err(malformed),

@@ -16,7 +16,7 @@ use bailiwick_rpc::compatibility::PeerVersions;
 use bailiwick_rpc::connect::{ConnectError, connect_to_peer};
 use bailiwick_rpc::net::Net;
 use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient, PeerFault};
-use bailiwick_rpc::pool::{Link, Slot};
+use bailiwick_rpc::pool::{Dialled, Link, Slot};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_storage::{Folders, View, Views};
@@ -264,19 +264,8 @@ impl Peers {
         slots.entry((node, addr.to_owned(), purpose)).or_default().clone()
     }
 
-    /// Calls a peer, with a timeout that includes connecting. A connection attempt that takes
-    /// longer continues in the background for the next call.
-    pub async fn call<T, F>(
-        &self,
-        (node, addr): (u64, &str),
-        purpose: Purpose,
-        within: Duration,
-        call: impl FnOnce(PeerClient, tarpc::context::Context) -> F,
-    ) -> Result<T, PeerError>
-    where
-        F: Future<Output = Result<T, RpcError>>,
-    {
-        let deadline = tokio::time::Instant::now() + within;
+    /// The open connection for a purpose, or a new one.
+    async fn link(&self, node: u64, addr: &str, purpose: Purpose) -> Dialled<PeerLink> {
         let slot = self.slot(node, addr, purpose);
         let connecting = slot.get(|| {
             let (peers, addr) = (self.clone(), addr.to_owned());
@@ -291,6 +280,37 @@ impl Peers {
             }
             .boxed()
         });
+        connecting.await
+    }
+
+    /// Whether no connection for this purpose is open, and the peer's host refuses a new one, as it
+    /// does once the process has ended. A host that does not respond in time has not refused.
+    pub async fn is_refused(
+        &self,
+        (node, addr): (u64, &str),
+        purpose: Purpose,
+        within: Duration,
+    ) -> bool {
+        let dialled = tokio::time::timeout(within, self.link(node, addr, purpose)).await;
+        let Ok(Err(error)) = dialled else { return false };
+        let ConnectError::Unreachable { source, .. } = &*error else { return false };
+        source.kind() == std::io::ErrorKind::ConnectionRefused
+    }
+
+    /// Calls a peer, with a timeout that includes connecting. A connection attempt that takes
+    /// longer continues in the background for the next call.
+    pub async fn call<T, F>(
+        &self,
+        (node, addr): (u64, &str),
+        purpose: Purpose,
+        within: Duration,
+        call: impl FnOnce(PeerClient, tarpc::context::Context) -> F,
+    ) -> Result<T, PeerError>
+    where
+        F: Future<Output = Result<T, RpcError>>,
+    {
+        let deadline = tokio::time::Instant::now() + within;
+        let connecting = self.link(node, addr, purpose);
         let link = match tokio::time::timeout_at(deadline, connecting).await {
             Ok(link) => link.map_err(PeerError::Connect)?,
             Err(_) => {

@@ -177,6 +177,11 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
             "Leader changes seen by this node, including loss of the leader",
             counts.leader_changes as f64,
         ),
+        (
+            "early_elections",
+            "Elections that this node started early because the leader refused connections",
+            counts.early_elections as f64,
+        ),
         ("log_syncs", "Completed syncs of the Raft log", counts.log_syncs as f64),
         ("log_sync_seconds", "Total time spent syncing the Raft log", seconds(counts.log_sync_us)),
         ("writes", "Write requests answered by this node", status.writes as f64),
