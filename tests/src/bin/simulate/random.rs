@@ -36,6 +36,10 @@ pub fn settings() -> Settings {
     if random_ratio(1, 3) {
         config += "serve_stale_ms = 60000\n";
     }
+    // Idle nodes spend most of their time on read barriers, so fewer of them make a run faster.
+    if random_ratio(3, 4) {
+        config += "freshness_interval_ms = 500\n";
+    }
     Settings { nodes: if random_ratio(1, 3) { 5 } else { 3 }, version: random_range(1..=3), config }
 }
 
