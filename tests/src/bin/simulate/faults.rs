@@ -32,6 +32,9 @@ pub enum Fault {
     Partition(Vec<usize>),
     /// These links carry nothing, but their opposite directions do.
     OneWayPartition(BTreeSet<Link>),
+    /// Connections that are opened along these links are reset and refused, as if their target had
+    /// been killed.
+    Firewall(BTreeSet<Link>),
     /// The other nodes cannot open new connections to this one, as with an outdated DNS record.
     StaleName(usize),
     NetworkDelay(usize, Duration),
@@ -67,7 +70,7 @@ impl Fault {
         {
             return Self::Upgrade;
         }
-        match random_range(0..23) {
+        match random_range(0..25) {
             0 | 1 => Self::Kill(some),
             2..=4 => Self::PowerLoss(some),
             5 => Self::Shutdown(one),
@@ -94,6 +97,7 @@ impl Fault {
             18 => Self::PowerLossAfterVote(any()),
             19 => Self::StaleName(one),
             20 | 21 => Self::HungDatabase(any(), pick(&[Database::Raft, Database::State])),
+            22 | 23 => Self::Firewall(firewall_around(one, &all)),
             _ => Self::Transfer(any()),
         }
     }
@@ -152,6 +156,8 @@ impl Fault {
                 set_links(&side.iter().copied().flat_map(both_ways).collect());
             }
             Self::OneWayPartition(links) => set_links(links),
+            Self::Firewall(links) if is_on => network::block(links),
+            Self::Firewall(links) => network::unblock(links),
             Self::StaleName(machine) => change(&[*machine], &|it| it.is_name_stale = is_on),
             Self::NetworkDelay(machine, by) => {
                 change(&[*machine], &|it| it.network_delay = delay_of(by))
@@ -182,6 +188,18 @@ impl Fault {
             Self::Transfer(_) | Self::Upgrade => {}
         }
     }
+}
+
+/// Blocks every link to a machine, and some of the links from it.
+fn firewall_around(machine: usize, all: &[usize]) -> BTreeSet<Link> {
+    let mut links = BTreeSet::new();
+    for &other in all.iter().filter(|other| **other != machine) {
+        links.insert((other, machine));
+        if random_ratio(1, 2) {
+            links.insert((machine, other));
+        }
+    }
+    links
 }
 
 async fn cut_power_after_vote(world: &'static World, machine: usize) {

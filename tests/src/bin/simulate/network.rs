@@ -34,6 +34,8 @@ type Backlog = mpsc::UnboundedSender<(BoxIo, String)>;
 
 /// The links that carry nothing, and since when.
 static CUT: LazyLock<watch::Sender<BTreeMap<Link, Instant>>> = LazyLock::new(Default::default);
+/// The links on which the sender cannot open a connection.
+static BLOCKED: Mutex<BTreeSet<Link>> = Mutex::new(BTreeSet::new());
 static LISTENERS: Mutex<BTreeMap<String, (&'static Process, Backlog)>> =
     Mutex::new(BTreeMap::new());
 static CONNECTIONS: Mutex<Vec<Arc<Connection>>> = Mutex::new(Vec::new());
@@ -58,6 +60,20 @@ pub fn cut(links: &BTreeSet<Link>) {
 
 pub fn restore(links: &BTreeSet<Link>) {
     CUT.send_modify(|cut| cut.retain(|link, _| !links.contains(link)));
+}
+
+/// Resets the connections that were opened along these links, and refuses new ones until the links
+/// are unblocked. Connections that were opened in the opposite direction keep working.
+pub fn block(links: &BTreeSet<Link>) {
+    BLOCKED.lock().unwrap().extend(links.iter().copied());
+    break_if(|connection| {
+        let [client, server] = connection.ends.map(|end| end.machine.index);
+        links.contains(&(client, server))
+    });
+}
+
+pub fn unblock(links: &BTreeSet<Link>) {
+    BLOCKED.lock().unwrap().retain(|link| !links.contains(link));
 }
 
 /// Breaks the connections of a process that has ended, once its peers notice.
@@ -95,7 +111,8 @@ impl Net for Network {
             arrival(from, to, Instant::now() + latency(from, to)).await;
             arrival(to, from, Instant::now() + latency(to, from)).await;
             let (server, backlog) = listener()?;
-            if server.is_killed() || (client.is_node() && to.faults().is_name_stale) {
+            let is_blocked = BLOCKED.lock().unwrap().contains(&(from.index, to.index));
+            if server.is_killed() || is_blocked || (client.is_node() && to.faults().is_name_stale) {
                 return Err(refused());
             }
             let broken = CancellationToken::new();

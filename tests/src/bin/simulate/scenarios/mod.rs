@@ -1,6 +1,7 @@
 //! Scripted runs, for behaviour that the invariants do not describe and for rare sequences of
 //! faults. The seed still chooses all delays, and the invariants still apply.
 
+mod failover;
 mod followers;
 mod openraft;
 mod outages;
@@ -23,6 +24,16 @@ pub enum Scenario {
     FreedDisk,
     /// Syncs of 500 ms elect a leader, and fail no check
     SlowDisks,
+    /// Changes resume within half a second after the leader of three nodes is killed
+    KilledLeader,
+    /// Changes resume within half a second after the leader of five nodes is killed
+    KilledLeaderOfFive,
+    /// One early election replaces the killed leader of five nodes with slow disks
+    SlowFailover,
+    /// A survivor with a shorter log does not delay a failover
+    ShorterLog,
+    /// A healthy leader that refuses connections stays the leader
+    FalseAlarm,
     /// A restarted node that its peers cannot reach is not ready
     UnreachableNode,
     /// Schedules run once across a leader change, unless their author has lost the right
@@ -57,7 +68,9 @@ impl Scenario {
             }
             _ => "",
         };
-        Settings { nodes: 3, version: 3, config: config.to_owned() }
+        let nodes =
+            if matches!(self, Self::KilledLeaderOfFive | Self::SlowFailover) { 5 } else { 3 };
+        Settings { nodes, version: 3, config: config.to_owned() }
     }
 
     pub async fn run(self, world: &'static World, workload: &'static Workload) {
@@ -66,6 +79,12 @@ impl Scenario {
             Self::HungDisk => outages::hung_disk(world, workload).await,
             Self::FreedDisk => outages::freed_disk(world, workload).await,
             Self::SlowDisks => outages::slow_disks(world, workload).await,
+            Self::KilledLeader | Self::KilledLeaderOfFive => {
+                failover::killed_leader(world, workload).await
+            }
+            Self::SlowFailover => failover::with_slow_disks(world, workload).await,
+            Self::ShorterLog => failover::shorter_log(world, workload).await,
+            Self::FalseAlarm => failover::false_alarm(world, workload).await,
             Self::UnreachableNode => outages::unreachable_node(world, workload).await,
             Self::Schedules => schedules::across_a_leader_change(world, workload).await,
             Self::CoveredSnapshot => openraft::covered_snapshot(world, workload).await,
