@@ -6,6 +6,7 @@ mod hostile;
 mod http;
 mod scim;
 mod size;
+mod staff;
 mod wire;
 mod write;
 
@@ -18,6 +19,7 @@ pub enum Benchmark {
     Http(http::Options),
     Scim(scim::Options),
     Size(size::Options),
+    Staff(staff::Options),
     Wire(wire::Options),
     Write(write::Options),
 }
@@ -29,6 +31,7 @@ pub async fn run(benchmark: Benchmark) -> Result<(), String> {
         Benchmark::Http(options) => http::run(options).await,
         Benchmark::Scim(options) => scim::run(options).await,
         Benchmark::Size(options) => size::run(options).await,
+        Benchmark::Staff(options) => staff::run(options).await,
         Benchmark::Wire(options) => wire::run(options).await,
         Benchmark::Write(options) => write::run(options).await,
     }
