@@ -19,7 +19,6 @@ use bailiwick_policy::platform::{
     PrivilegeKind, ScopeLevel,
 };
 use bailiwick_policy::report::what_can::what_can;
-use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest, who_can};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
 
@@ -39,7 +38,6 @@ const DOMAINS: usize = 30;
 const ENTITIES: usize = 150;
 const MODULES: usize = 40;
 const PRIVILEGES: usize = 60;
-const PAGE: usize = 100;
 
 /// All of it, each answer compared with the reference first.
 pub fn measure(samples: usize) -> Fallible<Figures> {
@@ -78,26 +76,13 @@ pub fn measure(samples: usize) -> Fallible<Figures> {
         ));
         noted::measure(&mut figures, name, &index, asks.iter().map(|asked| asked.request(kind)))?;
     }
-    let mut first_pages = Vec::new();
     let mut what = Vec::new();
     for asked in asks.iter().take(300) {
-        for kind in [Kind::Endpoint, Kind::Module, Kind::Application] {
-            let request = asked.request(kind);
-            let deed = SubjectlessRequest { org: ORG, ask: request.ask, context: request.context };
-            let (page, took) = timed(|| {
-                who_can(&state, &index, &deed, &PageOf { rows: PAGE, ..PageOf::default() })
-            });
-            black_box(page?);
-            first_pages.push(took);
-        }
         let (can, took) =
             timed(|| what_can(&state, &index, ORG, Subject::User(&asked.user), Context::default()));
         black_box(can.permissions.len());
         what.push(took);
     }
-    let (p50, p99) = percentiles(&mut first_pages);
-    figures.push(("who-can, first page p50", "us", p50 / 1e3));
-    figures.push(("who-can, first page p99", "us", p99 / 1e3));
     let (p50, p99) = percentiles(&mut what);
     figures.push(("what-can of a user p50", "us", p50 / 1e3));
     figures.push(("what-can of a user p99", "us", p99 / 1e3));
@@ -123,10 +108,6 @@ fn publishes(figures: &mut Figures, state: &State, index: &Index) -> Fallible<()
     several(
         "publish a user p50",
         Stored::User(org.users.values().next().ok_or("no user")?.clone()),
-    );
-    several(
-        "publish a user group p50",
-        Stored::UserGroup(org.user_groups.values().next().ok_or("no group")?.clone()),
     );
     several(
         "publish a permission set p50",
