@@ -18,6 +18,7 @@ use bailiwick_rpc::call::Skipped;
 use futures::future::BoxFuture;
 
 use crate::audit::AuditLog;
+use crate::matrix::LayoutCache;
 use crate::usage::MarksReply;
 
 /// Work that may block its thread.
@@ -105,6 +106,11 @@ pub trait Host: Send + Sync + 'static {
 
     /// The problems that this node has with fetching the keys of an organisation's issuers.
     fn key_set_findings(&self, state: &State, org: &OrgState) -> Vec<Finding>;
+
+    /// The matrix layouts that requests share. By default, each request has its own.
+    fn matrix_layouts(&self) -> LayoutCache {
+        LayoutCache::default()
+    }
 
     /// Counts a decision in the metrics, if the host has any.
     fn count_decision(&self, _reason: DecisionReason) {}

@@ -1,11 +1,16 @@
 //! A window of a permission matrix.
 
+mod layouts;
+
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::report::matrix::{self, MatrixError, MatrixQuery, MatrixWindow, Viewpoint};
+use bailiwick_policy::report::matrix::{
+    self, MatrixError, MatrixQuery, MatrixWindow, UserLayout, Viewpoint,
+};
 use bailiwick_rpc::api::{At, MatrixReply, MatrixRequest};
 
+pub use self::layouts::LayoutCache;
 use crate::{Context, Read, Snapshot};
 
 impl Read for MatrixRequest {
@@ -31,6 +36,7 @@ pub struct Source {
     pub current: Snapshot,
     pub viewer: Viewer,
     earlier: Option<(Snapshot, Viewer)>,
+    layouts: LayoutCache,
 }
 
 impl Source {
@@ -54,7 +60,7 @@ impl Source {
             }
             None => None,
         };
-        Ok(Self { org, current, viewer, earlier })
+        Ok(Self { org, current, viewer, earlier, layouts: cx.matrix_layouts() })
     }
 
     /// Computes a window, limited to what the caller may see.
@@ -62,7 +68,12 @@ impl Source {
         let current = Viewpoint { state: self.current.state(), viewer: &self.viewer };
         let earlier = self.earlier.as_ref();
         let earlier = earlier.map(|(earlier, viewer)| Viewpoint { state: earlier.state(), viewer });
-        matrix::matrix(&self.org, query, current, earlier).map_err(to_error)
+        if !UserLayout::supports(query.kind) {
+            return matrix::matrix(&self.org, query, current, earlier).map_err(to_error);
+        }
+
+        let layout = self.layouts.get(&self.org, query, current, earlier).map_err(to_error)?;
+        layout.window(&self.org, query, current, earlier).map_err(to_error)
     }
 }
 

@@ -14,6 +14,7 @@ use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
+use bailiwick_reads::matrix::LayoutCache;
 use bailiwick_reads::usage::MarksReply;
 use bailiwick_reads::{AuditJob, Host, Job, NodeInfo};
 use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
@@ -123,6 +124,10 @@ impl Host for NodeHost {
         items: &'a mut [Item],
     ) -> BoxFuture<'a, Result<(), Error>> {
         Box::pin(credential_expiry::complete(&self.0.service, items.iter_mut()))
+    }
+
+    fn matrix_layouts(&self) -> LayoutCache {
+        self.0.service.matrix_layouts.clone()
     }
 
     fn count_decision(&self, reason: DecisionReason) {

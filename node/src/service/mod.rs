@@ -47,6 +47,7 @@ use std::time::Instant;
 
 use bailiwick_pdp::admission::ConnectionSlot;
 use bailiwick_pdp::{Error, Pdp};
+use bailiwick_reads::matrix::LayoutCache;
 use bailiwick_reads::redact;
 use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::api::*;
@@ -112,6 +113,7 @@ struct Inner {
     provisioning: provision::Monitor,
     followers: followers::Followers,
     sign_in_limits: sign_in::Limits,
+    matrix_layouts: LayoutCache,
     file_slots: Arc<Semaphore>,
     stream_slots: change_stream::StreamSlots,
     status_cache: status::Cache<ClusterStatus>,
@@ -154,6 +156,7 @@ impl Service {
             provisioning: provision::Monitor::default(),
             followers: followers::Followers::new(signer),
             sign_in_limits: sign_in::Limits::default(),
+            matrix_layouts: LayoutCache::default(),
             file_slots: Arc::new(Semaphore::new(files::CONCURRENT_FILES)),
             stream_slots: change_stream::StreamSlots::default(),
             status_cache: status::Cache::default(),

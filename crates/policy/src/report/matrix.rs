@@ -8,6 +8,9 @@
 //!
 //! Matrices are sparse, so a sheet yields the grants of one column at a time. Only the switches
 //! read columns outside the window, and they compare fingerprints instead of building cells.
+//!
+//! An organisation can have very many users. A matrix that is limited to a place reads only the
+//! users there, and a [`UserLayout`] lets all windows of one query share their layout.
 
 mod axis;
 mod fill;
@@ -17,12 +20,16 @@ mod layout;
 mod query;
 mod scene;
 mod sheet;
+mod user_layout;
 mod variants;
 mod window;
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::Arc;
 
 pub use query::*;
+pub use user_layout::UserLayout;
 pub use window::*;
 
 use crate::authority::visibility::{Sight, Viewer};
@@ -103,19 +110,59 @@ pub fn matrix(
     current: Viewpoint<'_>,
     earlier: Option<Viewpoint<'_>>,
 ) -> Result<MatrixWindow, MatrixError> {
+    let users = users_in_place(org, query, current, earlier);
+    with_grid(org, query, current, earlier, users.as_deref(), |grid| {
+        let layout = Layout::new(grid, query);
+        let columns = fill::requested_columns(&layout.columns, query);
+        fill::window(grid, &layout.branches, columns, layout.columns.len(), query)
+    })
+}
+
+/// Builds the grid of a query and passes it to `read`. The grid ignores all other users than
+/// `users`, if those are given.
+fn with_grid<T>(
+    org: &OrgCode,
+    query: &MatrixQuery,
+    current: Viewpoint<'_>,
+    earlier: Option<Viewpoint<'_>>,
+    users: Option<&[Arc<str>]>,
+    read: impl FnOnce(&Grid<'_>) -> T,
+) -> Result<T, MatrixError> {
     validate(org, query, current, earlier)?;
     let current_sight = Sight::new(current.state, current.viewer);
     let earlier = earlier.map(|earlier| (earlier, Sight::new(earlier.state, earlier.viewer)));
     let stores = selected_stores(org, query, current)?;
     let stores = stores.as_deref();
-    let current_scene = Scene::new(current, &current_sight, org, query, stores);
-    let earlier_scene =
-        earlier.as_ref().map(|(earlier, sight)| Scene::new(*earlier, sight, org, query, stores));
+    let current_scene = Scene::new(current, &current_sight, org, query, stores, users);
+    let earlier_scene = earlier
+        .as_ref()
+        .map(|(earlier, sight)| Scene::new(*earlier, sight, org, query, stores, users));
     let grid = Grid::new(
         variants::sheet(current_scene.as_ref(), query.kind),
         earlier_scene.as_ref().map(|scene| variants::sheet(scene.as_ref(), query.kind)),
     );
-    Ok(fill::window(&grid, &Layout::new(&grid, query), query))
+    Ok(read(&grid))
+}
+
+/// The IDs of the users who may act within the query's place at either revision. `None` if the
+/// query covers the whole organisation, or if its matrix does not read users.
+fn users_in_place(
+    org: &OrgCode,
+    query: &MatrixQuery,
+    current: Viewpoint<'_>,
+    earlier: Option<Viewpoint<'_>>,
+) -> Option<Vec<Arc<str>>> {
+    let place = query.place.as_ref().filter(|place| **place != Place::Org)?;
+    if !UserLayout::supports(query.kind) && query.kind != MatrixKind::SetsModules {
+        return None;
+    }
+
+    let mut ids = BTreeSet::<Arc<str>>::new();
+    for state in [Some(current.state), earlier.map(|it| it.state)].into_iter().flatten() {
+        let users = state.orgs.get(org).map(|org| org.users_at(place)).unwrap_or_default();
+        ids.extend(users.into_iter().map(|user| Arc::<str>::from(user.id.as_str())));
+    }
+    Some(ids.into_iter().collect())
 }
 
 /// A comparison uses the same stores at both revisions.

@@ -2,7 +2,7 @@
 
 use super::axis::{ColumnGrants, Grid};
 use super::grants::Grants;
-use super::layout::{Branch, Layout};
+use super::layout::Branch;
 use super::sheet::Sheet;
 use super::{
     Access, CellValue, Editability, Fraction, Heading, HeadingKind, MatrixCell, MatrixQuery,
@@ -30,20 +30,31 @@ impl<'l> Line<'l> {
     }
 }
 
-pub(super) fn window(grid: &Grid<'_>, layout: &Layout, query: &MatrixQuery) -> MatrixWindow {
-    let all_lines = layout.branches.iter().flat_map(|branch| {
+/// The columns that a query asks for, up to the most that a window can have.
+pub(super) fn requested_columns<'c, T>(all: &'c [T], query: &MatrixQuery) -> &'c [T] {
+    let rest = all.get(query.columns.offset..).unwrap_or_default();
+    rest.get(..query.columns.count.min(PAGE_ROWS_MAX)).unwrap_or(rest)
+}
+
+/// Fills a window. `columns` are the [`requested_columns`] of the `column_total` in the layout.
+pub(super) fn window(
+    grid: &Grid<'_>,
+    branches: &[Branch],
+    columns: &[usize],
+    column_total: usize,
+    query: &MatrixQuery,
+) -> MatrixWindow {
+    let all_lines = branches.iter().flat_map(|branch| {
         let children = branch.displayed.iter().map(|&row| Line { row, branch: None });
         std::iter::once(Line { row: branch.row, branch: Some(branch) }).chain(children)
     });
     let mut window = MatrixWindow {
         column_offset: query.columns.offset,
         row_offset: query.rows.offset,
-        column_total: layout.columns.len(),
+        column_total,
         row_total: all_lines.clone().count(),
         ..MatrixWindow::default()
     };
-    let columns = layout.columns.iter().skip(query.columns.offset);
-    let columns = columns.take(query.columns.count.min(PAGE_ROWS_MAX));
     let row_limit = PAGE_ROWS_MAX.min(MATRIX_WINDOW_CELLS_MAX / columns.len().max(1));
     let lines: Vec<Line<'_>> =
         all_lines.skip(query.rows.offset).take(query.rows.count.min(row_limit)).collect();

@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use super::axis::{ColumnGrants, Grid};
 use super::filter::Filter;
 use super::{HeadingKind, MatrixQuery};
+use crate::report::cancel;
 
 /// The rows and columns that pass the filters and switches, as indices into the grid.
 pub(super) struct Layout {
@@ -57,6 +58,7 @@ impl Layout {
         let mut tallies = vec![Tally::default(); grid.rows().len()];
         let mut rows_by_column = Vec::with_capacity(self.columns.len());
         for &column in &self.columns {
+            cancel::checkpoint();
             let mut rows = Vec::new();
             visit_cells(&grid.grants(column, &wanted), |row, current, earlier| {
                 if (!changes_only || current != earlier)
@@ -148,6 +150,7 @@ fn matching_columns(grid: &Grid<'_>, query: &MatrixQuery) -> Vec<usize> {
     };
     columns
         .entries()
+        .inspect(|_| cancel::checkpoint())
         .filter(|&(index, entry)| is_in_use(index) && filter.matches(entry))
         .map(|(index, _)| index)
         .collect()

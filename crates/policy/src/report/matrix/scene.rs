@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::slice;
+use std::sync::Arc;
 
 use super::{MatrixQuery, NamedPlace, Viewpoint};
 use crate::authority::visibility::{Sight, visible};
@@ -13,6 +14,7 @@ use crate::model::place::{Place, cover};
 use crate::model::platform::{Module, Platform};
 use crate::model::reach::intersection;
 use crate::model::state::{OrgState, State};
+use crate::report::cancel;
 
 /// The whole organisation, as a list of places. In this module an empty list means nowhere.
 pub(super) static EVERYWHERE: [Place; 1] = [Place::Org];
@@ -38,6 +40,8 @@ pub(super) struct Scene<'a> {
     pub place: Option<&'a Place>,
     /// The stores that a selector limits the matrix to, in order.
     pub stores: Option<&'a [StoreCode]>,
+    /// The IDs of the only users who need to be read, if that is not all of them.
+    users: Option<&'a [Arc<str>]>,
     /// Whether each zone or concept has a store in common with `place`, which is slow to find out.
     crossings: RefCell<BTreeMap<Place, bool>>,
 }
@@ -50,6 +54,7 @@ impl<'a> Scene<'a> {
         org: &OrgCode,
         query: &'a MatrixQuery,
         stores: Option<&'a [StoreCode]>,
+        users: Option<&'a [Arc<str>]>,
     ) -> Option<Self> {
         if !viewer.sees_org(org.as_str()) {
             return None;
@@ -64,6 +69,7 @@ impl<'a> Scene<'a> {
             sees_platform: visible(viewer, state, &ObjectId::Platform),
             place: query.place.as_ref().filter(|place| **place != Place::Org),
             stores,
+            users,
             crossings: RefCell::default(),
         })
     }
@@ -81,6 +87,21 @@ impl<'a> Scene<'a> {
             }
             _ => place.covers(self.full_org, other) || other.covers(self.full_org, place),
         }
+    }
+
+    /// All users whom the viewer sees.
+    pub fn visible_users(&self) -> impl Iterator<Item = &'a User> + use<'a> {
+        let (org, sight) = (self.org, self.sight);
+        let all = org.users.values().map(|user| &**user).inspect(|_| cancel::checkpoint());
+        all.filter(move |user| sight.sees_user(&user.id))
+    }
+
+    /// The visible users whom the matrix needs to read.
+    pub fn selected_users(&self) -> Vec<&'a User> {
+        let Some(ids) = self.users else { return self.visible_users().collect() };
+        let org = self.org;
+        let selected = ids.iter().filter_map(|id| org.users.get(&**id)).map(|user| &**user);
+        selected.filter(|user| self.sight.sees_user(&user.id)).collect()
     }
 
     /// Whether the viewer sees any of these users.

@@ -10,6 +10,7 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Module;
+use bailiwick_policy::reach::Reach;
 use bailiwick_policy::stored::Stored;
 use proptest::sample::select;
 
@@ -52,7 +53,56 @@ fn effect(value: &CellValue) -> impl PartialEq + std::fmt::Debug + use<> {
     (value.access, value.limited, value.until, value.endpoints.map(|covered| covered.count))
 }
 
+const USER_KINDS: [MatrixKind; 2] = [MatrixKind::UsersSets, MatrixKind::UsersModules];
+
+fn acts_at(state: &State, user: &str, store: &Place) -> bool {
+    let Some(org) = state.orgs.get(ORG) else { return false };
+    org.users.get(user).is_some_and(|user| Reach::of_user(user).covers(org, store))
+}
+
 proptest! {
+    #[test]
+    fn a_store_has_the_users_who_act_there_at_either_revision(
+        (earlier, current) in history(),
+        kind in select(&USER_KINDS[..]),
+    ) {
+        let all = compare(&current, Some(&earlier), &whole(kind));
+        for store in all_places(&earlier).into_iter().filter(|it| matches!(it, Place::Store(_))) {
+            let mut expected = all.columns.clone();
+            expected.retain(|user| acts_at(&current, &user.id, &store) || acts_at(&earlier, &user.id, &store));
+
+            let query = MatrixQuery { place: Some(store), ..whole(kind) };
+            let limited = compare(&current, Some(&earlier), &query);
+            prop_assert_eq!(&limited.columns, &expected);
+            prop_assert_eq!(row_ids(&limited), row_ids(&all));
+        }
+    }
+
+    #[test]
+    fn a_shared_layout_gives_the_same_windows(
+        (earlier, current) in history(),
+        (kind, query) in (select(&USER_KINDS[..]), query()),
+        (is_comparison, place) in (any::<bool>(), any::<Option<prop::sample::Index>>()),
+    ) {
+        let place = place.map(|index| index.get(&all_places(&earlier)).clone());
+        let query = MatrixQuery { kind, place, ..query };
+        let viewer = &viewer(CredentialKind::Operator);
+        let org = &id(ORG);
+        let current = Viewpoint { state: &current, viewer };
+        let earlier = is_comparison.then_some(Viewpoint { state: &earlier, viewer });
+
+        let layout = UserLayout::new(org, &query, current, earlier);
+        for (offset, count) in [(0, usize::MAX), (0, 1), (1, 2), (2, 0), (9, 1)] {
+            let columns = Span { offset, count };
+            let query = MatrixQuery { columns, rows: Span { offset, count: 9 }, ..query.clone() };
+            let shared = match &layout {
+                Ok(layout) => layout.window(org, &query, current, earlier),
+                Err(error) => Err(error.clone()),
+            };
+            prop_assert_eq!(shared, matrix(org, &query, current, earlier));
+        }
+    }
+
     #[test]
     fn windows_tile_the_matrix(
         (earlier, current) in history(),

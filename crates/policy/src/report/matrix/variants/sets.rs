@@ -1,5 +1,7 @@
 //! Permission sets × modules, and the module tree that the users' matrix shares.
 
+use std::collections::BTreeSet;
+
 use crate::model::ids::SetId;
 use crate::model::permission::{Actions, ModuleGrant};
 use crate::model::platform::{Module, Platform};
@@ -88,8 +90,9 @@ impl<'a> ModuleTree<'a> {
 
 pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     let sets = ranked_sets(scene);
+    let assigned = scene.place.is_some().then(|| assigned_in_place(scene));
     let column = |set: &Set<'a>| Entry {
-        elsewhere: scene.place.is_some() && !is_assigned_in_place(scene, set.id),
+        elsewhere: assigned.as_ref().is_some_and(|assigned| !assigned.contains(set.id)),
         ..set.entry.clone()
     };
     let columns = sets.iter().map(column).collect();
@@ -97,15 +100,17 @@ pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     Sheet::new(scene, columns, tree.rows.clone(), SetCells { sets, tree })
 }
 
-/// Whether a visible user has the set within the scene's place.
-fn is_assigned_in_place(scene: &Scene<'_>, set: &SetId) -> bool {
-    let holders = scene.full_org.set_holders(set);
-    holders.iter().filter_map(|id| scene.full_org.users.get(id)).any(|user| {
-        let grants = scene.full_org.sets_of(user).map(|held| held.grant);
-        let mut assignments = grants.filter(|grant| grant.set == *set);
-        assignments.any(|grant| scene.overlaps_any(&scene.within_user_places(&grant.places, user)))
-            && scene.sight.sees_user(&user.id)
-    })
+/// The sets that visible users have within the scene's place.
+fn assigned_in_place<'a>(scene: &Scene<'a>) -> BTreeSet<&'a SetId> {
+    let mut assigned = BTreeSet::new();
+    for user in scene.selected_users() {
+        for grant in scene.full_org.sets_of(user).map(|held| held.grant) {
+            if scene.overlaps_any(&scene.within_user_places(&grant.places, user)) {
+                assigned.insert(&grant.set);
+            }
+        }
+    }
+    assigned
 }
 
 struct SetCells<'a> {

@@ -1,22 +1,22 @@
 //! Users × permission sets, and users × the modules that those sets grant.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use super::sets::{ModuleTree, all_sets};
 use super::{assignment_access, inactive_reason};
 use crate::model::bundles::grants_of_set;
-use crate::model::ids::UserGroupId;
+use crate::model::ids::{ModuleId, UserGroupId};
 use crate::model::object::{User, UserType};
 use crate::model::permission::{ADMINISTRATION, Actions};
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
-use crate::model::platform::Module;
 use crate::report::matrix::grants::{Grants, Origin};
 use crate::report::matrix::scene::{Scene, assigned_places, retain_places, user_places};
 use crate::report::matrix::sheet::{Cells, Entry, Map, Rows, Sheet};
 use crate::report::matrix::{Access, Editability, HeadingKind, InactiveReason};
 
-/// The visible users, and their columns.
+/// The selected users, and their columns. Rows must not depend on which users are selected.
 fn user_columns<'a>(scene: &Scene<'a>) -> (Vec<&'a User>, Vec<Entry<'a>>) {
     let column = |user: &'a User| Entry {
         description: user.more().email.as_deref().unwrap_or_default(),
@@ -27,15 +27,14 @@ fn user_columns<'a>(scene: &Scene<'a>) -> (Vec<&'a User>, Vec<Entry<'a>>) {
         revision: Some(user.meta.revision),
         ..Entry::new(HeadingKind::User, user.id.as_str(), user.name.as_str())
     };
-    let visible = scene.org.users.values().filter(|user| scene.sight.sees_user(&user.id));
-    visible.map(|user| (&**user, column(user))).unzip()
+    scene.selected_users().into_iter().map(|user| (user, column(user))).unzip()
 }
 
 pub(super) fn by_set<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     let (users, columns) = user_columns(scene);
     let mut rows: Rows<'a> =
         super::sets::ranked_sets(scene).into_iter().map(|set| set.entry).collect();
-    let assigned = users.iter().flat_map(|&user| scene.full_org.sets_of(user));
+    let assigned = scene.visible_users().flat_map(|user| scene.full_org.sets_of(user));
     rows.add_if_hidden(HeadingKind::PermissionSet, assigned.map(|held| held.grant.set.as_str()));
     let (rows, _) = rows.finish();
     let sets = rows.iter().enumerate().map(|(row, set)| (set.id.clone(), (row, set.name.clone())));
@@ -138,12 +137,9 @@ pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
     let (state, org) = (scene.full_state, scene.full_org);
     // A viewer who sees no permission sets still learns their own rights, as from a check.
     let sees_sets = !scene.platform.modules.is_empty();
-    let is_granted = |module: &Module| {
-        let in_force = users.iter().flat_map(|&user| org.sets_in_force(user, state.clock));
-        let mut granted = in_force.flat_map(|held| grants_of_set(state, org, &held.grant.set));
-        granted.any(|grant| grant.module == module.id)
-    };
-    let mut tree = ModuleTree::new(scene.modules.iter().filter(|one| sees_sets || is_granted(one)));
+    let granted = if sees_sets { BTreeSet::new() } else { granted_modules(scene) };
+    let modules = scene.modules.iter().filter(|module| sees_sets || granted.contains(&module.id));
+    let mut tree = ModuleTree::new(modules);
 
     let mut sets = Map::default();
     for set in all_sets(&state.platform, org) {
@@ -171,6 +167,14 @@ pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
         }
     }
     Sheet::new(scene, columns, tree.rows, RightCells { scene, users, sets, owner })
+}
+
+/// The modules that the visible users' permission sets grant now.
+fn granted_modules<'a>(scene: &Scene<'a>) -> BTreeSet<&'a ModuleId> {
+    let (state, org) = (scene.full_state, scene.full_org);
+    let in_force = scene.visible_users().flat_map(|user| org.sets_in_force(user, state.clock));
+    let grants = in_force.flat_map(|held| grants_of_set(state, org, &held.grant.set));
+    grants.map(|grant| &grant.module).collect()
 }
 
 /// The rows and actions that a permission set grants, or that owners have.
