@@ -24,6 +24,7 @@ use bailiwick_rpc::token::Token;
 use bytes::Bytes;
 use clap::ValueEnum;
 use futures::StreamExt;
+use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use serde::Serialize;
 use serde_bytes::ByteBuf;
@@ -36,6 +37,7 @@ use tokio_rustls::TlsConnector;
 
 use super::caller::request;
 use super::cluster::NAME;
+use super::web::Web;
 use super::{BOUND, Caller, Cluster, check_of, code, new_id, seed, web};
 
 /// The org that is measured.
@@ -50,7 +52,7 @@ const STORES: usize = 1_000;
 /// Changes of the hostile org before the test begins. Its watches read them from the start.
 const HISTORY: usize = 60;
 /// Connections that each kind of call comes from, on each node.
-const CALLERS: usize = 2;
+pub const CALLERS: usize = 2;
 /// Calls in flight on each connection. There are fewer in a build without optimisations: its nodes
 /// have a tenth of the speed, and the flood and three nodes share a machine.
 const AT_ONCE: usize = if cfg!(debug_assertions) { 2 } else { 16 };
@@ -112,6 +114,8 @@ pub enum Attack {
     /// Calls with more contexts than one call may have: small ones, which take many times their
     /// bytes in memory.
     ManyContexts,
+    /// AuthZEN batches with an evaluation for each store, over HTTP/2.
+    Evaluations,
     Changes,
     /// Short commands that change all stores.
     LongChanges,
@@ -139,8 +143,10 @@ impl Attack {
         self.to_possible_value().expect("none is hidden").get_name().to_owned()
     }
 
-    fn service(self) -> &'static str {
-        match self {
+    /// The RPC service, or `None` for HTTP.
+    fn service(self) -> Option<&'static str> {
+        Some(match self {
+            Self::Evaluations => return None,
             Self::Checks | Self::ChecksThatWait | Self::ManyChecks | Self::ManyContexts => "check",
             Self::Changes
             | Self::LongChanges
@@ -149,7 +155,7 @@ impl Attack {
             | Self::Previews => "admin",
             Self::Watches | Self::Lists => "browse",
             Self::Status | Self::Hashes => "cluster",
-        }
+        })
     }
 
     /// Returns what makes the message of each call, by its number. The costly part is done once,
@@ -211,6 +217,19 @@ impl Attack {
                     },
                 })
             }
+            Self::Evaluations => {
+                let evaluations: Vec<_> = seed::codes(STORES)
+                    .iter()
+                    .map(|store| json!({ "subject": { "type": "store", "id": store } }))
+                    .collect();
+                let batch = json!({
+                    "action": { "name": "GET" },
+                    "resource": { "type": "endpoint", "id": "/v2/customers/42" },
+                    "evaluations": evaluations,
+                });
+                let body = Bytes::from(batch.to_string());
+                Box::new(move |_| body.clone())
+            }
             Self::Changes => in_turns(&[default]),
             Self::LongChanges => in_turns(&allocations()),
             Self::LargeChanges => {
@@ -266,7 +285,7 @@ pub struct Flood {
 
 impl Flood {
     /// Attacks the nodes at these addresses, by a `program` that calls [`attack_if_ordered`].
-    /// Returns once the first call is answered.
+    /// An address that is repeated gets more connections. Returns once the first call is answered.
     pub async fn start(
         program: &Path,
         cluster: &Cluster,
@@ -275,11 +294,14 @@ impl Flood {
         attacks: &[Attack],
     ) -> Self {
         let attacks: Vec<String> = attacks.iter().map(|attack| attack.name()).collect();
+        let web_addresses: Vec<&str> =
+            nodes.iter().map(|address| web_address(cluster, address)).collect();
         let order = [
             cluster.ca().display().to_string(),
             owner.reveal().to_owned(),
             attacks.join(","),
             nodes.join(","),
+            web_addresses.join(","),
         ];
         let mut process = tokio::process::Command::new("chrt")
             .args(["--idle", "0"])
@@ -313,11 +335,17 @@ impl Flood {
     }
 }
 
+/// The HTTP address of the node that has this client address.
+fn web_address<'a>(cluster: &'a Cluster, client_address: &str) -> &'a str {
+    let node = cluster.nodes().iter().find(|node| node.client_addr == client_address);
+    &node.expect("a node of this cluster").web_addr
+}
+
 /// If [`Flood::start`] has started this process, attacks until standard input ends, and exits.
 pub async fn attack_if_ordered() {
     let Ok(order) = std::env::var(ORDER) else { return };
-    let [ca, token, attacks, nodes] = order.lines().collect::<Vec<_>>()[..] else {
-        panic!("`{ORDER}` has four lines")
+    let [ca, token, attacks, nodes, web_addresses] = order.lines().collect::<Vec<_>>()[..] else {
+        panic!("`{ORDER}` has five lines")
     };
     let (tls, owner) = (web::tls(Path::new(ca), false), Token::parse(token).expect("a token"));
     let attacks: Vec<_> = attacks
@@ -328,9 +356,17 @@ pub async fn attack_if_ordered() {
     let counts = Counts::default();
     let strikes = nodes
         .split(',')
+        .zip(web_addresses.split(','))
         .flat_map(|node| attacks.iter().flat_map(move |attack| [(node, attack); CALLERS]))
-        .map(async |(node, (attack, messages))| {
-            let hello = ClientHello::new(attack.service(), "flood").with_token(Some(owner.clone()));
+        .map(async |((node, web_address), (attack, messages))| {
+            let Some(service) = attack.service() else {
+                let web = Web::new(web_address, Some(Path::new(ca)));
+                let streams =
+                    (0..AT_ONCE).map(|_| post_batches(&web, &owner, messages(0), &counts));
+                join_all(streams).await;
+                return;
+            };
+            let hello = ClientHello::new(service, "flood").with_token(Some(owner.clone()));
             // A connection that the node ends or refuses is made again at once.
             loop {
                 drop(strike(node, &tls, &hello, messages, &counts).await);
@@ -349,6 +385,29 @@ pub async fn attack_if_ordered() {
 struct Counts {
     answered: Cell<u64>,
     overloaded: Cell<u64>,
+}
+
+impl Counts {
+    /// Counts a response, and announces the first one to [`Flood::start`].
+    fn record(&self, is_overloaded: bool) {
+        self.overloaded.update(|count| count + u64::from(is_overloaded));
+        if self.answered.replace(self.answered.get() + 1) == 0 {
+            println!("answered");
+        }
+    }
+}
+
+/// Posts one AuthZEN batch after another. Never returns.
+async fn post_batches(web: &Web, key: &Token, batch: Bytes, counts: &Counts) {
+    let authorization = format!("Bearer {}", key.reveal());
+    let headers = [("authorization", authorization.as_str()), ("content-type", "application/json")];
+    loop {
+        if let Ok(reply) = web.send("POST", "/access/v1/evaluations", &headers, batch.clone()).await
+        {
+            assert!(matches!(reply.status, 200 | 408 | 429 | 503), "{}", reply.text());
+            counts.record(reply.header("retry-after").is_some());
+        }
+    }
 }
 
 /// Keeps [`AT_ONCE`] calls in progress on one connection, until it breaks.
@@ -394,12 +453,7 @@ async fn strike(
             let text =
                 if answer.len() < 512 { String::from_utf8_lossy(&answer) } else { "".into() };
             assert!(!text.contains("cannot decode the message"), "{text}");
-            counts
-                .overloaded
-                .update(|count| count + u64::from(text.contains(ApiError::OVERLOADED)));
-            if counts.answered.replace(counts.answered.get() + 1) == 0 {
-                println!("answered");
-            }
+            counts.record(text.contains(ApiError::OVERLOADED));
         }
     };
     tokio::select! {
