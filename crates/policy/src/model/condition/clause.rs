@@ -35,7 +35,7 @@ enum Dimension<'a> {
 }
 
 /// A value of one dimension. The default is a missing one.
-#[derive(Default)]
+#[derive(Default, PartialEq)]
 struct Sample {
     value: Option<Value>,
     is_creator: Option<bool>,
@@ -65,28 +65,75 @@ impl Clause {
     /// Whether every request of this clause also meets one of the others. The answer is `false` if
     /// it would take too long to find.
     pub fn is_covered_by(&self, others: &[&Self]) -> bool {
-        let all = || others.iter().copied().chain([self]);
-        let dimensions: BTreeSet<Dimension<'_>> = all().flat_map(Self::dimensions).collect();
-        if others.contains(&self) || dimensions.len() > DIMENSIONS_MAX {
-            return others.contains(&self);
+        if others.contains(&self) {
+            return true;
         }
+
+        let all = others.iter().copied().chain([self]);
+        let dimensions: BTreeSet<Dimension<'_>> = all.flat_map(Self::dimensions).collect();
+        if dimensions.len() > DIMENSIONS_MAX {
+            return false;
+        }
+
         // Each case is the others that some request of this clause meets in the dimensions so far.
         let mut cases = vec![BTreeSet::from_iter(0..others.len())];
         for dimension in dimensions {
-            let tests = all().flat_map(|clause| clause.tests.iter().chain(&clause.unless));
-            let samples = samples(tests.filter(|test| dimension_of(test) == dimension), dimension);
-            let meeting = |sample: &Sample| {
-                let met = others.iter().enumerate().filter(|(_, it)| it.admits(dimension, sample));
-                BTreeSet::from_iter(met.map(|(at, _)| at))
-            };
-            let classes: BTreeSet<BTreeSet<usize>> =
-                samples.iter().filter(|it| self.admits(dimension, it)).map(meeting).collect();
+            // A clause that no case has left cannot matter in any further dimension.
+            let mut remaining = Vec::from_iter(others.iter().copied().enumerate());
+            remaining.retain(|(position, _)| cases.iter().any(|case| case.contains(position)));
+
+            let classes = self.classes(dimension, &remaining);
             cases = minimal(cases.iter().flat_map(|case| classes.iter().map(move |it| case & it)));
             if cases.len() > CASES_MAX {
                 return false;
             }
         }
         cases.iter().all(|case| !case.is_empty())
+    }
+
+    /// For each value that this clause admits in a dimension, the positions of the others that also
+    /// admit it.
+    fn classes(
+        &self,
+        dimension: Dimension<'_>,
+        others: &[(usize, &Self)],
+    ) -> BTreeSet<BTreeSet<usize>> {
+        let mut admitted = Vec::new();
+        for sample in samples(self.dividing_tests(dimension, others).into_iter(), dimension) {
+            if self.admits(dimension, &sample) && !admitted.contains(&sample) {
+                admitted.push(sample);
+            }
+        }
+
+        let mut classes = BTreeSet::new();
+        for sample in &admitted {
+            let met = others.iter().filter(|(_, other)| other.admits(dimension, sample));
+            classes.insert(BTreeSet::from_iter(met.map(|(position, _)| *position)));
+        }
+        classes
+    }
+
+    /// The tests whose constants divide the values that this clause admits in a dimension.
+    fn dividing_tests<'a>(
+        &'a self,
+        dimension: Dimension<'_>,
+        others: &[(usize, &'a Self)],
+    ) -> Vec<&'a Test> {
+        // If the clause lists its values, nothing divides them any further.
+        let mut own = self.tests.iter().filter(|test| dimension_of(test) == dimension);
+        if let Some(list) = own.find(|test| lists_texts(test)) {
+            return vec![list];
+        }
+
+        let mut tests = Vec::new();
+        for clause in others.iter().map(|(_, other)| *other).chain([self]) {
+            for test in clause.tests.iter().chain(&clause.unless) {
+                if dimension_of(test) == dimension && !tests.contains(&test) {
+                    tests.push(test);
+                }
+            }
+        }
+        tests
     }
 
     fn dimensions(&self) -> impl Iterator<Item = Dimension<'_>> {
@@ -114,6 +161,12 @@ fn minimal(all: impl Iterator<Item = BTreeSet<usize>>) -> Vec<BTreeSet<usize>> {
         }
     }
     kept
+}
+
+/// Whether a test holds only for the texts that it lists.
+fn lists_texts(test: &Test) -> bool {
+    let Test::OneOf(_, operands) = test else { return false };
+    operands.iter().all(|operand| matches!(operand, Operand::Value(Value::Text(_))))
 }
 
 fn dimension_of(test: &Test) -> Dimension<'_> {
