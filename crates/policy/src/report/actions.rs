@@ -6,12 +6,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::entitlements::{Entitlement, Held};
+use super::entitlements::Held;
 use crate::authority::visibility::{Viewer, visible};
-use crate::decide::evaluate::people::{named_place, scopes_of_entity};
-use crate::decide::request::{EntityAction, Obligations, Subject};
-use crate::decide::target::STANDARD_ACTIONS;
-use crate::model::action_table::{STAND_IN_PREFIX, Table};
+use crate::decide::evaluate::people::named_place;
+use crate::decide::request::{Obligations, Subject};
 use crate::model::condition::{Clause, Test};
 use crate::model::ids::{EntityId, ObjectId, ScopeId};
 use crate::model::object::UserGroup;
@@ -55,22 +53,6 @@ pub struct GroupActions {
     pub id: String,
     pub name: String,
     pub rights: Vec<ActionRight>,
-}
-
-/// One way to do an action at one place.
-#[derive(Clone, PartialEq)]
-struct Way {
-    action: Arc<str>,
-    row: usize,
-    clause: Clause,
-    place: Place,
-}
-
-/// What a subject can do to one entity.
-pub(super) struct EntityWays<'a> {
-    org: &'a OrgState,
-    entity: &'a EntityId,
-    ways: Vec<Way>,
 }
 
 /// The rows that a user or an application can use, anywhere or at a place.
@@ -150,7 +132,7 @@ fn limit(clause: &Clause) -> String {
 /// The places at which a scope is held, each with whether it covers only own instances there.
 type Extents<'a> = &'a dyn Fn(&ScopeId) -> Vec<(Place, bool)>;
 
-fn extents(org: &OrgState, held: &Held<'_>, scope: &ScopeId) -> Vec<(Place, bool)> {
+pub(super) fn extents(org: &OrgState, held: &Held<'_>, scope: &ScopeId) -> Vec<(Place, bool)> {
     let open = held.extents_of_scope(scope).iter().filter(|(place, _)| org.is_place_open(place));
     open.map(|(place, it)| (place.clone(), it.contains(Obligations::OWN_ONLY))).collect()
 }
@@ -181,98 +163,39 @@ fn group_extents(
 fn rights(org: &OrgState, extents: Extents<'_>) -> Vec<ActionRight> {
     let mut all = Vec::new();
     for (entity, table) in org.tables() {
-        let ways = table_ways(table, extents);
-        for row in ways.chunk_by(|one, next| one.row == next.row) {
-            let reach = |is_own: bool| {
-                let ways = row.iter().filter(|way| way.clause.is_own == is_own);
-                Reach::of_places(&Vec::from_iter(ways.map(|way| way.place.clone())))
-            };
-            let (any, mut own) = (reach(false), reach(true).places(org));
-            own.retain(|place| !any.covers(org, place));
-            for (own_only, places) in [(false, any.places(org)), (true, own)] {
-                all.extend(row.first().filter(|_| !places.is_empty()).map(|way| ActionRight {
+        let is_first_match = table.rows.iter().any(|row| row.when.is_some());
+        for (number, (row, clause)) in (1..).zip(table.clauses()) {
+            let held = Vec::from_iter(row.scopes.iter().flat_map(extents));
+            for (own_only, places) in places_by_ownership(org, &held) {
+                if places.is_empty() {
+                    continue;
+                }
+                all.push(ActionRight {
                     entity: entity.clone(),
-                    action: way.action.clone(),
-                    row: way.row,
-                    is_first_match: table.rows.iter().any(|row| row.when.is_some()),
-                    conditions: way.clause.to_string(),
-                    limit: limit(&way.clause) + if own_only { " own" } else { "" },
+                    action: row.action.clone(),
+                    row: number,
+                    is_first_match,
+                    conditions: clause.to_string(),
+                    limit: limit(&clause) + if own_only { " own" } else { "" },
                     own_only,
                     places,
-                }));
+                });
             }
         }
     }
     all
 }
 
-fn table_ways(table: &Table, extents: Extents<'_>) -> Vec<Way> {
-    let mut ways = Vec::new();
-    for (number, (row, clause)) in (1..).zip(table.clauses()) {
-        for (place, is_own) in row.scopes.iter().flat_map(extents) {
-            let clause = Clause { is_own, ..clause.clone() };
-            ways.push(Way { action: row.action.clone(), row: number, clause, place });
-        }
-    }
-    ways
-}
+/// The places at which a row is held for all instances, and those at which it is held only for own
+/// ones.
+fn places_by_ownership(org: &OrgState, held: &[(Place, bool)]) -> [(bool, Vec<Place>); 2] {
+    let reach = |own_only: bool| {
+        let matching = held.iter().filter(|(_, is_own)| *is_own == own_only);
+        Reach::of_places(&Vec::from_iter(matching.map(|(place, _)| place.clone())))
+    };
 
-impl<'a> EntityWays<'a> {
-    pub fn new(
-        state: &State,
-        org: &'a OrgState,
-        held: Option<&Held<'_>>,
-        entity: &'a EntityId,
-    ) -> Self {
-        let extents =
-            |scope: &ScopeId| held.map(|held| extents(org, held, scope)).unwrap_or_default();
-        let table = org.attachments.action_table(&org.org.org, entity);
-        if let Some(table) = table.filter(|table| !table.rows.is_empty()) {
-            return Self { org, entity, ways: table_ways(table, &extents) };
-        }
-        let kind = entity.as_str().strip_prefix(STAND_IN_PREFIX).unwrap_or(entity.as_str());
-        let mut ways = Vec::new();
-        for (name, action, _) in STANDARD_ACTIONS {
-            for (place, is_own) in
-                scopes_of_entity(state, org, kind, action).iter().flat_map(extents)
-            {
-                let clause = Clause {
-                    is_own: is_own && action != EntityAction::Create,
-                    ..Clause::default()
-                };
-                ways.push(Way { action: name.into(), row: 0, clause, place });
-            }
-        }
-        Self { org, entity, ways }
-    }
-
-    /// The ways that permit some request that `other` does not. `moved` are the places that lie
-    /// elsewhere in the other's organisation.
-    pub fn beyond(&self, other: &Self, moved: &BTreeSet<Place>) -> Vec<Entitlement> {
-        let [own_creator, other_creator] = [self, other].map(|side| {
-            side.org
-                .attachments
-                .action_table(&side.org.org.org, side.entity)?
-                .creator_property
-                .as_ref()
-        });
-        let is_comparable =
-            |way: &&Way| own_creator == other_creator || !way.clause.reads_creator();
-        let mut found = Vec::new();
-        for way in &self.ways {
-            let below = moved.iter().filter(|place| way.place.covers(self.org, place));
-            for place in below.chain([&way.place]) {
-                let others = other.ways.iter().filter(|it| it.action == way.action);
-                let others =
-                    others.filter(|it| it.place.covers(other.org, place)).filter(is_comparable);
-                if !way.clause.is_covered_by(&Vec::from_iter(others.map(|it| &it.clause))) {
-                    let name = format!("{}/{}", self.entity, way.action);
-                    found.push(Entitlement::action(&name, &way.clause, place.clone()));
-                }
-            }
-        }
-        let is_implied =
-            |one: &Entitlement| found.iter().any(|it| it != one && it.covers(self.org, one));
-        found.iter().filter(|one| !is_implied(one)).cloned().collect()
-    }
+    let for_all = reach(false);
+    let mut own = reach(true).places(org);
+    own.retain(|place| !for_all.covers(org, place));
+    [(false, for_all.places(org)), (true, own)]
 }

@@ -24,8 +24,14 @@ use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
 
 mod calls;
+mod covering;
+mod difference;
+mod moves;
 mod people;
 mod stores;
+mod table_holders;
+mod tables;
+mod touched;
 
 pub use people::PeopleRow;
 

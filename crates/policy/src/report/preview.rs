@@ -12,6 +12,7 @@ use crate::model::outcome::Rejection;
 use crate::model::state::State;
 use crate::model::stored::{Delta, RecordId};
 use crate::plan::{plan, plan_outcome};
+use crate::report::cancel;
 use crate::report::impact::{Impact, impact};
 use crate::report::overview::schedules;
 
@@ -59,6 +60,7 @@ pub fn preview(
     let mut after = state.clone();
     let mut result = Preview::default();
     for (place, command) in commands.iter().enumerate() {
+        cancel::checkpoint();
         let envelope = Envelope {
             request_id: RequestId(0),
             actor: actor.clone(),

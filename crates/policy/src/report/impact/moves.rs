@@ -1,0 +1,152 @@
+//! Finds the places that move in the trees, and the users for whom that can matter.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::covering::places_covering;
+use crate::decide::request::Subject;
+use crate::model::ids::{UserGroupId, UserId};
+use crate::model::object::{User, UserType};
+use crate::model::place::Place;
+use crate::model::reach::Reach;
+use crate::model::state::OrgState;
+use crate::model::stored::{Delta, Stored};
+
+/// The places that lie in other zones or concepts after a change.
+pub struct Moves {
+    moved: BTreeSet<Place>,
+    /// The moved places that each place covers, before or after the change.
+    covered: BTreeMap<Place, Vec<Place>>,
+}
+
+impl Moves {
+    pub fn new(orgs: [&OrgState; 2], changes: &[&Delta]) -> Self {
+        let roots = changed_places(changes).filter(|place| has_moved(orgs, place));
+        let mut moved = with_descendants(orgs, roots);
+        // A place that is created, removed, opened or closed is reported as a place instead.
+        moved.retain(|place| !opens_or_closes(orgs, place));
+
+        let mut covered: BTreeMap<Place, Vec<Place>> = BTreeMap::new();
+        for place in &moved {
+            let [was, is] = orgs.map(|org| places_covering(org, place));
+            for outer in was.union(&is) {
+                covered.entry(outer.clone()).or_default().push(place.clone());
+            }
+        }
+        Self { moved, covered }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.moved.is_empty()
+    }
+
+    pub fn contains(&self, place: &Place) -> bool {
+        self.moved.contains(place)
+    }
+
+    /// Returns the moved places at which a subject may act, before or after the change (UM-2).
+    pub fn within_reach(&self, orgs: [&OrgState; 2], subject: Subject<'_>) -> BTreeSet<Place> {
+        let Subject::User(id) = subject else { return self.moved.clone() };
+
+        let mut places = BTreeSet::new();
+        for user in orgs.into_iter().filter_map(|org| org.users.get(id)) {
+            let Reach::At(own) = Reach::of_user(user) else { return self.moved.clone() };
+            let covered = own.iter().filter_map(|place| self.covered.get(place));
+            places.extend(covered.flatten().cloned());
+        }
+        places
+    }
+}
+
+/// Returns the users whose entitlements can change because places move, open or close. They may act
+/// at such a place, and their own places or their assignments name a place that grows or shrinks.
+///
+/// Only the assignments after the change are read, because a user whose assignments change is
+/// compared in any case.
+pub fn affected_users(orgs: [&OrgState; 2], changes: &[&Delta]) -> Vec<UserId> {
+    let roots = changed_places(changes)
+        .filter(|place| has_moved(orgs, place) || opens_or_closes(orgs, place));
+
+    let mut surrounding = BTreeSet::new();
+    let mut resized = BTreeSet::new();
+    for place in with_descendants(orgs, roots) {
+        let [was, is] = orgs.map(|org| places_covering(org, &place));
+        surrounding.extend(was.union(&is).cloned());
+        if opens_or_closes(orgs, &place) {
+            resized.extend(was.union(&is).cloned());
+        } else {
+            resized.extend(was.symmetric_difference(&is).cloned());
+        }
+    }
+    // What is held in the whole org is one entitlement, whichever places the org has.
+    resized.remove(&Place::Org);
+
+    let [_, org] = orgs;
+    let groups = groups_naming(org, &resized);
+    let mut users = org.users_with_places(&surrounding);
+    users.retain(|user| user.user_type != UserType::Owner);
+    users.retain(|user| {
+        names_any(org, user, &resized)
+            || user.more().groups.iter().any(|membership| groups.contains(&membership.group))
+    });
+    users.into_iter().map(|user| user.id.clone()).collect()
+}
+
+/// The user groups that have an access control or a permission set at any of these places.
+fn groups_naming(org: &OrgState, places: &BTreeSet<Place>) -> BTreeSet<UserGroupId> {
+    let mut groups = BTreeSet::new();
+    for group in org.user_groups.values() {
+        let of_controls = group.controls.iter().flat_map(|grant| &grant.places);
+        let of_sets = org.attachments.group_sets(&group.id).iter().flat_map(|grant| &grant.places);
+        if of_controls.chain(of_sets).any(|place| places.contains(place)) {
+            groups.insert(group.id.clone());
+        }
+    }
+    groups
+}
+
+/// Whether a user's own places, now or later, or direct permission sets name any of these places.
+fn names_any(org: &OrgState, user: &User, places: &BTreeSet<Place>) -> bool {
+    let more = user.more();
+    let temporary = org.temporary_places(&user.id).iter().map(|temporary| &temporary.place);
+    let of_sets = more.sets.iter().flat_map(|grant| &grant.places);
+    more.places.iter().chain(temporary).chain(of_sets).any(|place| places.contains(place))
+}
+
+fn changed_places(changes: &[&Delta]) -> impl Iterator<Item = Place> {
+    changes.iter().filter_map(|change| match change.after.as_ref().or(change.before.as_ref())? {
+        Stored::Zone(zone) => Some(Place::Zone(zone.code.clone())),
+        Stored::Concept(concept) => Some(Place::Concept(concept.code.clone())),
+        Stored::Store(store) => Some(Place::Store(store.code.clone())),
+        _other => None,
+    })
+}
+
+/// The places, and all that lie in them before or after the change.
+fn with_descendants(orgs: [&OrgState; 2], roots: impl Iterator<Item = Place>) -> BTreeSet<Place> {
+    let mut places = BTreeSet::new();
+    for root in roots {
+        for org in orgs {
+            places.extend(org.stores_in(&root).into_iter().map(Place::Store));
+            match &root {
+                Place::Zone(code) => {
+                    places.extend(org.zones_below(code).into_iter().map(Place::Zone));
+                }
+                Place::Concept(code) => {
+                    places.extend(org.concepts_below(code).into_iter().map(Place::Concept));
+                }
+                Place::Org | Place::Store(_) => {}
+            }
+        }
+    }
+    places
+}
+
+fn has_moved([old, new]: [&OrgState; 2], place: &Place) -> bool {
+    places_covering(old, place) != places_covering(new, place)
+}
+
+/// Whether a place is created, removed, opened or closed.
+fn opens_or_closes([old, new]: [&OrgState; 2], place: &Place) -> bool {
+    let is_open = |org: &OrgState| place.is_known(org).then(|| org.is_place_open(place));
+    is_open(old) != is_open(new)
+}

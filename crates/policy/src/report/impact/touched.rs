@@ -1,0 +1,148 @@
+//! Finds the users and applications whose entitlements changed objects can affect.
+
+use std::collections::BTreeSet;
+
+use imbl::{OrdMap, OrdSet};
+
+use super::Side;
+use super::calls::Call;
+use crate::decide::evaluate::MatchedEndpoint;
+use crate::model::ids::{ApplicationId, UserId};
+use crate::model::object::{CredentialKind, UserType};
+use crate::model::stored::{Delta, Grants, Stored};
+
+/// Subjects that need to be compared. It may have more than that, but never fewer. Those whom only
+/// a move or an action table affects are found by `moves` and `table_holders`.
+#[derive(Default)]
+pub struct Touched {
+    pub users: BTreeSet<UserId>,
+    pub applications: BTreeSet<ApplicationId>,
+    is_everybody: bool,
+    /// Whether any of the org's endpoints or resources changes.
+    has_endpoints: bool,
+}
+
+impl Touched {
+    pub fn by(before: &Side<'_>, after: &Side<'_>, calls: &[Call<'_>], changes: &[&Delta]) -> Self {
+        let mut touched = Self::default();
+        // At another time, the same assignments can grant something else.
+        let is_same_time = before.state.clock == after.state.clock;
+        for change in changes.iter().filter(|change| !(is_same_time && grants_the_same(change))) {
+            if let Some(object) = change.after.as_ref().or(change.before.as_ref()) {
+                touched.add(before, after, object);
+            }
+        }
+
+        let changed = calls.iter().filter(|call| !call.is_same());
+        let mut called = changed.flat_map(|call| [call.before, call.after]).flatten();
+        let is_everybody = touched.is_everybody || called.any(is_for_people);
+        if !is_everybody && !touched.has_endpoints {
+            return touched;
+        }
+
+        for org in [before.org, after.org] {
+            let users =
+                org.users.values().filter(|user| is_everybody || user.user_type == UserType::Owner);
+            touched.users.extend(users.map(|user| user.id.clone()));
+            let applications = org
+                .applications
+                .values()
+                .filter(|application| is_everybody || application.group.is_some());
+            touched.applications.extend(applications.map(|application| application.id.clone()));
+        }
+        touched
+    }
+
+    fn add(&mut self, before: &Side<'_>, after: &Side<'_>, object: &Stored) {
+        let old = before.org;
+        let new = after.org;
+        let members = [&old.group_users, &new.group_users];
+        match object {
+            Stored::User(user) => self.users.extend([user.id.clone()]),
+            Stored::UserGroup(group) => self.users.extend(holders(members, &group.id)),
+            Stored::Control(control) => {
+                for group in holders([&old.control_groups, &new.control_groups], &control.id) {
+                    self.users.extend(holders(members, &group));
+                }
+            }
+            Stored::Set(set) => {
+                self.users.extend([old, new].into_iter().flat_map(|org| org.set_holders(&set.id)));
+            }
+            Stored::Attachment(attachment) => match attachment.grants() {
+                Grants::GroupSets(group, _) => self.users.extend(holders(members, group)),
+                Grants::TemporaryPlaces(user, _) => self.users.extend([user.clone()]),
+                Grants::Actions(_) => self.applications.extend(new.applications.keys().cloned()),
+                Grants::Modules(_) => self.is_everybody = true,
+                // These change how a subject is recognised, not what it may do. The plan warns of
+                // them instead.
+                Grants::Identity(_) | Grants::Tokens(_) => {}
+                Grants::Nothing => {}
+            },
+            Stored::Role(role) => {
+                self.users.extend(holders([&old.role_users, &new.role_users], &role.id));
+                self.applications
+                    .extend(holders([&old.role_applications, &new.role_applications], &role.id));
+            }
+            Stored::Application(application) => self.applications.extend([application.id.clone()]),
+            Stored::Credential(credential) => {
+                if let CredentialKind::Application { application, .. } = &credential.kind {
+                    self.applications.extend([application.clone()]);
+                }
+            }
+            Stored::Group(group) => self
+                .applications
+                .extend(holders([&old.group_applications, &new.group_applications], &group.id)),
+            // With these, an application is let in without a key, or no longer.
+            Stored::Settings(_)
+                if old.tokens_name_applications() != new.tokens_name_applications() =>
+            {
+                self.applications.extend(new.applications.keys().cloned());
+                self.applications.extend(old.applications.keys().cloned());
+            }
+            Stored::Org(_) => self.is_everybody |= old.org.active != new.org.active,
+            Stored::Endpoint(_) | Stored::Resource(_) => self.has_endpoints = true,
+            Stored::Scope(_) | Stored::Entity(_) | Stored::Platform(_) | Stored::Clock(_) => {
+                self.is_everybody = true;
+            }
+            Stored::Zone(_)
+            | Stored::Concept(_)
+            | Stored::Store(_)
+            | Stored::Cluster(_)
+            | Stored::Till(_)
+            | Stored::Override(_)
+            | Stored::Settings(_)
+            | Stored::Proposal(_)
+            | Stored::Tombstone(_)
+            | Stored::Record(_)
+            | Stored::Erasure(_)
+            | Stored::AuditRetention(_) => {}
+        }
+    }
+}
+
+/// Whether a change edits only what no decision reads, such as a name or a description.
+fn grants_the_same(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
+        (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) => {
+            old.controls == new.controls
+        }
+        (Some(Stored::Control(old)), Some(Stored::Control(new))) => old.scopes == new.scopes,
+        (Some(Stored::Scope(old)), Some(Stored::Scope(new))) => old.own == new.own,
+        (Some(Stored::Entity(_)), Some(Stored::Entity(_))) => true,
+        _other => false,
+    }
+}
+
+/// If an endpoint has no other routes than its resource, only owners and holders of access groups
+/// can call it.
+fn is_for_people(called: MatchedEndpoint<'_>) -> bool {
+    matches!(called, MatchedEndpoint::Platform(_)) || called.routes().is_some()
+}
+
+/// Returns the users, groups or other objects that refer to something, before or after the change.
+fn holders<'a, K: Ord, V: Ord + Clone>(
+    sides: [&'a OrdMap<K, OrdSet<V>>; 2],
+    of: &K,
+) -> impl Iterator<Item = V> + use<'a, K, V> {
+    sides.map(|side| side.get(of)).into_iter().flatten().flatten().cloned()
+}
