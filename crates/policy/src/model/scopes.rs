@@ -260,13 +260,24 @@ pub fn of_user(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> {
         return all(&state.platform, org).into_iter().map(|scope| unbound(scope, None)).collect();
     }
     let own = Reach::of_user(user);
-    ways(state, org, user, |places| Reach::of_grant(places).and(org, &own).open(org).into_grant())
+    let narrowed = |places: &[Place]| Reach::of_grant(places).and(org, &own).open(org).into_grant();
+    ways(state, org, user, |_| true, narrowed)
 }
 
 /// Like [`of_user`], but wherever the assignments hold, also at closed places and beyond the user's
 /// own.
 pub fn granted_to(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> {
-    ways(state, org, user, |places| Some(places.to_vec()))
+    granted_through(state, org, user, |_| true)
+}
+
+/// Like [`granted_to`], as if the user had only the selected access controls.
+pub(crate) fn granted_through(
+    state: &State,
+    org: &OrgState,
+    user: &User,
+    is_selected: impl Fn(&ControlId) -> bool,
+) -> Vec<HeldScope> {
+    ways(state, org, user, is_selected, |places| Some(places.to_vec()))
 }
 
 /// Returns the scopes that a user's groups grant now, with the scopes that these include (AC-4,
@@ -277,6 +288,7 @@ fn ways(
     state: &State,
     org: &OrgState,
     user: &User,
+    is_selected: impl Fn(&ControlId) -> bool,
     narrowed: impl Fn(&[Place]) -> Option<Vec<Place>>,
 ) -> Vec<HeldScope> {
     let platform = &state.platform;
@@ -303,6 +315,9 @@ fn ways(
     {
         let Some(group) = org.user_groups.get(&membership.group) else { continue };
         for grant in group.controls.iter().filter(|grant| grant.bounds.hold(state.clock)) {
+            if !is_selected(&grant.control) {
+                continue;
+            }
             let Some(scopes) = of_control(platform, org, &grant.control) else { continue };
             let bounds = tighter(membership.bounds, grant.bounds);
             controlled.insert((&group.id, bounds));

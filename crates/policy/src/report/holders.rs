@@ -10,11 +10,11 @@ mod affected;
 pub mod filter;
 #[doc(hidden)]
 pub mod period;
+mod relevance;
 mod sought;
 mod sources;
 mod users;
 
-use std::ops::Bound;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -22,12 +22,15 @@ use serde::{Deserialize, Serialize};
 #[doc(hidden)]
 pub use self::sought::Sought;
 use self::sources::Describer;
-use self::users::UserSearch;
+#[doc(hidden)]
+pub use self::users::candidate_users;
+use self::users::{UserSearch, candidates_after};
 use super::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 use crate::authority::visibility::Viewer;
 use crate::decide::evaluate::people::named_place;
 use crate::decide::index::Index;
 use crate::decide::request::{Context, Subject};
+use crate::decide::target::Target;
 use crate::limits::PAGE_ROWS_MAX;
 use crate::model::ids::Tick;
 use crate::model::object::User;
@@ -237,18 +240,16 @@ impl<'a> Search<'a> {
     }
 
     fn users_after(&self, after: Option<&str>, limit: usize) -> Vec<&'a Arc<User>> {
-        let start = match after.map(|subject| subject.strip_prefix("user:")) {
-            None => Bound::Unbounded,
-            Some(Some(id)) => Bound::Excluded(id),
-            // Users come first, so the cursor is past them.
-            Some(None) => return Vec::new(),
-        };
-        let users = self.org.users.range::<_, str>((start, Bound::Unbounded)).map(|(_, user)| user);
-        users
+        self.candidates(after)
             .filter(|user| self.users.is_permitted(user))
             .filter(|user| self.sees(Subject::User(user.id.as_str())))
             .take(limit)
             .collect()
+    }
+
+    fn candidates(&self, after: Option<&str>) -> Box<dyn Iterator<Item = &'a Arc<User>> + 'a> {
+        let target = Target::plain(Some(self.request.ask), self.request.context);
+        candidates_after(self.state, self.org, &target, after)
     }
 
     fn others(
@@ -275,7 +276,7 @@ impl<'a> Search<'a> {
 
     fn total(&self, kind: SubjectKind) -> Result<u64, String> {
         if kind == SubjectKind::User {
-            let users = self.org.users.values();
+            let users = self.candidates(None);
             return Ok(users.filter(|user| self.users.is_permitted(user)).count() as u64);
         }
         let page = PageOf { kind: Some(kind), after: None, rows: 1 };

@@ -23,6 +23,7 @@ use crate::model::object::{Store, Till};
 use crate::model::place::Place;
 use crate::model::reach::stores_in;
 use crate::model::state::{OrgState, State, Via};
+use crate::report::cancel;
 
 /// A request without its subject.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -224,6 +225,7 @@ type Rows<'a, T> = Box<dyn Iterator<Item = T> + 'a>;
 
 impl Search<'_> {
     fn able(&self, subject: Subject<'_>) -> Option<Able> {
+        cancel::checkpoint();
         let decision = decide(self.index, &SubjectlessRequest { ..*self.deed }.by(subject));
         (decision.verdict() == Verdict::Permit)
             .then(|| Able { subject: subject.to_string().into(), decision })

@@ -18,7 +18,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::holders::Sought;
 use bailiwick_policy::report::holders::filter::{self, FilterClause, FilterTest};
-use bailiwick_policy::report::who_can::PageOf;
+use bailiwick_policy::report::who_can::{PageOf, SubjectKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
@@ -268,6 +268,32 @@ proptest! {
                 prop_assert_eq!(obligations, is_listed.then(Vec::new), "{:?}", case);
             }
         }
+    }
+
+    #[test]
+    fn who_can_counts_and_pages_the_holders_of_an_action(file in shop(), store in select(&STORES)) {
+        let (world, view) = build(file);
+        let viewer = world.viewer("acme-ann");
+        let case = Case { store, amount: Some(50), creator: Some("u0"), assignee: None, time: TIMES[1] };
+        let sought = Sought { org: "acme", asked: case.asked(), context: Context::default() };
+        let permitted = USERS.into_iter().filter(|user| case.is_permitted(&view, user));
+        let expected: Vec<String> = permitted.map(|user| format!("user:{user}")).collect();
+
+        let mut page = PageOf { kind: Some(SubjectKind::User), after: None, rows: 1 };
+        let totals = sought.holders(&view, &viewer, &page).unwrap().totals;
+        prop_assert_eq!(totals, vec![(SubjectKind::User, expected.len() as u64)]);
+
+        let mut listed = Vec::new();
+        loop {
+            let found = sought.holders(&view, &viewer, &page).unwrap();
+            prop_assert!(page.after.is_none() || found.rows.len() == 1);
+            listed.extend(found.rows.into_iter().map(|row| row.subject));
+            page.after = found.next;
+            if page.after.is_none() {
+                break;
+            }
+        }
+        prop_assert_eq!(listed, expected);
     }
 
     #[test]

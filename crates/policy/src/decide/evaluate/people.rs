@@ -175,6 +175,20 @@ pub(crate) fn outcomes<'a>(
         Principal::Application(application) => scopes::of_application(state, org, application),
         Principal::Place => Vec::new(),
     };
+    outcomes_with(state, org, principal, &held, request, endpoint, at)
+}
+
+/// Like [`outcomes`], given the subject's scopes. Those that the request does not need may be left
+/// out.
+pub(crate) fn outcomes_with<'a>(
+    state: &'a State,
+    org: &'a OrgState,
+    principal: Principal<'a>,
+    held: &[HeldScope],
+    request: &Request<'a>,
+    endpoint: Option<MatchedEndpoint<'a>>,
+    at: Option<&Place>,
+) -> Outcomes<'a> {
     let administers = administers(request.ask);
     let evaluator = Evaluator {
         state,
@@ -223,7 +237,7 @@ struct Evaluator<'a, 'r> {
     state: &'a State,
     org: &'a OrgState,
     principal: Principal<'a>,
-    held: Vec<HeldScope>,
+    held: &'r [HeldScope],
     /// The subject's own places, which limit every grant (UM-2).
     reach: Reach,
     at: Option<&'r Place>,

@@ -5,7 +5,10 @@
 //! that start later.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 use std::sync::Arc;
+
+use imbl::OrdSet;
 
 use super::OrgState;
 use crate::model::ids::{StoreCode, UserId};
@@ -23,6 +26,22 @@ impl OrgState {
 
         let named = self.place_users.keys().chain(self.attachments.temporary_users.keys());
         self.users_with_places(named.filter(|own| own.may_meet(self, place)))
+    }
+
+    /// The users whose present places cover a store, ordered by ID from `start`. It reads only as
+    /// many as the caller takes, so a later page costs no more than the first.
+    pub(crate) fn users_at_store<'a>(
+        &'a self,
+        code: &StoreCode,
+        start: Bound<&str>,
+    ) -> impl Iterator<Item = &'a Arc<User>> + use<'a> {
+        let places = self.places_covering(code);
+        let lists: Vec<&OrdSet<UserId>> =
+            places.iter().filter_map(|place| self.place_users.get(place)).collect();
+
+        let first = first_id(&lists, start);
+        std::iter::successors(first, move |last| first_id(&lists, Bound::Excluded(last.as_str())))
+            .filter_map(move |id| self.users.get(id))
     }
 
     /// The users whose own places name any of these, ordered by ID. The trees are ignored. An
@@ -55,6 +74,12 @@ impl OrgState {
     fn is_owner(&self, id: &UserId) -> bool {
         self.users.get(id).is_some_and(|user| user.user_type == UserType::Owner)
     }
+}
+
+/// The smallest ID from `start` in any of the lists.
+fn first_id<'a>(lists: &[&'a OrdSet<UserId>], start: Bound<&str>) -> Option<&'a UserId> {
+    let range: (Bound<&str>, Bound<&str>) = (start, Bound::Unbounded);
+    lists.iter().copied().filter_map(|ids| ids.range::<_, str>(range).next()).min()
 }
 
 /// The places under which a user is indexed.

@@ -1,16 +1,19 @@
 //! Finds the subjects whose answer to a request an audit log entry may have changed.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 
-use super::Sought;
+use super::relevance::Relevance;
+use super::{Sought, candidate_users};
 use crate::decide::evaluate::MatchedEndpoint;
-use crate::decide::evaluate::people::CUSTOMER_PII;
+use crate::decide::evaluate::people::{CUSTOMER_PII, named_place, store_or_till};
 use crate::decide::index::{Touched, gate};
-use crate::decide::request::Ask;
+use crate::decide::request::{Ask, Subject};
 use crate::decide::target::Asked;
 use crate::model::ids::{ApplicationId, StoreCode, TillCode, UserId};
-use crate::model::object::{Store, User, UserType};
-use crate::model::place::{Place, cover};
+use crate::model::object::Store;
+use crate::model::place::Place;
+use crate::model::place_set::PlaceSet;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Grants, Stored};
 use crate::report::who_can::SubjectKind;
@@ -35,31 +38,53 @@ impl Affected {
     }
 
     /// The subjects that are affected by the changes that lead from one state to another.
-    pub fn by(changes: &[Delta], [old, new]: [&State; 2], request: &Sought<'_>) -> Self {
+    pub fn by(
+        changes: &[Delta],
+        [old, new]: [&State; 2],
+        request: &Sought<'_>,
+        kind: Option<SubjectKind>,
+    ) -> Self {
         let (Some(before), Some(org)) = (old.orgs.get(request.org), new.orgs.get(request.org))
         else {
             return Self::everyone();
         };
+        let target = request.target(new);
+        let place = target.context().place;
+
+        // The old state has the same requests, unless everyone is affected anyway.
+        let asks: Vec<Ask<'_>> = target.alternatives().into_iter().map(|(ask, _)| ask).collect();
+        let old_relevance = Relevance::new(old, before, asks.clone());
+        let relevance = Relevance::new(new, org, asks);
+
         let mut affected = Self::default();
         let touched = changes
             .iter()
+            .filter(|change| relevance.is_altered_by(change, &old_relevance))
             .flat_map(Touched::by)
             .chain(Touched::by_clock(new, old.clock, new.clock));
         for (_, touched) in touched.filter(|(of, _)| of.as_str() == request.org) {
             touched.users(org, &mut affected.users);
             touched.applications(org, &mut affected.applications);
         }
+
         let is_call = matches!(request.asked, Asked::Plain(Ask::Endpoint { .. }));
         let (mut moved, mut has_endpoints) = (Vec::new(), false);
         for change in changes {
             match change.object() {
-                Some(Stored::Platform(_) | Stored::Org(_)) => return Self::everyone(),
-                Some(Stored::Zone(_) | Stored::Concept(_)) => {
-                    affected.is_everyone |= if change.before.is_some() && change.after.is_some() {
-                        gate(&change.before) != gate(&change.after)
-                    } else {
-                        request.context.place.is_some()
-                    };
+                Some(Stored::Platform(_)) => return Self::everyone(),
+                // Only calls depend on the default access group.
+                Some(Stored::Org(_)) if is_call || before.org.active != org.org.active => {
+                    return Self::everyone();
+                }
+                // The entities decide which action table applies.
+                Some(Stored::Entity(_)) if matches!(request.asked, Asked::Action(_)) => {
+                    return Self::everyone();
+                }
+                Some(Stored::Zone(zone)) if alters_tree(change) => {
+                    moved.push(Place::Zone(zone.code.clone()));
+                }
+                Some(Stored::Concept(concept)) if alters_tree(change) => {
+                    moved.push(Place::Concept(concept.code.clone()));
                 }
                 Some(Stored::Store(store)) => {
                     affected.stores.insert(store.code.clone());
@@ -71,8 +96,9 @@ impl Affected {
                 }
                 Some(Stored::Override(it)) => _ = affected.stores.insert(it.store.clone()),
                 Some(Stored::Till(till)) => {
-                    affected.is_everyone |= request.context.place
-                        == Some(&format!("till:{}/{}", till.store, till.code));
+                    let id = format!("{}/{}", till.store, till.code);
+                    affected.is_everyone |=
+                        place.and_then(store_or_till) == Some(Subject::Till(&id));
                     affected.tills.insert((till.store.clone(), till.code.clone()));
                 }
                 Some(Stored::Resource(_) | Stored::Endpoint(_)) => has_endpoints = true,
@@ -96,7 +122,10 @@ impl Affected {
                     affected.applications.extend(org.applications.keys().cloned())
                 }
                 Some(
-                    Stored::User(_)
+                    Stored::Org(_)
+                    | Stored::Zone(_)
+                    | Stored::Concept(_)
+                    | Stored::User(_)
                     | Stored::Credential(_)
                     | Stored::Scope(_)
                     | Stored::Entity(_)
@@ -123,19 +152,47 @@ impl Affected {
             affected.is_everyone |= MatchedEndpoint::find(&old.platform, before, method, path)
                 != MatchedEndpoint::find(&new.platform, org, method, path);
         }
-        if !moved.is_empty() {
-            let acts_there = |user: &User| {
-                let own = &user.more().places;
-                own.is_empty()
-                    || user.user_type == UserType::Owner
-                    || moved.iter().any(|at| cover(own, before, at) || cover(own, org, at))
-            };
-            affected
-                .users
-                .extend(org.users.values().filter(|it| acts_there(it)).map(|it| it.id.clone()));
-            affected.applications.extend(org.applications.keys().cloned());
+
+        if moved.is_empty() {
+            return affected;
+        }
+        let within = match (requested_place(before, place), requested_place(org, place)) {
+            (Some(_), Some(within)) => within,
+            (Some(_), None) | (None, Some(_)) => return Self::everyone(),
+            (None, None) => return affected,
+        };
+        let moves = Moves([PlaceSet::new(before, &moved), PlaceSet::new(org, &moved)]);
+        if moves.cover(&within) {
+            return Self::everyone();
+        }
+        if is_call {
+            affected.stores.extend(moved.iter().flat_map(|place| org.stores_in(place)));
+        }
+        if kind.is_none_or(|kind| kind == SubjectKind::User) && moves.may_meet(&within) {
+            affected.add_moved_users(&moves, org, &within, &relevance);
         }
         affected
+    }
+
+    /// Adds the users whose answer within a place depends on where the moved places lie.
+    fn add_moved_users(
+        &mut self,
+        moves: &Moves<'_>,
+        org: &OrgState,
+        within: &Place,
+        relevance: &Relevance<'_>,
+    ) {
+        for user in org.users.values() {
+            let own = &user.more().places;
+            if !own.iter().any(|place| moves.may_meet(place)) {
+                continue;
+            }
+
+            let assigned = relevance.assigned_places(user).into_iter().flatten();
+            if moves.alter(own.iter().chain(assigned).chain([within])) {
+                self.users.insert(user.id.clone());
+            }
+        }
     }
 
     fn add_attached(&mut self, grants: Grants<'_>, org: &OrgState, request: &Sought<'_>) {
@@ -151,8 +208,14 @@ impl Affected {
         }
     }
 
-    /// The subjects. For everyone, those are the ones that exist.
-    pub fn subjects(&self, org: &OrgState, has_stores: bool) -> Vec<SubjectKey> {
+    /// The subjects. For everyone, those are the ones that the request may permit in the state.
+    pub fn subjects(
+        &self,
+        state: &State,
+        org: &OrgState,
+        request: &Sought<'_>,
+        has_stores: bool,
+    ) -> Vec<SubjectKey> {
         let user = |id: &UserId| (SubjectKind::User, id.to_string());
         let application = |id: &ApplicationId| (SubjectKind::Application, id.to_string());
         let store = |code: &StoreCode| (SubjectKind::Store, code.to_string());
@@ -160,7 +223,9 @@ impl Affected {
             |store: &StoreCode, code: &TillCode| (SubjectKind::Till, format!("{store}/{code}"));
         let mut all = Vec::new();
         if self.is_everyone {
-            all.extend(org.users.keys().map(user).chain(org.applications.keys().map(application)));
+            let users = candidate_users(state, org, &request.target(state), Bound::Unbounded);
+            all.extend(users.map(|it| user(&it.id)));
+            all.extend(org.applications.keys().map(application));
             if has_stores {
                 all.extend(
                     org.stores
@@ -180,6 +245,38 @@ impl Affected {
             all.extend(tills.map(|it| till(&it.store, &it.code)));
         }
         all
+    }
+}
+
+/// The places that were created, removed, moved, suspended or resumed, in the trees before and
+/// after the change.
+struct Moves<'a>([PlaceSet<'a>; 2]);
+
+impl Moves<'_> {
+    fn cover(&self, place: &Place) -> bool {
+        self.0.iter().any(|moved| moved.covers(place))
+    }
+
+    fn may_meet(&self, place: &Place) -> bool {
+        self.0.iter().any(|moved| moved.may_meet(place))
+    }
+
+    /// Whether the moves can alter an answer that depends on these places. A user is checked only
+    /// at named places, and at the stores where a named zone crosses a named concept.
+    fn alter<'p>(&self, named: impl Iterator<Item = &'p Place>) -> bool {
+        let mut meets_zone = false;
+        let mut meets_concept = false;
+        for place in named {
+            if self.cover(place) {
+                return true;
+            }
+            match place {
+                Place::Zone(_) => meets_zone |= self.may_meet(place),
+                Place::Concept(_) => meets_concept |= self.may_meet(place),
+                Place::Org | Place::Store(_) => {}
+            }
+        }
+        meets_zone && meets_concept
     }
 }
 
@@ -204,4 +301,14 @@ pub(super) fn is_relevant(change: &Delta, request: &Sought<'_>, kind: Option<Sub
 /// What matters about a store to those who act there.
 fn site(store: Option<&Store>) -> Option<impl PartialEq> {
     store.map(|store| (&store.zone, &store.concept, store.active))
+}
+
+/// Whether a change creates, removes, moves, suspends or resumes a zone or a concept.
+fn alters_tree(change: &Delta) -> bool {
+    change.before.is_none() || change.after.is_none() || gate(&change.before) != gate(&change.after)
+}
+
+/// The place within which holders are sought. `None` if it does not exist.
+fn requested_place(org: &OrgState, text: Option<&str>) -> Option<Place> {
+    text.map_or(Some(Place::Org), |text| named_place(org, text, true).ok())
 }

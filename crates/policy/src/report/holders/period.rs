@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::affected::{Affected, SubjectKey, is_relevant};
-use super::sought::{Sought, describer};
+use super::sought::{Sought, TargetSearch};
 use super::{Holder, NamedPlace, Source};
 use crate::decide::PolicyView;
 use crate::decide::index::Index;
@@ -19,6 +19,7 @@ use crate::model::ids::{Revision, Tick};
 use crate::model::outcome::AuditRow;
 use crate::model::state::State;
 use crate::model::stored::Delta;
+use crate::report::cancel;
 use crate::report::history::advances_clock;
 use crate::report::who_can::{PageOf, SubjectKind};
 
@@ -102,6 +103,7 @@ impl<'a> PeriodSearch<'a> {
     /// Undoes the newest entry that is left. `is_in_period` says whether the state before it
     /// belongs to the period.
     pub fn undo(&mut self, row: &AuditRow, is_in_period: bool) {
+        cancel::checkpoint();
         let is_own =
             |change: &&Delta| change.org().is_none_or(|org| org.as_str() == self.request.org);
         let mut changes: Vec<Delta> =
@@ -121,7 +123,7 @@ impl<'a> PeriodSearch<'a> {
             by_name: user.map_or(&*row.actor_label, |user| user.name.as_str()).to_owned(),
             is_time_limit: advances_clock(row).is_some(),
         };
-        let affected = Affected::by(&changes, [&newer, &self.state], self.request);
+        let affected = Affected::by(&changes, [&newer, &self.state], self.request, self.kind);
         self.check(&affected, Some(&cause), is_in_period);
     }
 
@@ -152,7 +154,9 @@ impl<'a> PeriodSearch<'a> {
             && self.kind.is_none_or(|kind| kind >= SubjectKind::Store);
         let org =
             self.state.orgs.get(self.request.org).filter(|_| is_in_period || !affected.is_everyone);
-        let mut subjects = org.map(|org| affected.subjects(org, has_stores)).unwrap_or_default();
+        let mut subjects = org
+            .map(|org| affected.subjects(&self.state, org, self.request, has_stores))
+            .unwrap_or_default();
         if affected.is_everyone {
             subjects.extend(self.tenures.keys().cloned());
         }
@@ -170,10 +174,11 @@ impl<'a> PeriodSearch<'a> {
         }
         let (state, index) = (self.state.clone(), self.index.clone());
         let target = self.request.target(&state);
-        let holder = describer(&state, &index, None, self.request.org, &target);
+        let search = TargetSearch::new(&state, &index, None, self.request.org, &target);
         for key in subjects {
+            cancel::checkpoint();
             if self.is_on_page(&key) {
-                let held = holder(&key).map(tenures_of);
+                let held = search.describe(key.0, &key.1).map(tenures_of);
                 self.record(key, held.unwrap_or_default(), cause, is_in_period);
             }
         }

@@ -3,7 +3,7 @@
 
 use super::affected::SubjectKey;
 use super::sources::Describer;
-use super::users::UserSearch;
+use super::users::{UserSearch, candidates_after};
 use super::{Holder, Holders, PAGE_PLACES, holders};
 use crate::authority::visibility::Viewer;
 use crate::decide::evaluate::codes;
@@ -17,8 +17,9 @@ use crate::limits::PAGE_ROWS_MAX;
 use crate::model::action_table::Table;
 use crate::model::condition::{Clause, Properties, Source};
 use crate::model::ids::Tick;
+use crate::model::object::User;
 use crate::model::place::Place;
-use crate::model::state::State;
+use crate::model::state::{OrgState, State};
 use crate::report::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 
 /// The obligation of a holder who is permitted only under the conditions that its grants list.
@@ -56,36 +57,40 @@ impl Sought<'_> {
         let Some(org) = state.orgs.get(self.org).filter(|_| is_visible) else {
             return Ok(Holders::default());
         };
-        let after = self.validate(view, page)?;
-        let holder = describer(state, index, Some(viewer), self.org, &target);
-        let is_wanted = |kind: &SubjectKind| page.kind.is_none_or(|only| only == *kind);
-        let users = org.users.keys().map(|id| (SubjectKind::User, id.to_string()));
-        let applications =
-            org.applications.keys().map(|id| (SubjectKind::Application, id.to_string()));
-        let keys =
-            users.chain(applications).filter(|key| is_wanted(&key.0) && Some(key) > after.as_ref());
-        let keys =
-            keys.filter(|(kind, id)| viewer.may_check(state, self.org, kind.with_id(id), None));
+        self.validate(view, page)?;
 
-        let (mut found, mut places) = (Holders::default(), 0);
-        if after.is_none() && viewer.sees_all(state, self.org) {
-            found.totals =
-                SubjectKind::ALL.into_iter().filter(is_wanted).map(|kind| (kind, 0)).collect();
+        let search = TargetSearch::new(state, index, Some(viewer), self.org, &target);
+        let sees_all = viewer.sees_all(state, self.org);
+        let is_wanted = |kind: &SubjectKind| page.kind.is_none_or(|only| only == *kind);
+        let kinds: Vec<SubjectKind> = SubjectKind::ALL.into_iter().filter(is_wanted).collect();
+        let mut subjects = kinds
+            .iter()
+            .flat_map(|kind| {
+                let ids = search.permitted(org, *kind, page.after.as_deref());
+                ids.map(move |id| (*kind, id))
+            })
+            .filter(|(kind, id)| {
+                sees_all || viewer.may_check(state, self.org, kind.with_id(id), None)
+            });
+
+        // Only the rows of the page are described, which costs much more than finding them.
+        let mut found = Holders::default();
+        let mut places = 0;
+        while found.rows.len() < page.rows.clamp(1, PAGE_ROWS_MAX)
+            && places <= PAGE_PLACES
+            && let Some((kind, id)) = subjects.next()
+        {
+            let Some(row) = search.describe(kind, id) else { continue };
+            places += row.grants.iter().map(|grant| grant.places.len()).sum::<usize>();
+            found.rows.push(row);
         }
-        for (kind, row) in keys.filter_map(|key| Some((key.0, holder(&key)?))) {
-            found
-                .totals
-                .iter_mut()
-                .filter(|(of, _)| *of == kind)
-                .for_each(|(_, count)| *count += 1);
-            if found.rows.len() < page.rows.clamp(1, PAGE_ROWS_MAX) && places <= PAGE_PLACES {
-                places += row.grants.iter().map(|grant| grant.places.len()).sum::<usize>();
-                found.rows.push(row);
-                continue;
-            }
+        if subjects.next().is_some() {
             found.next = found.rows.last().map(|last| last.subject.as_str().into());
-            if found.totals.is_empty() {
-                break;
+        }
+
+        if sees_all && page.after.is_none() {
+            for kind in &kinds {
+                found.totals.push((*kind, search.permitted(org, *kind, None).count() as u64));
             }
         }
         Ok(found)
@@ -127,31 +132,40 @@ impl Sought<'_> {
         if self.time().is_some_and(|time| local_time(time).is_none()) {
             return Err("opening hours are local: with a time, the place must be a store that has a time zone".to_owned());
         }
-        Ok(page.after.as_deref().and_then(|subject| {
-            let (kind, id) = subject.split_once(':')?;
-            Some((SubjectKind::from_prefix(kind).ok()?, id.to_owned()))
-        }))
+        Ok(page.after.as_deref().and_then(parse_cursor))
     }
 }
 
-/// Returns a function that describes a subject, if some request of the target permits it.
-pub(super) fn describer<'a>(
+/// Finds and describes the subjects that some request of a target permits.
+pub(super) struct TargetSearch<'a> {
     state: &'a State,
-    index: &'a Index,
-    viewer: Option<&'a Viewer>,
-    org: &'a str,
     target: &'a Target<'a>,
-) -> impl Fn(&SubjectKey) -> Option<Holder> {
-    let alternative = |(ask, clause): (_, Clause)| {
-        let request = SubjectlessRequest { org, ask, context: target.context() };
-        Some((holder_in(state, index, viewer, request)?, clause))
-    };
-    let all: Vec<_> = target.alternatives().into_iter().filter_map(alternative).collect();
-    move |key: &SubjectKey| {
-        let facts = target.facts(key.0.with_id(&key.1));
-        let held = all.iter().filter_map(|(holder, clause)| {
-            let mut holder = holder(key)?;
-            let open = clause.narrow(|test| test.result(&facts))?;
+    alternatives: Vec<(RequestSearch<'a>, Clause)>,
+}
+
+impl<'a> TargetSearch<'a> {
+    pub fn new(
+        state: &'a State,
+        index: &'a Index,
+        viewer: Option<&'a Viewer>,
+        org: &'a str,
+        target: &'a Target<'a>,
+    ) -> Self {
+        let mut alternatives = Vec::new();
+        for (ask, clause) in target.alternatives() {
+            let request = SubjectlessRequest { org, ask, context: target.context() };
+            if let Some(search) = RequestSearch::new(state, index, viewer, request) {
+                alternatives.push((search, clause));
+            }
+        }
+        Self { state, target, alternatives }
+    }
+
+    /// Describes a subject, if it is permitted.
+    pub fn describe(&self, kind: SubjectKind, id: &str) -> Option<Holder> {
+        let held = self.alternatives.iter().filter_map(|(search, clause)| {
+            let open = self.open_tests(clause, kind.with_id(id))?;
+            let mut holder = search.describe(kind, id)?;
             if open != Clause::default() {
                 holder.obligations.push(CONDITIONS.to_owned());
                 holder.grants.iter_mut().for_each(|it| it.obligations.push(format!("if {open}")));
@@ -160,6 +174,53 @@ pub(super) fn describer<'a>(
         });
         held.reduce(merge)
     }
+
+    /// The IDs of the permitted subjects of a kind that follow a cursor, if the target is an action.
+    fn permitted<'s>(
+        &'s self,
+        org: &'s OrgState,
+        kind: SubjectKind,
+        after: Option<&str>,
+    ) -> Box<dyn Iterator<Item = &'s str> + 's> {
+        match kind {
+            SubjectKind::User => {
+                let users = candidates_after(self.state, org, self.target, after);
+                Box::new(
+                    users.filter(move |user| self.permits_user(user)).map(|user| user.id.as_str()),
+                )
+            }
+            SubjectKind::Application => {
+                let cursor = after.and_then(parse_cursor);
+                let follows = move |id: &str| {
+                    cursor
+                        .as_ref()
+                        .is_none_or(|(last_kind, last)| (kind, id) > (*last_kind, last.as_str()))
+                };
+                let ids = org.applications.keys().map(|id| id.as_str());
+                Box::new(ids.filter(move |id| follows(id) && self.describe(kind, id).is_some()))
+            }
+            // Stores and tills hold no scopes.
+            SubjectKind::Store | SubjectKind::Till => Box::new(std::iter::empty()),
+        }
+    }
+
+    fn permits_user(&self, user: &User) -> bool {
+        let subject = Subject::User(user.id.as_str());
+        self.alternatives.iter().any(|(search, clause)| {
+            search.users.is_permitted(user) && self.open_tests(clause, subject).is_some()
+        })
+    }
+
+    /// The tests of a clause that the target leaves open. `None` if another test fails.
+    fn open_tests(&self, clause: &Clause, subject: Subject<'_>) -> Option<Clause> {
+        let facts = self.target.facts(subject);
+        clause.narrow(|test| test.result(&facts))
+    }
+}
+
+fn parse_cursor(subject: &str) -> Option<SubjectKey> {
+    let (kind, id) = subject.split_once(':')?;
+    Some((SubjectKind::from_prefix(kind).ok()?, id.to_owned()))
 }
 
 /// A misspelt or mistyped property would give a list that answers another question.
@@ -199,37 +260,51 @@ fn add_new<T: PartialEq>(known: &mut Vec<T>, mut more: Vec<T>) {
     known.extend(more);
 }
 
-/// Returns a function that describes a subject as `holders` does, if it is permitted. `None` if the
-/// organisation or the place does not exist.
-fn holder_in<'a>(
-    state: &'a State,
+/// Describes subjects as `holders` does, for one request.
+struct RequestSearch<'a> {
     index: &'a Index,
-    viewer: Option<&'a Viewer>,
+    org: &'a OrgState,
     request: SubjectlessRequest<'a>,
-) -> Option<impl Fn(&SubjectKey) -> Option<Holder>> {
-    let org = state.orgs.get(request.org)?;
-    let by_token = request.context.by_token || org.tokens_name_applications();
-    let request =
-        SubjectlessRequest { context: Context { by_token, ..request.context }, ..request };
-    let within =
-        request.context.place.map_or(Ok(Place::Org), |text| named_place(org, text, true)).ok()?;
-    let users = UserSearch::new(state, index, org, request, within.clone());
-    let describer = Describer::new(state, org, viewer, request, within.clone());
-    Some(move |(kind, id): &SubjectKey| {
-        let subject = match kind {
-            SubjectKind::User => {
-                let user = org.users.get(id.as_str()).filter(|user| users.is_permitted(user))?;
-                return Some(describer.user(user, &users.permits(user)));
-            }
-            SubjectKind::Application => Subject::Application(id),
-            SubjectKind::Store => Subject::Store(id),
-            SubjectKind::Till => Subject::Till(id),
-        };
-        let decision = decide(index, &request.by(subject));
+    within: Place,
+    users: UserSearch<'a>,
+    describer: Describer<'a>,
+}
+
+impl<'a> RequestSearch<'a> {
+    /// Returns `None` if the organisation or the place does not exist.
+    fn new(
+        state: &'a State,
+        index: &'a Index,
+        viewer: Option<&'a Viewer>,
+        request: SubjectlessRequest<'a>,
+    ) -> Option<Self> {
+        let org = state.orgs.get(request.org)?;
+        let by_token = request.context.by_token || org.tokens_name_applications();
+        let request =
+            SubjectlessRequest { context: Context { by_token, ..request.context }, ..request };
+        let within = request
+            .context
+            .place
+            .map_or(Ok(Place::Org), |text| named_place(org, text, true))
+            .ok()?;
+
+        let users = UserSearch::new(state, index, org, request, within.clone());
+        let describer = Describer::new(state, org, viewer, request, within.clone());
+        Some(Self { index, org, request, within, users, describer })
+    }
+
+    fn describe(&self, kind: SubjectKind, id: &str) -> Option<Holder> {
+        if kind == SubjectKind::User {
+            let user = self.org.users.get(id).filter(|user| self.users.is_permitted(user))?;
+            return Some(self.describer.user(user, &self.users.permits(user)));
+        }
+
+        let subject = kind.with_id(id);
+        let decision = decide(self.index, &self.request.by(subject));
         let is_there = |(store, _): (&str, _)| {
-            store.parse().is_ok_and(|code| within.covers(org, &Place::Store(code)))
+            store.parse().is_ok_and(|code| self.within.covers(self.org, &Place::Store(code)))
         };
         (decision.verdict() == Verdict::Permit && codes(subject).is_none_or(is_there))
-            .then(|| describer.other(&Able { subject: subject.to_string().into(), decision }))
-    })
+            .then(|| self.describer.other(&Able { subject: subject.to_string().into(), decision }))
+    }
 }

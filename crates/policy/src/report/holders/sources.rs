@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use super::relevance::Relevance;
 use super::{HeldGrant, Holder, NamedPlace, Source};
 use crate::authority::visibility::{Viewer, visible};
-use crate::decide::evaluate::people::{Principal, outcomes};
+use crate::decide::evaluate::people::{Principal, outcomes_with};
 use crate::decide::evaluate::{Attempt, Basis, MatchedEndpoint, codes};
 use crate::decide::request::{Ask, Decision, Obligations, Reason, Subject};
 use crate::model::ids::{ObjectId, ScopeId, Tick, UserGroupId};
@@ -24,6 +25,7 @@ pub(super) struct Describer<'a> {
     request: SubjectlessRequest<'a>,
     within: Place,
     endpoint: Option<MatchedEndpoint<'a>>,
+    relevance: Relevance<'a>,
 }
 
 /// A grant without its places.
@@ -48,7 +50,8 @@ impl<'a> Describer<'a> {
             }
             Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => None,
         };
-        Self { state, org, viewer, request, within, endpoint }
+        let relevance = Relevance::new(state, org, vec![request.ask]);
+        Self { state, org, viewer, request, within, endpoint, relevance }
     }
 
     /// Describes a user, given the places at which the user is permitted.
@@ -132,13 +135,21 @@ impl<'a> Describer<'a> {
         permits: &[(Place, Decision)],
     ) -> Vec<HeldGrant> {
         let request = self.request.by(subject);
+        let held = self.held_scopes(principal);
         let mut grants: Vec<(Terms, Vec<Place>)> = Vec::new();
         for (place, decision) in permits {
             let found = if decision.reason == Reason::PermitOpen {
                 vec![open_endpoint(*decision)]
             } else {
-                let tried =
-                    outcomes(self.state, self.org, principal, &request, self.endpoint, Some(place));
+                let tried = outcomes_with(
+                    self.state,
+                    self.org,
+                    principal,
+                    &held,
+                    &request,
+                    self.endpoint,
+                    Some(place),
+                );
                 let permitting = tried.attempts.iter().filter(|attempt| attempt.permits());
                 permitting.map(|attempt| self.terms(attempt, tried.always)).collect()
             };
@@ -153,6 +164,21 @@ impl<'a> Describer<'a> {
             .into_iter()
             .map(|(terms, places)| self.grant(terms, &Reach::At(places).places(self.org)))
             .collect()
+    }
+
+    /// The subject's scopes, without those of access controls that cannot permit the request.
+    fn held_scopes(&self, principal: Principal<'_>) -> Vec<HeldScope> {
+        match principal {
+            Principal::User(user) => {
+                scopes::granted_through(self.state, self.org, user, |control| {
+                    self.relevance.has_control(control)
+                })
+            }
+            Principal::Application(application) => {
+                scopes::of_application(self.state, self.org, application)
+            }
+            Principal::Place => Vec::new(),
+        }
     }
 
     fn terms(&self, attempt: &Attempt<'_>, always: Obligations) -> Terms {

@@ -1,24 +1,64 @@
-//! Finds the places at which a user is permitted.
+//! Finds the users whom a request may permit, and the places at which it does.
 //!
 //! A permit at a place needs the user's own places, and one or more grants, to cover that place.
 //! The covering places either nest, and then the user is also permitted at the smallest of them, or
 //! include a zone and a concept, and then the place is a store in both. So it is enough to check
-//! the places that assignments name, and the stores where named zones and concepts cross.
+//! the places that relevant assignments name, and the stores where named zones and concepts cross.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
+use std::sync::Arc;
 
-use crate::decide::decide;
+use super::relevance::Relevance;
+use crate::decide::evaluate::people::named_place;
 use crate::decide::index::Index;
-use crate::decide::request::{Context, Decision, Reason, Request, Subject, Verdict};
+use crate::decide::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
+use crate::decide::target::Target;
+use crate::decide::{decide, evaluate};
 use crate::model::object::User;
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
 use crate::model::reach::{Reach, intersection};
 use crate::model::state::{OrgState, State};
+use crate::report::cancel;
 use crate::report::who_can::SubjectlessRequest;
 
+/// Returns the users whom a target may permit, ordered by ID from `start`. At a store, these are
+/// only the users whose own places cover it (UM-2).
+pub fn candidate_users<'a>(
+    state: &State,
+    org: &'a OrgState,
+    target: &Target<'_>,
+    start: Bound<&str>,
+) -> Box<dyn Iterator<Item = &'a Arc<User>> + 'a> {
+    if let Some(text) = target.context().place
+        && let Ok(Place::Store(store)) = named_place(org, text, true)
+        && !target.alternatives().iter().any(|(ask, _)| is_open_endpoint(state, org, *ask))
+    {
+        return Box::new(org.users_at_store(&store, start));
+    }
+
+    let range: (Bound<&str>, Bound<&str>) = (start, Bound::Unbounded);
+    Box::new(org.users.range::<_, str>(range).map(|(_, user)| user))
+}
+
+/// Returns the candidates that follow a cursor, which is a subject of any kind.
+pub(super) fn candidates_after<'a>(
+    state: &State,
+    org: &'a OrgState,
+    target: &Target<'_>,
+    after: Option<&str>,
+) -> Box<dyn Iterator<Item = &'a Arc<User>> + 'a> {
+    match after.map(|subject| subject.strip_prefix("user:")) {
+        None => candidate_users(state, org, target, Bound::Unbounded),
+        Some(Some(id)) => candidate_users(state, org, target, Bound::Excluded(id)),
+        // Users come first, so the cursor is past them.
+        Some(None) => Box::new(std::iter::empty()),
+    }
+}
+
 pub(super) struct UserSearch<'a> {
-    state: &'a State,
+    relevance: Relevance<'a>,
     index: &'a Index,
     org: &'a OrgState,
     request: SubjectlessRequest<'a>,
@@ -37,16 +77,25 @@ impl<'a> UserSearch<'a> {
     ) -> Self {
         // A till stands for its store, but must itself be active, so its own text is kept.
         let within_text = request.context.place.unwrap_or("org").to_owned();
-        Self { state, index, org, request, within, within_text }
+        let relevance = Relevance::new(state, org, vec![request.ask]);
+        Self { relevance, index, org, request, within, within_text }
     }
 
     /// Whether the user is permitted anywhere within the requested place.
     pub fn is_permitted(&self, user: &User) -> bool {
+        cancel::checkpoint();
         let whole = self.check(user, &self.within_text);
         if !depends_on_place(whole) {
             return whole.verdict() == Verdict::Permit;
         }
+
+        // Most holders are permitted at one of their own places, which are the cheapest to find.
         let permits = |place: &Place| self.permit(user, place).is_some();
+        let own = user.more().places.iter();
+        if own.filter(|place| self.within.covers(self.org, place)).any(permits) {
+            return true;
+        }
+
         let named = self.named_places(user);
         named.iter().any(permits) || self.crossings(&named).iter().any(permits)
     }
@@ -61,19 +110,15 @@ impl<'a> UserSearch<'a> {
         candidates.filter_map(|place| Some((place.clone(), self.permit(user, &place)?))).collect()
     }
 
-    /// The places that the user's assignments name, limited to the user's own places and to the
-    /// requested one.
+    /// The places that the user's relevant assignments name, limited to the user's own places and
+    /// to the requested one.
     fn named_places(&self, user: &User) -> BTreeSet<Place> {
         let within = Reach::of_places(std::slice::from_ref(&self.within));
         let own = Reach::of_user(user).and(self.org, &within).places(self.org);
         if own.is_empty() {
             return BTreeSet::new();
         }
-        let clock = self.state.clock;
-        let sets = self.org.sets_in_force(user, clock).map(|set| set.grant);
-        let groups = user.more().groups.iter().filter_map(|of| self.org.user_groups.get(&of.group));
-        let controls = groups.flat_map(|group| group.controls.iter());
-        let lists = sets.map(|grant| &grant.places).chain(controls.map(|grant| &grant.places));
+        let lists = self.relevance.assigned_places(user).into_iter();
         let mut named: BTreeSet<Place> =
             lists.flat_map(|places| intersection(self.org, &own, places)).collect();
         named.extend(own);
@@ -104,4 +149,12 @@ impl<'a> UserSearch<'a> {
 /// outranks `out_of_scope`, so it can hide a grant at a smaller place.
 fn depends_on_place(decision: Decision) -> bool {
     matches!(decision.reason, Reason::OutOfScope | Reason::NotOwner)
+}
+
+/// Whether a request calls an endpoint that is open to everybody, whatever their places.
+fn is_open_endpoint(state: &State, org: &OrgState, ask: Ask<'_>) -> bool {
+    // No store has this code, so only an open endpoint permits it.
+    let subject = Subject::Store("");
+    let request = Request { org: org.org.org.as_str(), subject, ask, context: Context::default() };
+    evaluate::decide(state, &request).reason == Reason::PermitOpen
 }
