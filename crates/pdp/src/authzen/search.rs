@@ -8,6 +8,8 @@ use bailiwick_policy::condition::Properties;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Subject, Verdict};
 use bailiwick_policy::ids::{OrgCode, Revision, StoreCode, Tick, TillCode};
+use bailiwick_policy::report::cancel;
+use bailiwick_policy::report::holders::candidate_users;
 use bailiwick_policy::report::holders::filter::{self, FilterClause};
 use bailiwick_policy::report::who_can::SubjectKind;
 use bailiwick_policy::state::{OrgState, State};
@@ -254,7 +256,7 @@ impl Scan<'_> {
                 let target =
                     self.target(action, ResourceType::parse(&resource.kind), &resource.id)?;
                 let permit = |id: &str| self.permit(kind.with_id(id), &target);
-                Some(self.collect(subject_ids(self.stored, kind, after), permit))
+                Some(self.collect(self.subject_ids(kind, &target, after), permit))
             }
             Criteria::Resource { subject, action, kind } => {
                 // Paths cannot be enumerated, so endpoints are listed and decided as routes.
@@ -265,9 +267,7 @@ impl Scan<'_> {
                 let subject = self.subject(subject)?;
                 let permit = |id: &str| self.permit(subject, &self.target(action, kind, id)?);
                 if kind.action_at_store(Some(self.stored), action).is_some() {
-                    return Some(
-                        self.collect(subject_ids(self.stored, SubjectKind::Store, after), permit),
-                    );
+                    return Some(self.collect(store_ids(self.stored, after), permit));
                 }
                 let ids = kind.ids(platform, self.stored, action).into_iter();
                 Some(self.collect(ids.filter(|id| id.as_str() > after), permit))
@@ -284,6 +284,36 @@ impl Scan<'_> {
         }
     }
 
+    /// The IDs of the subjects of a kind that follow `after`, and that the action may permit.
+    fn subject_ids(
+        &self,
+        kind: SubjectKind,
+        mapped: &Mapped<'_>,
+        after: &str,
+    ) -> Box<dyn Iterator<Item = String> + '_> {
+        let org = self.stored;
+        let range: (Bound<&str>, Bound<&str>) = (Bound::Excluded(after), Bound::Unbounded);
+        match kind {
+            SubjectKind::User => {
+                let target = mapped.target(&self.search.properties, || self.now);
+                let users =
+                    candidate_users(&self.read.view.state, org, &target, Bound::Excluded(after));
+                Box::new(users.map(|user| user.id.to_string()))
+            }
+            SubjectKind::Application => {
+                Box::new(org.applications.range::<_, str>(range).map(|(id, _)| id.to_string()))
+            }
+            SubjectKind::Store => store_ids(org, after),
+            SubjectKind::Till => {
+                let last: Option<(StoreCode, TillCode)> = after
+                    .rsplit_once('/')
+                    .and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?)));
+                let range = (last.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+                Box::new(org.tills.range(range).map(|((store, till), _)| format!("{store}/{till}")))
+            }
+        }
+    }
+
     /// Fills a page. It ends early once it lists many places.
     fn collect(
         &self,
@@ -292,6 +322,7 @@ impl Scan<'_> {
     ) -> (Vec<Match>, bool) {
         let (mut matches, mut places) = (Vec::new(), 0);
         for id in candidates {
+            cancel::checkpoint();
             let Some(obligations) = permit(&id) else { continue };
             if matches.len() == self.search.page.limit || places > PLACES_MAX {
                 return (matches, true);
@@ -359,29 +390,8 @@ impl Scan<'_> {
     }
 }
 
-/// The IDs of the subjects of a kind that follow `after`.
-fn subject_ids<'a>(
-    org: &'a OrgState,
-    kind: SubjectKind,
-    after: &'a str,
-) -> Box<dyn Iterator<Item = String> + 'a> {
+/// The codes of the stores that follow `after`.
+fn store_ids<'a>(org: &'a OrgState, after: &str) -> Box<dyn Iterator<Item = String> + 'a> {
     let range: (Bound<&str>, Bound<&str>) = (Bound::Excluded(after), Bound::Unbounded);
-    match kind {
-        SubjectKind::User => {
-            Box::new(org.users.range::<_, str>(range).map(|(id, _)| id.to_string()))
-        }
-        SubjectKind::Application => {
-            Box::new(org.applications.range::<_, str>(range).map(|(id, _)| id.to_string()))
-        }
-        SubjectKind::Store => {
-            Box::new(org.stores.range::<_, str>(range).map(|(code, _)| code.to_string()))
-        }
-        SubjectKind::Till => {
-            let last: Option<(StoreCode, TillCode)> = after
-                .rsplit_once('/')
-                .and_then(|(store, till)| Some((store.parse().ok()?, till.parse().ok()?)));
-            let range = (last.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
-            Box::new(org.tills.range(range).map(|((store, till), _)| format!("{store}/{till}")))
-        }
-    }
+    Box::new(org.stores.range::<_, str>(range).map(|(code, _)| code.to_string()))
 }
