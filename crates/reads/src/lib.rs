@@ -6,6 +6,7 @@
 //! inputs from a [`Host`], which is a node, a policy file, or the console's test cluster.
 
 mod abilities;
+mod abridge;
 mod actions;
 mod advice;
 mod attachments;

@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 
 use crate::audit::AuditLog;
 use crate::outcome::rejection_body;
-use crate::{Context, Read, Snapshot, erasure, followers, redact};
+use crate::{Context, Read, Snapshot, abridge, erasure, followers, redact};
 
 /// Maximum number of changed objects that a preview lists. The rest are only counted.
 // limits.md: requests
@@ -113,7 +113,7 @@ fn preview(
     let is_visible = |change: &&Delta| {
         change.before.as_ref().is_none_or(|object| visible(viewer, state, &object.id()))
     };
-    let reply = PreviewReply {
+    let mut reply = PreviewReply {
         revision: snapshot.revision(),
         rejected,
         changes_total: planned.changes.len() as u64,
@@ -135,6 +135,7 @@ fn preview(
             .collect(),
         warnings: planned.warnings.iter().map(ToString::to_string).collect(),
     };
+    abridge::preview(&mut reply);
     Ok((reply, planned.changes))
 }
 

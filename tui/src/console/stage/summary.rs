@@ -48,6 +48,7 @@ const FIXES: &[(&str, &str)] = &[
     ("does not restrict what role", "remove the role (Applications, Remove role)"),
     ("replacing the roles removes", "add the new role instead (Applications, Assign role)"),
     ("tokens from an identity provider", "suspend the application (Applications, Suspend/resume)"),
+    ("are only counted", "check that the numbers of users and rights are what you intend"),
     ("AuthZEN requests about", "check the rows under Changes against the application's requests"),
     ("previous external ID", "change the ID in the applications that send it at the same time"),
     ("invit", "issue a new sign-in code (Users, Invite)"),
