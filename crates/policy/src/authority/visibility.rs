@@ -16,7 +16,7 @@ use crate::model::command::Actor;
 use crate::model::credential::Principal;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
 use crate::model::mutation::Mutation;
-use crate::model::object::{CredentialKind, Platform, Secret, Store, UserType};
+use crate::model::object::{CredentialKind, Platform, Secret, Store};
 use crate::model::outcome::AuditRow;
 use crate::model::permission::Action;
 use crate::model::place::Place;
@@ -119,9 +119,7 @@ impl Viewer {
                 .is_some_and(|then| then.equals(&rights))
                 .then(|| self.clone());
         }
-        let owners = then.orgs.get(org).into_iter().flat_map(|of| of.users.values());
-        let owner =
-            owners.into_iter().find(|user| user.active && user.user_type == UserType::Owner);
+        let owner = then.orgs.get(org).and_then(|of| of.owners().find(|user| user.active));
         let principal =
             owner.map(|owner| Principal::User { org: org.clone(), user: owner.id.clone() });
         Some(Self {

@@ -61,6 +61,12 @@ impl OrgState {
         ids.into_iter().filter_map(|id| self.users.get(id)).collect()
     }
 
+    /// The owners, suspended ones too, ordered by ID.
+    pub(crate) fn owners(&self) -> impl Iterator<Item = &Arc<User>> {
+        let ids = self.place_users.get(&Place::Org).into_iter().flatten();
+        ids.filter_map(|id| self.users.get(id)).filter(|user| user.user_type == UserType::Owner)
+    }
+
     /// A store, the zones and concepts above it, and the org.
     fn places_covering(&self, code: &StoreCode) -> Vec<Place> {
         let mut places = vec![Place::Org, Place::Store(code.clone())];
