@@ -1,6 +1,7 @@
 //! List filters, `who-can` and previews equal single checks at every boundary value.
 
 mod denials;
+mod previews;
 mod properties;
 
 use std::collections::BTreeSet;
