@@ -334,10 +334,34 @@ fn possible_bypassers(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
     // A move can make separate places overlap.
     let depends_on_places = org.exclusions().values().any(|it| it.overlapping_places_only);
     if depends_on_places && !moved_places(changes).is_empty() {
-        users.extend(org.users.keys().cloned());
+        users.extend(users_assigned_in_trees(org));
     }
     subjects.extend(users.into_iter().map(|id| ObjectId::User(code.clone(), id)));
     subjects
+}
+
+/// The users with an assignment at a zone or a concept. Whether stores overlap with each other, or
+/// with the org, does not depend on where they lie.
+fn users_assigned_in_trees(org: &OrgState) -> Vec<UserId> {
+    let mut users = Vec::new();
+    for group in org.user_groups.values() {
+        let of_controls = group.controls.iter().flat_map(|grant| &grant.places);
+        let of_sets = org.attachments.group_sets(&group.id).iter().flat_map(|grant| &grant.places);
+        if of_controls.chain(of_sets).any(is_zone_or_concept) {
+            users.extend(org.group_users.get(&group.id).into_iter().flatten().cloned());
+        }
+    }
+
+    for user in org.set_users.values().flatten().filter_map(|id| org.users.get(id)) {
+        if user.more().sets.iter().flat_map(|grant| &grant.places).any(is_zone_or_concept) {
+            users.push(user.id.clone());
+        }
+    }
+    users
+}
+
+fn is_zone_or_concept(place: &Place) -> bool {
+    matches!(place, Place::Zone(_) | Place::Concept(_))
 }
 
 /// The places that get another parent, and with it other assignments.
