@@ -3,6 +3,7 @@
 //!
 //! Pass only the state that the caller may see.
 
+mod batches;
 mod export;
 #[cfg(test)]
 mod export_tests;
@@ -18,27 +19,23 @@ mod standalone;
 mod tests;
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::{OrgCode, Tick};
+use bailiwick_policy::impact::impact;
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::preview::Preview;
 use bailiwick_policy::report::document::{BadDocument, Document};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::stored::{AttachmentKind, Delta};
-use bailiwick_rpc::api::{ApiError, encode_command};
+use bailiwick_rpc::api::ApiError;
 
 pub use self::export::{Caller, PolicyExport, export};
 pub use self::locate::locate_rejection;
 pub use self::source::{Source, load};
 pub use self::standalone::Standalone;
-use crate::submit::{BATCH_BYTES_MAX, TOO_LARGE, can_be_previewed};
+use crate::submit::{TOO_LARGE, can_be_previewed};
 use crate::yaml::YamlError;
 
 /// How messages call a policy file.
 pub(crate) const KIND: &str = "a policy file";
-/// Maximum number of objects in one batch of `apply`. Each batch is applied atomically.
-///
-/// Large objects get smaller batches.
-// limits.md: requests
-const BATCH_CHANGES_MAX: usize = 1_000;
 /// How the first line of an export starts.
 const HEADER: &str = "# Policy of org ";
 /// The last line of an export. Without it, a truncated export would still be valid YAML.
@@ -67,6 +64,12 @@ pub enum PolicyFileError {
          large, apply one section at a time"
     )]
     PruneTooLarge,
+    #[error(
+        "the change needs several batches, and between them users could have access that neither \
+         the present policy nor the file gives, or lack access that both give: apply the `users` \
+         section separately, before or after the rest"
+    )]
+    TransientAccess,
     #[error("organisation `{0}` not found, or not visible to this credential")]
     UnknownOrg(OrgCode),
     #[error(
@@ -89,6 +92,7 @@ impl PolicyFileError {
             Self::Invalid { .. } => "invalid_policy_file",
             Self::OtherOrg { .. } => "export_of_other_org",
             Self::PruneTooLarge => "too_large_to_preview",
+            Self::TransientAccess => "transient_access",
             Self::UnknownOrg(_) => "org_unknown",
             Self::ExportForbidden(_) => ApiError::FORBIDDEN,
             Self::Serialize(_) => "serialization_failed",
@@ -138,47 +142,28 @@ pub fn plan(
             line: locate::line_of(&text, &error.place),
             error,
         })?;
-    let (mut commands, mut remaining) = (Vec::new(), changes.as_slice());
-    while !remaining.is_empty() {
-        let (batch, rest) = split_near(remaining, BATCH_CHANGES_MAX);
-        push_batches(code, batch, &mut commands)?;
-        remaining = rest;
-    }
     let removes = changes.iter().any(|change| change.after.is_none());
+    let commands = batches::split(state, org, changes)?;
     if prune && removes && !can_be_previewed(&commands) {
         return Err(PolicyFileError::PruneTooLarge);
     }
     Ok(commands)
 }
 
-/// Splits at `index`, or one change earlier to keep a removal with the change after it, which may
-/// reuse the removed object's name. Settings likewise stay with the options of their issuers.
-fn split_near(changes: &[Delta], index: usize) -> (&[Delta], &[Delta]) {
-    let index = index.min(changes.len());
-    let is_pair = matches!(
-        changes.get(index.saturating_sub(1)..=index),
-        Some([removed, next]) if (removed.after.is_none() && next.after.is_some())
-            || matches!(next.attachment_key(), Some((AttachmentKind::IssuerOptions, _)))
-    );
-    changes.split_at(index - usize::from(is_pair))
-}
-
-/// Halves the changes until each command fits into a log entry. A single change that is too large
-/// is left for the cluster to refuse.
-fn push_batches(
-    org: &OrgCode,
-    changes: &[Delta],
-    commands: &mut Vec<Command>,
-) -> Result<(), PolicyFileError> {
-    let command = Mutation::Apply { org: org.clone(), changes: changes.to_vec() }.into_command();
-    let fits = encode_command(&command).map_err(PolicyFileError::Encode)?.len() <= BATCH_BYTES_MAX;
-    let (first, second) = split_near(changes, changes.len() / 2);
-    if fits || first.is_empty() {
-        commands.push(command);
-        return Ok(());
+/// Returns the changes and the impact of the commands from [`plan`], without validating them. The
+/// impact is complete only if `state` has the organisation's whole policy.
+pub fn preview(state: &State, commands: &[Command], now: Tick) -> Preview {
+    let mut changes = Vec::new();
+    for command in commands {
+        if let Mutation::Apply { changes: batch, .. } = Mutation::from(command) {
+            changes.extend(batch);
+        }
     }
-    push_batches(org, first, commands)?;
-    push_batches(org, second, commands)
+
+    let mut before = state.clone();
+    before.clock = now;
+    let impact = impact(&before, &batches::applied(&before, &changes), &changes);
+    Preview { changes, impact, ..Preview::default() }
 }
 
 fn find_org<'a>(state: &'a State, code: &OrgCode) -> Result<&'a OrgState, PolicyFileError> {

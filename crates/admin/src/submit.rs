@@ -64,6 +64,9 @@ pub enum Precondition<'a> {
     /// The change and its impact must be those for which a preview returned this digest. The
     /// leader checks every batch, and the change stops at the first that may differ.
     Digest(&'a str),
+    /// The caller has computed the impact at this revision. The change stops as soon as somebody
+    /// else has changed the organisation since.
+    UnchangedSince(Revision),
 }
 
 /// The result of a submission.
@@ -117,6 +120,15 @@ pub async fn submit(
     writer: &impl Writer,
     submission: Submission<'_>,
 ) -> Result<Submitted, SubmitError> {
+    submit_with_progress(writer, submission, |_| {}).await
+}
+
+/// Like [`submit`], and passes the number of committed batches to `on_commit` after each.
+pub async fn submit_with_progress(
+    writer: &impl Writer,
+    submission: Submission<'_>,
+    mut on_commit: impl FnMut(usize),
+) -> Result<Submitted, SubmitError> {
     let Submission { commands, precondition, .. } = submission;
     let requests = requests(&submission)?;
     let ids: Vec<RequestId> = requests.iter().map(|request| request.request_id).collect();
@@ -131,7 +143,7 @@ pub async fn submit(
         schedules: Vec::new(),
     };
     let mut guard = None;
-    if batches > 1 {
+    if batches > 1 || matches!(precondition, Precondition::UnchangedSince(_)) {
         let checked = match precondition {
             Precondition::None => validate(writer, commands, &ids).await,
             Precondition::Previewed(preview) => accepted(preview),
@@ -140,6 +152,10 @@ pub async fn submit(
             }
             Precondition::Digest(digest) => {
                 DigestGuard::new(writer, commands, digest).await.map(|new| guard = Some(new))
+            }
+            Precondition::UnchangedSince(revision) => {
+                guard = Some(DigestGuard::unchanged_since(revision));
+                Ok(())
             }
         };
         match checked {
@@ -161,6 +177,7 @@ pub async fn submit(
         let mut applied = index;
         if let SubmitOutcome::Committed { revision, changed, warnings, .. } = &mut outcome {
             applied += 1;
+            on_commit(applied);
             if *changed && matches!(command, Command::Propose { .. }) {
                 proposals.push(request_id);
             }
@@ -253,7 +270,7 @@ fn requests(submission: &Submission<'_>) -> Result<Vec<SubmitRequest>, SubmitErr
     }
     if let [only] = requests.as_mut_slice() {
         match precondition {
-            Precondition::None => {}
+            Precondition::None | Precondition::UnchangedSince(_) => {}
             Precondition::Previewed(preview) => {
                 only.reads.clone_from(&preview.reads);
                 only.expect = Some(preview.digest.clone());
@@ -293,7 +310,8 @@ async fn validate(
     }
 }
 
-fn previewable_prefix(commands: &[Command]) -> &[Command] {
+/// The first commands, as many as fit into one preview.
+pub fn previewable_prefix(commands: &[Command]) -> &[Command] {
     let mut bytes = 0;
     let fits = |command: &&Command| {
         bytes += encode_command(command).map_or(0, |encoded| encoded.len());

@@ -42,11 +42,29 @@ pub(crate) async fn before<A: Api>(
         return Ok(None);
     }
     let mut reply = write::ask_preview(context, commands, false, context.newest().await).await?;
+    reject_if_unexpected(&mut reply, expect);
+    review(context, commands, &reply, show_impact, out).await?;
+    Ok(Some(reply))
+}
+
+/// Like [`before`], with a preview that no node can repeat. The caller must submit the commands on
+/// the condition that nothing has changed since the preview's revision.
+pub(crate) async fn with_local_preview<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+    mut reply: PreviewReply,
+    expect: Option<&str>,
+    out: &mut Out<'_>,
+) -> Result<PreviewReply, CliError> {
+    reject_if_unexpected(&mut reply, expect);
+    show_and_ask(context, commands, &reply, true, out).await?;
+    Ok(reply)
+}
+
+fn reject_if_unexpected(reply: &mut PreviewReply, expect: Option<&str>) {
     if reply.rejected.is_none() && expect.is_some_and(|digest| digest != reply.digest) {
         reply.rejected = Some((0, digest_conflict()));
     }
-    review(context, commands, &reply, show_impact, out).await?;
-    Ok(Some(reply))
 }
 
 /// Shows a preview and asks for confirmation if it affects many. Fails if the preview is out of
@@ -58,8 +76,30 @@ pub(crate) async fn review<A: Api>(
     show_impact: bool,
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
-    if reply.rejected.is_some() {
+    if !show_and_ask(context, commands, reply, show_impact, out).await? {
         return Ok(());
+    }
+    let now = write::ask_preview(context, commands, false, context.newest().await).await?;
+    if now.digest == reply.digest {
+        return Ok(());
+    }
+    Err(CliError::Local(
+        "the change or its impact differs from what you confirmed, so nothing was changed: run \
+         the command again"
+            .to_owned(),
+    ))
+}
+
+/// Returns whether the user was asked, and fails if they declined.
+async fn show_and_ask<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+    reply: &PreviewReply,
+    show_impact: bool,
+    out: &mut Out<'_>,
+) -> Result<bool, CliError> {
+    if reply.rejected.is_some() {
+        return Ok(false);
     }
     let must_confirm = is_interactive(context) && affects_many(&reply.impact);
     if must_confirm || (show_impact && !out.json) {
@@ -74,21 +114,13 @@ pub(crate) async fn review<A: Api>(
         }
     }
     if !must_confirm {
-        return Ok(());
+        return Ok(false);
     }
     if commands.iter().any(|command| is_irreversible(command, reply)) {
         out.note("warning: an undo cannot restore all of this access")?;
     }
     ask(context, commands, &show::total(&reply.impact), out).await?;
-    let now = write::ask_preview(context, commands, false, context.newest().await).await?;
-    if now.digest == reply.digest {
-        return Ok(());
-    }
-    Err(CliError::Local(
-        "the change or its impact differs from what you confirmed, so nothing was changed: run \
-         the command again"
-            .to_owned(),
-    ))
+    Ok(true)
 }
 
 /// Asks for confirmation of a change that is too large for a preview.

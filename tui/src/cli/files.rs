@@ -1,6 +1,8 @@
 //! The subcommands `export org` and `apply`. Both rebuild the organisation's state from its lists,
 //! at one revision.
 
+mod large;
+
 use std::path::{Path, PathBuf};
 
 use bailiwick_admin::backend::SubmitOutcome;
@@ -31,7 +33,7 @@ use super::input::file_error;
 use super::out::Out;
 use super::render::{Render, Text};
 use super::write::{self, ChangeResult, PreviewResult, Refusal, WriteOptions};
-use super::{attachments, new_file, versions};
+use super::{attachments, confirm, new_file, versions};
 use crate::api::{Api, CallError};
 use crate::show;
 
@@ -116,10 +118,10 @@ pub(crate) async fn apply<A: Api>(
     fingerprint: Option<&str>,
     out: &mut Out<'_>,
 ) -> Result<ApplyResult, CliError> {
-    let Planned { commands, revision, text } = plan(context, &args.file, args.into()).await?;
-    if commands.is_empty() {
+    let planned = plan(context, &args.file, args.into()).await?;
+    if planned.commands.is_empty() {
         return Ok(ApplyResult::Unchanged(Box::new(Unchanged {
-            revision,
+            revision: planned.revision,
             receipt: None,
             changed: false,
             warnings: Vec::new(),
@@ -129,8 +131,19 @@ pub(crate) async fn apply<A: Api>(
         })));
     }
     context.writable()?;
-    let options =
-        WriteOptions { fingerprint, show_impact: true, expect: args.expect.as_deref(), reads: &[] };
+
+    let expect = args.expect.as_deref();
+    let is_reviewed = expect.is_some() || confirm::is_interactive(context);
+    let local_preview = if is_reviewed { large::preview(context, &planned).await? } else { None };
+    let options = WriteOptions {
+        fingerprint,
+        show_impact: true,
+        expect,
+        reads: &[],
+        local_preview: local_preview.as_ref(),
+    };
+
+    let Planned { commands, text, .. } = planned;
     let mut result = write::execute(context, &commands, options, out).await?;
     match &mut result {
         ChangeResult::Refused(Refusal(body)) => text.locate(body),
@@ -149,7 +162,10 @@ pub(crate) async fn preview<A: Api>(
     args: &Apply,
 ) -> Result<PreviewResult, CliError> {
     let planned = plan(context, &args.file, args.into()).await?;
-    let mut result = write::dry_run(context, &planned.commands).await?;
+    let mut result = match large::preview(context, &planned).await? {
+        Some(reply) => PreviewResult(reply),
+        None => write::dry_run(context, &planned.commands).await?,
+    };
     if let Some((_, body)) = &mut result.0.rejected {
         planned.text.locate(body);
     }
@@ -176,6 +192,8 @@ pub(crate) struct Planned {
     /// The revision that the file was compared with.
     pub revision: Revision,
     pub text: PolicyText,
+    /// The policy at that revision, as far as the caller sees it.
+    state: State,
 }
 
 /// The content of a policy file, which is kept because a pipe can't be read again.
@@ -203,6 +221,7 @@ pub(crate) async fn plan<A: Api>(
         PolicyFileError::Yaml(_) | PolicyFileError::Truncated | PolicyFileError::Invalid { .. } => {
             file_error(path, error)
         }
+        PolicyFileError::TransientAccess => file_error(path, error),
         PolicyFileError::OtherOrg { .. } => {
             file_error(path, format!("{error}, or pass --from-other-org to copy it"))
         }
@@ -225,7 +244,8 @@ pub(crate) async fn plan<A: Api>(
     if let Some((kind, _)) = attachment {
         attachments::require_support(context, kind).await?;
     }
-    Ok(Planned { commands, revision, text: PolicyText { path: path.to_owned(), bytes } })
+    let text = PolicyText { path: path.to_owned(), bytes };
+    Ok(Planned { commands, revision, text, state })
 }
 
 /// Reads, at one revision, the part of the state that a policy file describes.

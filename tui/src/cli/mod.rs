@@ -54,6 +54,7 @@ pub(crate) mod new_file;
 mod notify;
 mod periods;
 mod policy_tests;
+mod progress;
 mod proposals;
 mod proposing;
 mod read;

@@ -164,7 +164,7 @@ async fn submit<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
     let show_impact = matches!(change, Change::Apply(_));
-    let options = WriteOptions { fingerprint: retry_key, show_impact, expect: None, reads: &[] };
+    let options = WriteOptions { fingerprint: retry_key, show_impact, ..WriteOptions::default() };
     // On a retry, the same arguments may produce other commands, or fail to produce any.
     if let Some(earlier) = write::find_earlier(context, options).await? {
         return out.report(&earlier);

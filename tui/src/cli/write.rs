@@ -25,6 +25,7 @@ use super::backend::preview_at_least;
 use super::context::Context;
 use super::exit::CliError;
 use super::out::Out;
+use super::progress::Progress;
 use super::{confirm, proposing};
 use crate::api::Api;
 
@@ -33,24 +34,31 @@ use crate::api::Api;
 pub(crate) struct WriteOptions<'a> {
     /// Identifies the request across retries; see [`Submission::fingerprint`].
     pub fingerprint: Option<&'a str>,
-    /// Whether to show the impact even if no confirmation is needed.
+    /// Whether to show the impact even if no confirmation is needed, and the progress of batches.
     pub show_impact: bool,
     /// The digest that the change's preview must have.
     pub expect: Option<&'a str>,
     /// The objects that must not have changed; see [`Submission::reads`].
     pub reads: &'a [(ObjectId, Revision)],
+    /// The preview of a change that is too large for a node to preview.
+    pub local_preview: Option<&'a PreviewReply>,
 }
 
-/// Submits or proposes the commands, after a confirmation if one is needed. Only the impact and
-/// the prompt are written to `out`.
+/// Submits or proposes the commands, after a confirmation if one is needed. Only the impact, the
+/// prompt and the progress are written to `out`.
 pub(crate) async fn execute<A: Api>(
     context: &Context<'_, A>,
     commands: &[Command],
     options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<ChangeResult, CliError> {
-    let WriteOptions { fingerprint, show_impact, expect, reads } = options;
-    let preview = confirm::before(context, commands, show_impact, expect, out).await?;
+    let WriteOptions { fingerprint, show_impact, expect, reads, local_preview } = options;
+    let preview = match local_preview {
+        Some(reply) => {
+            Some(confirm::with_local_preview(context, commands, reply.clone(), expect, out).await?)
+        }
+        None => confirm::before(context, commands, show_impact, expect, out).await?,
+    };
     let is_batched = commands.len() > 1;
     // A single invalid command is sent all the same, so that its rejection is recorded.
     if let Some((index, body)) = preview.as_ref().and_then(|preview| preview.rejected.as_ref())
@@ -60,6 +68,9 @@ pub(crate) async fn execute<A: Api>(
         return Ok(ChangeResult::Refused(Refusal(body.clone())));
     }
     let precondition = match (&preview, expect) {
+        (Some(preview), _) if local_preview.is_some() => {
+            Precondition::UnchangedSince(preview.revision)
+        }
         (_, Some(digest)) if is_batched => Precondition::Digest(digest),
         (Some(preview), _)
             if preview.rejected.is_none()
@@ -80,7 +91,11 @@ pub(crate) async fn execute<A: Api>(
         precondition,
         reads,
     };
-    let submitted = submit::submit(context, submission).await?;
+    let submitted = if show_impact && is_batched {
+        submit_showing_progress(context, submission, out).await?
+    } else {
+        submit::submit(context, submission).await?
+    };
     if let Some(index) = submitted.invalid_batch {
         note_dependent_proposal(context, index, commands.len(), out)?;
     }
@@ -175,6 +190,22 @@ impl From<SubmitError> for CliError {
             SubmitError::Encode(error) => Self::Call(CallError::Api(error)),
         }
     }
+}
+
+async fn submit_showing_progress<A: Api>(
+    context: &Context<'_, A>,
+    submission: Submission<'_>,
+    out: &mut Out<'_>,
+) -> Result<Submitted, SubmitError> {
+    let total = submission.commands.len();
+    let bar = Progress::new(0, total as u64, "batches", out);
+    let on_commit = |number: usize| {
+        // A closed standard error must not stop the change partway.
+        let _shown = bar.batch(&format!("batch {number} of {total} committed"), 1, out);
+    };
+    let submitted = submit::submit_with_progress(context, submission, on_commit).await;
+    bar.end();
+    submitted
 }
 
 fn wrap_all<A: Api>(

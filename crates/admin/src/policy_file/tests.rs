@@ -1,7 +1,9 @@
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::version::ClusterVersion;
+use bailiwick_rpc::api::encode_command;
 
 use super::*;
+use crate::submit::BATCH_BYTES_MAX;
 use crate::testing::{TestBackend, acme, create_org, create_store};
 use crate::yaml::Budget;
 
@@ -201,4 +203,62 @@ fn attachments_are_cleared_moved_and_pruned() {
 fn an_invalid_external_id_is_reported_with_its_place() {
     let error = plan_text(&at_version_2(), "users: {ada: {external-id: ' a'}}", false).unwrap_err();
     assert!(error.to_string().starts_with("line 1: users.ada.external-id: "), "{error}");
+}
+
+/// A `users` section in which everybody has the same groups.
+fn staff(count: usize, groups: &str) -> String {
+    let user =
+        |n| format!("  u{n}: {{name: U, type: standard, places: [org], groups: {groups}}}\n");
+    format!("users:\n{}", (0..count).map(user).collect::<String>())
+}
+
+/// The group `desk`, whose access control has one scope.
+fn desk(scope: &str) -> String {
+    format!(
+        "access-controls:\n  orders: {{name: Orders, scopes: [{scope}]}}\n\
+         user-groups:\n  desk: {{name: Desk, controls: [{{id: orders}}]}}\n"
+    )
+}
+
+#[test]
+fn every_batch_leaves_users_with_their_external_ids() {
+    let backend = TestBackend::new();
+    backend.cluster().state.cluster_version = ClusterVersion::V2;
+    let user =
+        |n| format!("  u{n}: {{name: U, type: standard, places: [org], external-id: x{n}}}\n");
+    // The zone puts the thousandth change between a user and their ID.
+    let text =
+        format!("zones:\n  a: {{name: A}}\nusers:\n{}", (0..600).map(user).collect::<String>());
+
+    let commands = plan_text(&backend, &text, false).unwrap();
+    assert_eq!(commands.len(), 2);
+    for command in commands {
+        backend.given(command);
+        let document = Document::from_org(&backend.cluster().state.orgs["acme"]);
+        let lacking = document.users.values().filter(|user| user.external_id.is_none());
+        assert_eq!(lacking.count(), 1, "only the owner has no ID");
+    }
+    assert_eq!(plan_text(&backend, &text, false), Ok(Vec::new()));
+}
+
+#[test]
+fn users_do_not_get_the_new_scopes_of_a_group_that_they_leave() {
+    let backend = TestBackend::new();
+    apply(&backend, &(desk("order.order_read") + &staff(1_100, "[{id: desk}]")));
+    let widened = desk("order.order_manage");
+
+    let all_leave = widened.clone() + &staff(1_100, "[]");
+    assert_eq!(plan_text(&backend, &all_leave, false), Err(PolicyFileError::TransientAccess));
+
+    // The one who leaves sorts after a thousand who are only renamed.
+    let renamed: String = (0..1_100)
+        .map(|n| match n {
+            999 => "  u999: {groups: []}\n".to_owned(),
+            _ => format!("  u{n}: {{name: Renamed}}\n"),
+        })
+        .collect();
+    let mut commands = plan_text(&backend, &format!("{widened}users:\n{renamed}"), false).unwrap();
+    assert_eq!(commands.len(), 2);
+    backend.given(commands.remove(0));
+    assert!(backend.cluster().state.orgs["acme"].users["u999"].more().groups.is_empty());
 }

@@ -44,6 +44,11 @@ impl DigestGuard {
         Ok(Self { initial_digests, known: whole.revision, foreign: Vec::new() })
     }
 
+    /// A guard that accepts no change of the organisation by others after `revision`.
+    pub(super) fn unchanged_since(revision: Revision) -> Self {
+        Self { initial_digests: Vec::new(), known: revision, foreign: Vec::new() }
+    }
+
     /// Submits a batch, unless its impact may differ from the confirmed one.
     pub(super) async fn submit(
         &mut self,

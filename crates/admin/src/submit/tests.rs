@@ -170,3 +170,23 @@ fn malformed_submissions_are_errors() {
     let with_escape = Submission { reason, ..submission(&commands, Precondition::None) };
     assert_eq!(code(with_escape), "invalid_reason");
 }
+
+#[test]
+fn a_change_since_a_local_preview_stops_the_batches_and_each_commit_is_reported() {
+    let commands = [create_store("b"), create_store("c")];
+    for (event, expected) in [(create_org("other"), vec![1, 2]), (create_store("foreign"), vec![1])]
+    {
+        let backend = backend();
+        let precondition = Precondition::UnchangedSince(backend.cluster().state.revision);
+        backend.cluster().events.push_back(Event::After(event));
+
+        let mut reported = Vec::new();
+        let on_commit = |number| reported.push(number);
+        let submitting =
+            submit_with_progress(&backend, submission(&commands, precondition), on_commit);
+        let submitted = block_on(submitting).unwrap();
+
+        assert_eq!(reported, expected);
+        assert_eq!(submitted.applied, expected.len());
+    }
+}

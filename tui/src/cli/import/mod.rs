@@ -2,7 +2,6 @@
 //! confirmation, and submits it as a job that can be resumed.
 
 mod job;
-mod progress;
 mod result;
 mod resume;
 mod send;

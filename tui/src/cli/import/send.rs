@@ -11,12 +11,12 @@ use bailiwick_policy::impact::counted;
 
 use super::job::Job;
 use super::jobs_directory;
-use super::progress::Progress;
 use super::result::{Completed, ImportResult, Stopped};
 use crate::api::Api;
 use crate::cli::context::Context;
 use crate::cli::exit::CliError;
 use crate::cli::out::Out;
+use crate::cli::progress::Progress;
 use crate::cli::write;
 
 /// The directory of job files.
@@ -52,7 +52,7 @@ pub(super) async fn submit_remaining<A: Api>(
     ))?;
     let started = Instant::now();
     let rows_done: usize = batches.iter().take(job.applied).map(|batch| batch.rows.len()).sum();
-    let progress = Progress::new(rows_done as u64, file.rows.len() as u64, out);
+    let progress = Progress::new(rows_done as u64, file.rows.len() as u64, "rows", out);
     let (mut any_changed, mut all_warnings, mut last) = (false, Vec::new(), None);
     for (number, batch) in (1..).zip(batches).skip(job.applied) {
         let id = request_id::for_import_batch(job.job, number, job.attempt);

@@ -153,6 +153,11 @@ impl Render for WriteResult {
                  status` to check the nodes",
                 self.request_id
             )),
+            SubmitOutcome::Failed(error)
+                if self.progress.as_ref().is_some_and(|progress| progress.applied > 0) =>
+            {
+                text.note(format!("the change stopped partway: {error}"));
+            }
             SubmitOutcome::Failed(error) => text.note(format!("nothing was changed: {error}")),
         }
         for id in self.scheduled.iter().flat_map(|scheduled| &scheduled.schedules) {

@@ -1,4 +1,4 @@
-//! The progress of an import: a bar on a terminal, otherwise a line for each batch.
+//! The progress of a change in batches: a bar on a terminal, otherwise a line for each batch.
 
 use indicatif::{ProgressBar, ProgressStyle};
 
@@ -11,13 +11,13 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Starts with `done` of `rows` rows.
-    pub fn new(done: u64, rows: u64, out: &Out<'_>) -> Self {
-        let style = ProgressStyle::with_template(
-            "{bar:30} {human_pos}/{human_len} rows · {per_sec} · {eta} left",
-        );
+    /// Starts with `done` of `total` units, such as rows.
+    pub fn new(done: u64, total: u64, units: &str, out: &Out<'_>) -> Self {
+        let style = ProgressStyle::with_template(&format!(
+            "{{bar:30}} {{human_pos}}/{{human_len}} {units} · {{per_sec}} · {{eta}} left"
+        ));
         let bar = out.bars.then(|| {
-            let bar = ProgressBar::new(rows)
+            let bar = ProgressBar::new(total)
                 .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
             bar.set_position(done);
             bar
@@ -26,10 +26,10 @@ impl Progress {
     }
 
     /// Reports that one more batch is applied.
-    pub fn batch(&self, line: &str, rows: u64, out: &mut Out<'_>) -> Result<(), CliError> {
+    pub fn batch(&self, line: &str, units: u64, out: &mut Out<'_>) -> Result<(), CliError> {
         match &self.bar {
             Some(bar) => {
-                bar.inc(rows);
+                bar.inc(units);
                 Ok(())
             }
             None => out.note(line),

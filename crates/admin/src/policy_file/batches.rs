@@ -1,0 +1,238 @@
+//! Splits the changes of a policy file into batches, each of which is applied atomically.
+//!
+//! The policy between two batches is in force too. So the objects that users share come first, and
+//! all changes of one user stay in one batch. A new user then gets their final access at once. An
+//! existing user who is changed later has their old assignments under the new definitions for a
+//! while, which is refused if that could give or take access that neither policy does.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{ObjectId, UserId};
+use bailiwick_policy::impact::{Impact, impact};
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{User, UserType};
+use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::stored::{AttachmentKind, Delta, Stored};
+use bailiwick_rpc::api::encode_command;
+
+use super::PolicyFileError;
+use crate::submit::BATCH_BYTES_MAX;
+
+/// Maximum number of objects in one batch of `apply`. Each batch is applied atomically.
+///
+/// Large objects get smaller batches.
+// limits.md: requests
+const BATCH_CHANGES_MAX: usize = 1_000;
+
+/// Returns the commands that make the changes, which must be in an order that can be loaded.
+pub(super) fn split(
+    state: &State,
+    org: &OrgState,
+    changes: Vec<Delta>,
+) -> Result<Vec<Command>, PolicyFileError> {
+    if changes.len() <= BATCH_CHANGES_MAX {
+        let batches = cut(org, &changes)?;
+        if batches.len() <= 1 {
+            return Ok(batches.into_iter().map(|batch| batch.command).collect());
+        }
+    }
+
+    let (stages, changes): (Vec<Stage>, Vec<Delta>) = in_stages(changes).into_iter().unzip();
+    let batches = cut(org, &changes)?;
+
+    let in_first_batch = batches.first().map_or(0, |batch| batch.changes);
+    let shared_end = stages.partition_point(|stage| *stage == Stage::Shared);
+    let reassigned_end = stages.partition_point(|stage| *stage <= Stage::ReassignedUsers);
+    let shared = changes.get(..shared_end).unwrap_or_default();
+    let late = changes.get(shared_end.max(in_first_batch)..reassigned_end).unwrap_or_default();
+    if has_transient_access(state, org, shared, late) {
+        return Err(PolicyFileError::TransientAccess);
+    }
+
+    Ok(batches.into_iter().map(|batch| batch.command).collect())
+}
+
+/// When a change is applied.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    /// Everything but users, such as groups, stores and action tables.
+    Shared,
+    /// The organisation must have a new owner before it loses the old one.
+    Owners,
+    /// Users who give up something that another may take, such as an external ID.
+    ReleasingUsers,
+    /// Users whose access may change. They are in the first batch if there is room.
+    ReassignedUsers,
+    OtherUsers,
+    /// Exclusions and pruned objects, which are valid only once the users have changed.
+    Last,
+}
+
+/// Sorts the changes by stage and by user, and otherwise keeps their order.
+fn in_stages(changes: Vec<Delta>) -> Vec<(Stage, Delta)> {
+    let mut user_stages: BTreeMap<UserId, Stage> = BTreeMap::new();
+    for change in &changes {
+        if let Some(user) = user_of(change) {
+            let stage = user_stages.entry(user.clone()).or_insert(Stage::OtherUsers);
+            *stage = stage_of_user_change(change).min(*stage);
+        }
+    }
+
+    let removals_start =
+        changes.iter().rposition(|change| change.after.is_some()).map_or(0, |last| last + 1);
+    let removed: BTreeSet<ObjectId> =
+        changes.iter().skip(removals_start).filter_map(Delta::id).collect();
+
+    let mut staged = Vec::with_capacity(changes.len());
+    for (index, change) in changes.into_iter().enumerate() {
+        let is_final_removal = index >= removals_start;
+        let is_last = match change.attachment_key() {
+            Some((AttachmentKind::Exclusions, _)) => true,
+            Some((_, target)) => is_final_removal && removed.contains(&target),
+            None => is_final_removal,
+        };
+        let stage = match user_of(&change).and_then(|user| user_stages.get(user)) {
+            Some(stage) => *stage,
+            None if is_last => Stage::Last,
+            None => Stage::Shared,
+        };
+        staged.push((stage, change));
+    }
+    staged.sort_by_cached_key(|(stage, change)| (*stage, user_of(change).cloned()));
+    staged
+}
+
+/// The user whom a change is about, directly or through an attachment.
+fn user_of(change: &Delta) -> Option<&UserId> {
+    let object = change.object()?;
+    if let Stored::User(user) = object {
+        return Some(&user.id);
+    }
+    match &object.attachment()?.target {
+        ObjectId::User(_, id) => Some(id),
+        _ => None,
+    }
+}
+
+fn stage_of_user_change(change: &Delta) -> Stage {
+    match (&change.before, &change.after) {
+        (_, Some(Stored::User(user))) if user.user_type == UserType::Owner && user.active => {
+            Stage::Owners
+        }
+        (Some(Stored::User(old)), Some(Stored::User(new))) => {
+            if old.more().email != new.more().email {
+                Stage::ReleasingUsers
+            } else if has_same_assignments(old, new) {
+                Stage::OtherUsers
+            } else {
+                Stage::ReassignedUsers
+            }
+        }
+        (Some(_), _) => Stage::ReleasingUsers,
+        (None, _) => Stage::OtherUsers,
+    }
+}
+
+fn has_same_assignments(old: &User, new: &User) -> bool {
+    let mut more = new.more().clone();
+    more.profile = old.more().profile.clone();
+    old.user_type == new.user_type && old.active == new.active && *old.more() == more
+}
+
+/// Whether the `shared` changes give access to the users whom the `late` changes then take some
+/// from, or the reverse. It need not be the same access, so the answer errs towards `true`.
+fn has_transient_access(state: &State, org: &OrgState, shared: &[Delta], late: &[Delta]) -> bool {
+    let late_users: BTreeSet<&UserId> =
+        late.iter().filter_map(user_of).filter(|id| org.users.contains_key(*id)).collect();
+    if shared.is_empty() || late_users.is_empty() {
+        return false;
+    }
+
+    let mut before = state.clone();
+    for user in org.users.values().filter(|user| !late_users.contains(&user.id)) {
+        before.apply(&Delta { before: Some(Stored::User(user.clone())), after: None });
+    }
+    let between = applied(&before, shared);
+    let first = impact(&before, &between, shared);
+    if first.people.is_empty() {
+        return false;
+    }
+
+    let second = impact(&between, &applied(&between, late), late);
+    (gives(&first) && takes(&second)) || (takes(&first) && gives(&second))
+}
+
+fn gives(impact: &Impact) -> bool {
+    impact.people.iter().any(|row| row.gained > 0)
+}
+
+fn takes(impact: &Impact) -> bool {
+    impact.people.iter().any(|row| row.lost > 0)
+}
+
+/// The state after the changes, which are not validated.
+pub(super) fn applied(state: &State, changes: &[Delta]) -> State {
+    let mut after = state.clone();
+    changes.iter().for_each(|change| after.apply(change));
+    after
+}
+
+struct Batch {
+    command: Command,
+    /// The number of changes in the command.
+    changes: usize,
+}
+
+/// Cuts the changes into batches, in their order.
+fn cut(org: &OrgState, changes: &[Delta]) -> Result<Vec<Batch>, PolicyFileError> {
+    let mut batches = Vec::new();
+    let mut remaining = changes;
+    while !remaining.is_empty() {
+        let (batch, rest) = split_near(remaining, BATCH_CHANGES_MAX);
+        push_batches(org, batch, &mut batches)?;
+        remaining = rest;
+    }
+    Ok(batches)
+}
+
+/// Halves the changes until each command fits into a log entry. Inseparable changes that are too
+/// large are left for the cluster to refuse.
+fn push_batches(
+    org: &OrgState,
+    changes: &[Delta],
+    batches: &mut Vec<Batch>,
+) -> Result<(), PolicyFileError> {
+    let command =
+        Mutation::Apply { org: org.org.org.clone(), changes: changes.to_vec() }.into_command();
+    let fits = encode_command(&command).map_err(PolicyFileError::Encode)?.len() <= BATCH_BYTES_MAX;
+    let (first, second) = split_near(changes, changes.len() / 2);
+    if fits || second.is_empty() {
+        batches.push(Batch { command, changes: changes.len() });
+        return Ok(());
+    }
+    push_batches(org, first, batches)?;
+    push_batches(org, second, batches)
+}
+
+/// Splits at the last possible position up to `index`, or else at the first one after it. The first
+/// part is empty only if `changes` is.
+fn split_near(changes: &[Delta], index: usize) -> (&[Delta], &[Delta]) {
+    let index = index.min(changes.len());
+    let mut positions = (1..=index).rev().chain(index + 1..changes.len());
+    let position = positions.find(|position| can_split_at(changes, *position));
+    changes.split_at(position.unwrap_or(changes.len()))
+}
+
+/// The changes of one user stay together. A removal stays with the change after it, which may reuse
+/// the removed object's name. Settings likewise stay with the options of their issuers.
+fn can_split_at(changes: &[Delta], position: usize) -> bool {
+    let Some([previous, next]) = changes.get(position.saturating_sub(1)..=position) else {
+        return true;
+    };
+    if user_of(previous).is_some() {
+        return user_of(previous) != user_of(next);
+    }
+    let may_pass_name = previous.after.is_none() && next.after.is_some();
+    !may_pass_name && !matches!(next.attachment_key(), Some((AttachmentKind::IssuerOptions, _)))
+}
