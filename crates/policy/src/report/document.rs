@@ -19,6 +19,7 @@ use crate::model::object::*;
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State, unique_name};
 use crate::model::stored::{Attachment, AttachmentValue, Delta, Stored};
+use crate::report::cancel;
 
 mod attachments;
 mod convert;
@@ -432,7 +433,7 @@ fn parts<'a, O: 'a, K: Ord, P>(
     objects: impl Iterator<Item = &'a Arc<O>>,
     part: impl Fn(&O) -> (K, P),
 ) -> BTreeMap<K, P> {
-    objects.map(|object| part(object)).collect()
+    objects.inspect(|_| cancel::checkpoint()).map(|object| part(object)).collect()
 }
 
 /// Returns codes with their parts, parents first. Codes in a cycle come last; planning refuses

@@ -27,6 +27,7 @@ use crate::model::platform::ScopeLevel;
 use crate::model::reach::intersection;
 use crate::model::scopes::{self, Tier};
 use crate::model::state::{OrgState, State};
+use crate::report::cancel;
 
 /// Something that may be done.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -112,6 +113,7 @@ impl fmt::Display for Entitlement {
 /// Returns everything that a user or an application may do. Empty if every check of the subject is
 /// denied.
 pub fn entitlements(state: &State, org: &OrgState, subject: Subject<'_>) -> BTreeSet<Entitlement> {
+    cancel::checkpoint();
     let Some(held) = Held::by_subject(state, org, subject) else { return BTreeSet::new() };
     if held.is_owner {
         return BTreeSet::from([Entitlement::everything()]);

@@ -25,6 +25,7 @@ use crate::model::review::{
 };
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Record;
+use crate::report::cancel;
 
 /// A review with its progress.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -111,6 +112,7 @@ pub fn review_page(
     }
     let (matcher, mut places) = (filter.matcher(), 0);
     for user in reader.users(after.map(|after| &after.user)).filter(|user| matcher.has_user(user)) {
+        cancel::checkpoint();
         for item in reader.items(user) {
             let is_earlier = after.is_some_and(|after| {
                 after.user == item.user && Some(&item.right.key) <= after.right.as_ref()

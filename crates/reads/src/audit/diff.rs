@@ -11,6 +11,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::impact;
 use bailiwick_policy::object::Meta;
 use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::report::cancel;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::DiffReply;
@@ -162,6 +163,7 @@ fn changes_between(
     };
     let (mut changes, mut read) = (BTreeMap::new(), 0);
     for row in audit.about(&subjects, page)? {
+        cancel::checkpoint();
         let row = row?;
         if row.revision > high {
             break;

@@ -5,6 +5,7 @@ use super::{Finding, LintCode, finding, listed};
 use crate::model::ids::RoleId;
 use crate::model::object::Application;
 use crate::model::state::{OrgState, State};
+use crate::report::cancel;
 
 /// Everything odd about the roles and applications of an org.
 pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
@@ -57,6 +58,7 @@ pub fn applications(state: &State, org: &OrgState) -> Vec<Finding> {
         .filter(|it| org.attachments.directory(&it.org, &it.id).is_none())
         .for_each(|application| of_application(state, org, application, &mut found));
     for user in org.users.values() {
+        cancel::checkpoint();
         let gone = user
             .more()
             .roles

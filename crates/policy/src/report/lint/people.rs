@@ -16,6 +16,7 @@ use crate::model::object::{Audience, PermissionSet, Platform, SetGrant, UserType
 use crate::model::permission::{Action, Actions, ModuleGrant};
 use crate::model::platform::StandardSet;
 use crate::model::state::{OrgState, State};
+use crate::report::cancel;
 
 /// Words in a name that suggest that the set only lets its users view data.
 const LOOKING: &[&str] = &["view", "viewer", "explore", "explorer", "read", "reader"];
@@ -33,6 +34,7 @@ pub fn people(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found: Vec<Finding> =
         org.sets.values().flat_map(|set| of_set(state, org, set)).collect();
     for user in org.users.values() {
+        cancel::checkpoint();
         let sets = user.more().sets.iter().map(|grant| &grant.set);
         let gone = sets.filter(|set| {
             !org.sets.contains_key(*set) && state.platform.set(set.as_str()).is_none()
@@ -74,6 +76,7 @@ fn bypassed_exclusions(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut search = BypassSearch::new(state, org, org.exclusions(), state.tick);
     let mut found = Vec::new();
     for subject in users.chain(applications) {
+        cancel::checkpoint();
         for bypass in search.find(&subject) {
             let text = format!(
                 "other assignments give {bypass}: take one side away, or add what grants it to \
@@ -233,6 +236,7 @@ fn lie(name: &str, grants: &[ModuleGrant], editing: &[&str]) -> Option<String> {
 fn unmakeable(state: &State, org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
     for user in org.users.values() {
+        cancel::checkpoint();
         let place = || format!("user:{}", user.id);
         let more = user.more();
         if more.audience == Audience::Customer && !more.sets.is_empty() {
