@@ -3,11 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bailiwick_policy::report::cancel::Cancellation;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio::time::{Interval, MissedTickBehavior};
 
 use crate::Error;
+
+tokio::task_local! {
+    /// The cancellation of the query that the current task serves.
+    static QUERY: Cancellation;
+}
 
 /// Returns a timer that fires at once and then every `period`, without catching up missed ticks.
 pub fn ticker(period: Duration) -> Interval {
@@ -21,17 +27,24 @@ pub fn ticker(period: Duration) -> Interval {
 pub struct BackgroundPool {
     runtime: Handle,
     queries: Arc<Semaphore>,
+    revocations: Arc<Semaphore>,
 }
 
 impl BackgroundPool {
     /// The blocking threads that the runtime needs. Queries can take only some of them, so large
     /// messages and writes never wait behind slow reports.
-    pub const THREADS: usize = Self::QUERY_THREADS + 4;
+    pub const THREADS: usize = Self::QUERY_THREADS + Self::REVOCATION_THREADS + 4;
     const QUERY_THREADS: usize = 8;
+    /// The threads that compare revocations with their previews while queries use all of theirs.
+    const REVOCATION_THREADS: usize = 4;
 
     /// Runs slow work on the given runtime.
     pub fn new(runtime: Handle) -> Self {
-        Self { runtime, queries: Arc::new(Semaphore::new(Self::QUERY_THREADS)) }
+        Self {
+            runtime,
+            queries: Arc::new(Semaphore::new(Self::QUERY_THREADS)),
+            revocations: Arc::new(Semaphore::new(Self::REVOCATION_THREADS)),
+        }
     }
 
     /// The pool's runtime.
@@ -39,17 +52,42 @@ impl BackgroundPool {
         &self.runtime
     }
 
-    /// Runs the blocking part of a query. Once started, it continues if the caller is cancelled.
+    /// Runs a query on a task of its own. If the returned future is dropped, the query's blocking
+    /// work stops at its next checkpoint. The task keeps its permits until then, so a caller cannot
+    /// exceed its quota by disconnecting.
+    pub async fn run_query<T: Send + 'static>(
+        &self,
+        query: impl Future<Output = Result<T, Error>> + Send + 'static,
+    ) -> Result<T, Error> {
+        let guard = CancelOnDrop::default();
+        self.runtime.spawn(QUERY.scope(guard.0.clone(), query)).await?
+    }
+
+    /// Runs the blocking part of a query. Outside [`Self::run_query`], work that has started
+    /// continues if the caller is cancelled.
     pub async fn run_blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
+        let cancellation = QUERY.try_with(Cancellation::clone).unwrap_or_default();
         let thread = self.queries.clone().acquire_owned().await;
-        self.run_for_write(move || {
-            let _thread = thread;
-            work()
-        })
-        .await
+        self.run_cancellable(thread, cancellation, work).await
+    }
+
+    /// Compares a change with its preview. A revocation does not wait for queries. If the returned
+    /// future is dropped, the work stops at its next checkpoint.
+    pub async fn run_comparison<T: Send + 'static>(
+        &self,
+        is_revocation: bool,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let guard = CancelOnDrop::default();
+        let thread = tokio::select! {
+            biased;
+            thread = self.queries.clone().acquire_owned() => thread,
+            thread = self.revocations.clone().acquire_owned(), if is_revocation => thread,
+        };
+        self.run_cancellable(thread, guard.0.clone(), work).await
     }
 
     /// Runs the blocking part of a write, without waiting for queries.
@@ -73,16 +111,69 @@ impl BackgroundPool {
         })
         .await
     }
+
+    /// Runs blocking work, and holds `permit` until it has finished or stopped.
+    async fn run_cancellable<T: Send + 'static>(
+        &self,
+        permit: impl Send + 'static,
+        cancellation: Cancellation,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let run = move || {
+            let _permit = permit;
+            cancellation.run(work)
+        };
+        let result = self.run_for_write(run).await?;
+        result.ok_or_else(|| Error::Unavailable("the request was cancelled".to_owned()))
+    }
+}
+
+#[derive(Default)]
+struct CancelOnDrop(Cancellation);
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::report::cancel::checkpoint;
     use futures::future::join_all;
+    use tokio::sync::oneshot;
 
     use super::*;
 
+    #[tokio::test]
+    async fn a_query_stops_at_its_next_checkpoint_once_its_caller_is_gone() {
+        let pool = BackgroundPool::new(Handle::current());
+        let (start, started) = oneshot::channel();
+        let (resume, resumed) = oneshot::channel();
+        let (end, mut ended) = oneshot::channel();
+        let work = move || {
+            start.send(()).unwrap();
+            resumed.blocking_recv().unwrap_or(());
+            checkpoint();
+        };
+        let own = pool.clone();
+        let query = async move {
+            end.send(own.run_blocking(work).await.is_ok()).unwrap();
+            Ok(())
+        };
+
+        tokio::select! {
+            _ = pool.run_query(query) => panic!("the query cannot finish yet"),
+            _ = started => {}
+        }
+        assert!(ended.try_recv().is_err(), "the query lasts as long as its thread");
+
+        resume.send(()).unwrap();
+        assert!(!ended.await.unwrap(), "the work has passed its checkpoint");
+    }
+
     #[test]
-    fn a_write_does_not_wait_for_queries() {
+    fn writes_and_revocations_do_not_wait_for_queries() {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime =
             builder.max_blocking_threads(BackgroundPool::THREADS).enable_time().build().unwrap();
@@ -95,13 +186,16 @@ mod tests {
                 pool.run_blocking(move || drop(gate.blocking_read()))
             });
             let write = async {
-                let written =
-                    tokio::time::timeout(Duration::from_secs(30), pool.run_for_write(|| ())).await;
+                let both = futures::future::join(
+                    pool.run_for_write(|| ()),
+                    pool.run_comparison(true, || ()),
+                );
+                let written = tokio::time::timeout(Duration::from_secs(30), both).await;
                 drop(closed);
                 written
             };
             let (_, written) = futures::join!(join_all(queries), write);
-            assert!(written.is_ok());
+            assert!(matches!(written, Ok((Ok(()), Ok(())))));
         });
     }
 }

@@ -9,8 +9,10 @@ use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 use bailiwick_rpc::codec::{self, CodecError};
 use bailiwick_rpc::identity::CallerIdentity;
+use bailiwick_rpc::limits::DEADLINE_MAX;
 use bailiwick_rpc::transport::LARGE_BYTES;
 use serde_bytes::ByteBuf;
+use tokio::time::timeout;
 
 use super::Service;
 
@@ -22,6 +24,21 @@ impl Service {
         request: R,
     ) -> Result<R::Reply, Error> {
         self.read_before(caller, request, Instant::now() + QUEUE_WAIT_MAX).await
+    }
+
+    /// Serves a preview for a caller without a deadline. It gets as much time as its confirmation.
+    pub async fn preview_in_time(
+        &self,
+        caller: &CallerIdentity,
+        request: PreviewRequest,
+    ) -> Result<PreviewReply, Error> {
+        match timeout(DEADLINE_MAX, self.read(caller, request)).await {
+            Ok(reply) => reply,
+            Err(_) => Err(Error::Unavailable(format!(
+                "the preview did not finish within {} s: retry, or split the change",
+                DEADLINE_MAX.as_secs()
+            ))),
+        }
     }
 
     /// Serves a read. A lookup that has to wait for its quota is rejected before `deadline`.

@@ -44,6 +44,7 @@ pub(super) struct Account {
     queries: Arc<Semaphore>,
     remote_calls: Arc<Semaphore>,
     writes: Arc<Semaphore>,
+    revocations: Arc<Semaphore>,
     was_used: AtomicBool,
     rejection_logged: Mutex<Option<Instant>>,
 }
@@ -64,6 +65,7 @@ impl Account {
             queries: semaphore(quotas.queries),
             remote_calls: semaphore(REMOTE_CALLS_MAX as u32),
             writes: semaphore(WRITES_MAX as u32),
+            revocations: semaphore(WRITES_MAX as u32),
             was_used: AtomicBool::new(true),
             rejection_logged: Mutex::default(),
         }
@@ -79,6 +81,7 @@ impl Account {
             Work::Query => &self.queries,
             Work::Remote => &self.remote_calls,
             Work::Write(_) => &self.writes,
+            Work::Revocation => &self.revocations,
         }
     }
 
@@ -96,6 +99,7 @@ impl Account {
             &self.queries,
             &self.remote_calls,
             &self.writes,
+            &self.revocations,
         ];
         self.was_used.swap(false, Ordering::Relaxed)
             || semaphores.into_iter().any(|semaphore| Arc::strong_count(semaphore) > 1)

@@ -60,6 +60,7 @@ const BYTES_PER_TOKEN: usize = 64 * 1024;
 // limits.md: node
 const REMOTE_CALLS_MAX: usize = 32;
 /// Maximum number of concurrent small changes per organisation. A large change counts as several.
+/// Small revocations have a separate quota of the same size.
 // limits.md: node
 const WRITES_MAX: usize = 16;
 /// A write takes one more of these permits for each multiple of this size.
@@ -111,12 +112,14 @@ pub enum Work {
     Remote,
     /// A write of the given size in bytes.
     Write(usize),
+    /// A small write that takes access away. It does not queue behind other writes.
+    Revocation,
 }
 
 impl Work {
     fn permits(self) -> u32 {
         match self {
-            Self::Query | Self::Remote => 1,
+            Self::Query | Self::Remote | Self::Revocation => 1,
             // At most all the permits of one credential, so that any write can be admitted.
             Self::Write(bytes) => (1 + bytes / BYTES_PER_WRITE_PERMIT).min(WRITES_MAX / 2) as u32,
         }
@@ -192,7 +195,7 @@ pub struct Permit {
 
 impl Permit {
     /// Runs the admitted work and then releases the permit. A query runs on the background pool
-    /// and keeps its permit until it finishes, even if the caller disconnects.
+    /// and is cancelled if the caller disconnects, but keeps its permit until it has stopped.
     pub async fn run<T: Send + 'static>(
         self,
         work: impl Future<Output = Result<T, Error>> + Send + 'static,
@@ -203,7 +206,7 @@ impl Permit {
             work.await
         };
         match pool {
-            Some(pool) => pool.runtime().spawn(work).await?,
+            Some(pool) => pool.run_query(work).await,
             None => work.await,
         }
     }

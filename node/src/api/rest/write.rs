@@ -227,7 +227,7 @@ impl Write {
             without_impact: false,
             at_least: Some(service.receipt(snapshot.revision())),
         };
-        let mut preview = service.read(caller, request).await?;
+        let mut preview = service.preview_in_time(caller, request).await?;
         if let Some((_, rejection)) = preview.rejected.take() {
             return Err(rejection.into());
         }

@@ -14,6 +14,7 @@ use bailiwick_rpc::api::{
 use bailiwick_rpc::call::{DiffRequest, OutcomeRequest};
 use bailiwick_rpc::identity::CallerIdentity;
 use parking_lot::Mutex;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::to_call_error;
 use crate::service::{Service, WriteOptions};
@@ -42,7 +43,7 @@ impl Service {
     ) -> Result<PreviewReply, Error> {
         let writer = self.writer(caller, revision);
         let preview = async move { writer.try_preview(&commands, true).await };
-        self.0.pdp.admission().pool().runtime().spawn(preview).await?
+        AbortOnDropHandle::new(self.0.pdp.admission().pool().runtime().spawn(preview)).await?
     }
 
     /// Submits commands in order, and stops at the first that is not committed. Their audit log
@@ -100,7 +101,7 @@ impl ServiceWriter {
             without_impact: !with_impact,
             at_least: Some(self.latest.lock().clone()),
         };
-        self.service.read(&self.caller, request).await
+        self.service.preview_in_time(&self.caller, request).await
     }
 }
 
