@@ -396,6 +396,12 @@ impl Client {
                 Err(CallFault::Unsendable(cause) | CallFault::Garbled(cause)) => {
                     return Err(ClientError::Message(cause));
                 }
+                Err(CallFault::Late) if S::LONG_ANSWERS && best.is_none() => {
+                    if let Some(error) = self.give_up_if_too_slow(place, limits, until).await {
+                        return Err(error);
+                    }
+                    round.failing_over();
+                }
                 Err(
                     CallFault::NotConnected(_)
                     | CallFault::Busy
@@ -404,6 +410,34 @@ impl Client {
                 ) => round.failing_over(),
             }
         }
+    }
+
+    /// Returns the error for a read that has timed out although its node is well. Another node
+    /// would have even less time for the same work, so it is not asked.
+    async fn give_up_if_too_slow(
+        &self,
+        place: Place,
+        limits: TimeLimits,
+        until: Instant,
+    ) -> Option<ClientError> {
+        let left = until.saturating_duration_since(Instant::now());
+        if left.is_zero() || left >= limits.attempt {
+            return None;
+        }
+
+        // If the node hangs, most of the time must remain for another one.
+        let probe = self.inner.probe(place).boxed();
+        if !timeout(left / 4, probe).await.unwrap_or(false) {
+            return None;
+        }
+
+        let sentence = self.inner.sentence(place, &CallFault::Late);
+        let cause = format!(
+            "{sentence} after {:.1} s although the node is responsive: allow more time, or narrow \
+             the request",
+            limits.attempt.as_secs_f64()
+        );
+        Some(ClientError::NoNode { tried: vec![cause] })
     }
 
     /// Asks one node and no other.
@@ -518,7 +552,9 @@ impl Client {
     }
 
     async fn send(&self, place: Place, request: &SubmitRequest, left: Duration) -> Heard {
-        let time = time_of_write(request.command.len(), left, self.inner.config.attempt_timeout);
+        // The leader computes a confirmation's impact again, which takes as long as its preview.
+        let may_take_long = request.command.len() >= LARGE_COMMAND || request.expect.is_some();
+        let time = time_of_write(may_take_long, left, self.inner.config.attempt_timeout);
         let call = |stub: <Changes as Service>::Stub, context| {
             let request = request.clone();
             async move { stub.submit(context, request).await }
@@ -560,12 +596,11 @@ impl Client {
     }
 }
 
-/// How long one node is waited for with a write of so many bytes. It waits for a quorum, and for an
-/// election if necessary. It gets half of the time left, so that some remains to ask for its
-/// outcome.
-fn time_of_write(bytes: usize, left: Duration, attempt: Duration) -> Duration {
+/// How long one node is waited for with a write. It waits for a quorum, and for an election if
+/// necessary. It gets half of the time left, so that some remains to ask for its outcome.
+fn time_of_write(may_take_long: bool, left: Duration, attempt: Duration) -> Duration {
     let half = left / 2;
-    let time = if bytes < LARGE_COMMAND { half.min(SMALL_WRITE_WAIT) } else { half };
+    let time = if may_take_long { half } else { half.min(SMALL_WRITE_WAIT) };
     time.max(attempt).min(left)
 }
 
@@ -988,13 +1023,13 @@ mod tests {
     #[test]
     fn a_small_write_leaves_a_silent_node_soon_after_a_node_would_have_given_it_up() {
         let seconds = Duration::from_secs;
-        assert_eq!(time_of_write(100, seconds(20), seconds(2)), seconds(6));
+        assert_eq!(time_of_write(false, seconds(20), seconds(2)), seconds(6));
         assert_eq!(
-            time_of_write(LARGE_COMMAND, seconds(20), seconds(2)),
+            time_of_write(true, seconds(20), seconds(2)),
             seconds(10),
-            "it may take long to send"
+            "it may take long to send, or to compare with its preview"
         );
-        assert_eq!(time_of_write(100, seconds(3), seconds(2)), seconds(2));
-        assert_eq!(time_of_write(100, seconds(1), seconds(2)), seconds(1));
+        assert_eq!(time_of_write(false, seconds(3), seconds(2)), seconds(2));
+        assert_eq!(time_of_write(false, seconds(1), seconds(2)), seconds(1));
     }
 }

@@ -2,12 +2,13 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use bailiwick_client::failover::Settings;
 use bailiwick_client::health::ClusterHealth;
 use bailiwick_client::pool::Browsing;
-use bailiwick_client::{Client, ClientConfig, ClientError, Credential};
+use bailiwick_client::{Client, ClientConfig, ClientError, Credential, TimeLimits};
 use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::api::{ApiError, At, CheckRequest, Receipt, WatchRequest};
 use bailiwick_rpc::certs::Authority;
@@ -401,6 +402,27 @@ async fn a_node_at_the_end_of_a_slow_line_is_not_silent() {
         asked.elapsed()
     );
     assert_eq!(client.health().borrow().nodes[0].trouble, None);
+}
+
+#[tokio::test]
+async fn a_read_that_is_too_slow_for_a_healthy_node_is_not_repeated_with_less_time() {
+    let fakes = Fakes::start(2).await;
+    let client = fakes.client();
+    client.node_status(0, false).await.unwrap();
+    client.node_status(1, false).await.unwrap();
+
+    let attempts = AtomicU32::new(0);
+    let attempt = Duration::from_secs(2);
+    let limits = TimeLimits { whole: 2 * attempt, attempt, measures: false };
+    let read = client.read::<Browsing, _, _, _>(limits, |stub, context| {
+        attempts.fetch_add(1, Ordering::Relaxed);
+        let endless = WatchRequest { wait_ms: 600_000, ..WatchRequest::default() };
+        async move { stub.watch(context, endless).await }
+    });
+
+    let error = read.await.unwrap_err().to_string();
+    assert!(error.contains("the node is responsive"), "{error}");
+    assert_eq!(attempts.into_inner(), 1);
 }
 
 #[tokio::test]
