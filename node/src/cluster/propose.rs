@@ -19,7 +19,10 @@ use openraft::raft::{WriteOption, WriteResult};
 use tokio::time::timeout;
 
 use super::consensus::{Consensus, Raft};
-use super::planner::{Appended, Log, Request};
+use super::planner::{Appended, Log, Request, Unanswered};
+
+/// A leader counts as having a quorum if one has acknowledged it within this time.
+const QUORUM_SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// What became of a proposal.
 #[derive(Debug)]
@@ -28,7 +31,7 @@ pub enum Proposed {
     Applied { outcome: Outcome, cost_bytes: usize },
     /// The change no longer has the impact that was previewed. Nothing was changed.
     PreviewOutdated,
-    /// The leader could not plan the change. Nothing was changed.
+    /// The leader could not plan the change, or not in time. Nothing was changed.
     Failed(ApiError),
     /// This node is not the leader, or the cluster version was raised meanwhile. Nothing was
     /// changed, and the proposal can be repeated.
@@ -43,15 +46,52 @@ impl Consensus {
         self.views.load().state.cluster_version
     }
 
-    /// Hands a request to the planner, and waits up to `wait` until it is applied here. `permit` is
-    /// held until Raft has finished with the entry, which can be later.
+    /// Hands a request to the planner, and waits up to `wait` until it is applied here. A
+    /// confirmation gets further time for its comparison. `permit` is held until Raft has finished
+    /// with the entry, which can be later.
     pub async fn plan(&self, request: Request, wait: Duration, permit: Permit) -> Proposed {
-        within(wait, self.planner.submit(request, permit)).await
+        let answer = self.planner.submit(request, wait, permit).await;
+        answer.unwrap_or_else(|unanswered| self.unknown(unanswered, wait))
     }
 
     /// Like [`Self::plan`], for an encoded command at cluster version 1.
     pub async fn log_command(&self, payload: Payload, wait: Duration, permit: Permit) -> Proposed {
-        within(wait, self.commands.propose(payload, permit)).await
+        match timeout(wait, self.commands.propose(payload, permit)).await {
+            Ok(Some(proposed)) => proposed,
+            Ok(None) => self.unknown(Unanswered::Stopped, wait),
+            Err(_) => self.unknown(Unanswered::NotApplied, wait),
+        }
+    }
+
+    /// Explains why the outcome of a proposal is unknown.
+    fn unknown(&self, unanswered: Unanswered, wait: Duration) -> Proposed {
+        let is_deposed = self.leader().is_some_and(|(leader, _)| leader != self.id);
+        let cause = match unanswered {
+            Unanswered::Stopped => return Proposed::Unknown("Raft has stopped".to_owned()),
+            Unanswered::Busy | Unanswered::NotApplied if is_deposed => {
+                "leadership moved, and this node did not learn the outcome"
+            }
+            Unanswered::Busy | Unanswered::NotApplied if !self.has_quorum() => "no quorum",
+            Unanswered::Busy => "the leader did not finish planning earlier changes",
+            Unanswered::NotApplied => {
+                "the leader has a quorum, but the nodes did not store and apply the change"
+            }
+        };
+        let seconds = wait.as_secs_f64();
+        Proposed::Unknown(format!(
+            "{cause} within {seconds:.0} s: query the outcome by the request ID"
+        ))
+    }
+
+    /// Whether a quorum has recently acknowledged this node as its leader.
+    fn has_quorum(&self) -> bool {
+        let metrics = self.metrics();
+        // A sole voter receives no acknowledgements.
+        if metrics.membership_config.membership().voter_ids().eq([self.id]) {
+            return true;
+        }
+        let silence = metrics.last_quorum_acked.map(|acked| openraft::Instant::elapsed(&*acked));
+        silence.is_some_and(|silence| silence <= QUORUM_SILENCE_MAX)
     }
 
     /// Proposes a command that the cluster itself issues, under a new request ID.
@@ -75,8 +115,12 @@ impl Consensus {
         if self.cluster_version() == ClusterVersion::V1 {
             return self.log_command(encode_envelope(&envelope), wait, Permit::default()).await;
         }
-        let request =
-            Request::Command { envelope: Arc::new(envelope), expect: None, redactor: None };
+        let request = Request::Command {
+            envelope: Arc::new(envelope),
+            expect: None,
+            redactor: None,
+            is_revocation: false,
+        };
         self.plan(request, wait, Permit::default()).await
     }
 
@@ -111,17 +155,6 @@ impl Consensus {
 /// A random request ID with a timestamp.
 pub fn new_request_id(at: Tick) -> RequestId {
     RequestId(u128::from(rand::random::<u64>())).remade_at(at)
-}
-
-async fn within(wait: Duration, proposal: impl Future<Output = Option<Proposed>>) -> Proposed {
-    match timeout(wait, proposal).await {
-        Ok(Some(proposed)) => proposed,
-        Ok(None) => Proposed::Unknown("Raft has stopped".to_owned()),
-        Err(_) => Proposed::Unknown(format!(
-            "no quorum within {} s: query the outcome by the request ID",
-            wait.as_secs()
-        )),
-    }
 }
 
 /// Raft's log, as the planner sees it.

@@ -39,6 +39,8 @@ const ORG_COMMAND_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub(super) const SMALL_COMMAND_BYTES: usize = 64 * 1024;
 /// A command up to this size is decoded and encoded in place, in less than a millisecond.
 const INLINE_COMMAND_BYTES: usize = 4 * 1024;
+/// How often a node that has forwarded a change looks whether the leader is still the same.
+const LEADER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The write path of this node.
 pub struct Writer {
@@ -72,9 +74,10 @@ impl Writer {
         let is_undo = matches!(mutation.without_proposal(), Mutation::Revert { .. });
         let bytes_max =
             if write.is_from_org && !is_undo { ORG_COMMAND_BYTES_MAX } else { COMMAND_BYTES_MAX };
+        let is_revocation = self.reader.latest().state.is_revocation(&mutation);
         drop(mutation);
         let proposed = tokio::select! {
-            proposed = self.replicate(write, envelope, redactor, bytes_max) => proposed?,
+            proposed = self.replicate(write, envelope, redactor, bytes_max, is_revocation) => proposed?,
             // The other nodes may still apply the entry.
             () = self.disk_watch.wait_for_stall() => Proposed::Unknown(
                 "the leader's disk is not responding: query the outcome by the request ID"
@@ -116,7 +119,13 @@ impl Writer {
             |client, ctx| async move { client.forward(ctx, forward).await },
         );
         let unknown = |message| Ok(SubmitReply::Unknown { message });
-        match call.await {
+        let called = tokio::select! {
+            called = call => called,
+            () = self.wait_for_other_leader(leader) => {
+                return unknown(format!("node {leader} lost its leadership without answering"));
+            }
+        };
+        match called {
             Ok(Ok(reply)) => {
                 wire::decode(&reply).unwrap_or_else(|error| unknown(error.to_string()))
             }
@@ -129,6 +138,17 @@ impl Writer {
             }
             Err(error) => {
                 unknown(format!("forwarding the change to node {leader} failed: {error}"))
+            }
+        }
+    }
+
+    /// Waits until a node is no longer the leader. A forwarded confirmation would otherwise wait a
+    /// minute for one that hangs.
+    async fn wait_for_other_leader(&self, leader: u64) {
+        loop {
+            tokio::time::sleep(LEADER_CHECK_INTERVAL).await;
+            if self.consensus.leader().is_none_or(|(current, _)| current != leader) {
+                return;
             }
         }
     }
@@ -189,9 +209,10 @@ impl Writer {
         envelope: Arc<Envelope>,
         redactor: Option<Box<Redactor>>,
         bytes_max: usize,
+        is_revocation: bool,
     ) -> Result<Proposed, ApiError> {
         if self.consensus.cluster_version() == ClusterVersion::V1 {
-            return self.log_command(write, envelope, bytes_max).await;
+            return self.log_command(write, envelope, bytes_max, is_revocation).await;
         }
         if write.size > SMALL_COMMAND_BYTES {
             // The limit applies to the usual encoding. A client can send a far more compact one.
@@ -200,7 +221,7 @@ impl Writer {
             ensure_size(bytes, bytes_max)?;
         }
         let expect = write.request.expect.as_deref().map(Arc::from);
-        let request = Request::Command { envelope, expect, redactor };
+        let request = Request::Command { envelope, expect, redactor, is_revocation };
         Ok(self.consensus.plan(request, write.time_left()?, write.permit).await)
     }
 

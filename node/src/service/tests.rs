@@ -543,6 +543,20 @@ async fn a_change_is_applied_unless_its_deadline_has_passed() {
 }
 
 #[tokio::test]
+async fn a_revocation_does_not_wait_for_the_quota_that_confirmations_fill() {
+    let fixture = Fixture::new(QUOTAS).await;
+    let owner = fixture.owner("ann").await.identity;
+    let gateway = fixture.gateway().await;
+    let authenticated = fixture.pdp.authenticate(&owner).unwrap();
+    let tenant = Tenant::from_viewer(&authenticated);
+    let _all = fixture.pdp.acquire(tenant, Work::Write(1 << 20), Duration::ZERO).await.unwrap();
+
+    let revoke = submission(&Command::RevokeCredential { id: gateway.id.clone() });
+    let reply = fixture.service.submit(&owner, revoke, options()).await;
+    assert!(matches!(reply, Ok(SubmitReply::Committed { changed: true, .. })), "{reply:?}");
+}
+
+#[tokio::test]
 async fn an_older_client_may_not_replace_the_catalogue() {
     let fixture = Fixture::new(QUOTAS).await;
     let platform = Box::new(bailiwick_policy::catalogue::authored());

@@ -9,12 +9,14 @@ use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::RULES;
 use bailiwick_reads::outcome;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::identity::Source;
+use bailiwick_rpc::limits::DEADLINE_MAX;
 use parking_lot::Mutex;
 use tracing::warn;
 
@@ -27,6 +29,11 @@ use crate::cluster::{Leader, Write, WriteResult};
 const WRITE_WAIT: Duration = Duration::from_secs(5);
 /// How long a write waits for a leader to be elected.
 const LEADER_WAIT: Duration = Duration::from_secs(2);
+/// How much longer than the leader a forwarding node waits, so that it learns the cause of a timeout.
+const FORWARD_SLACK: Duration = Duration::from_millis(500);
+/// A larger revocation shares the quota of other changes, because recognising it means decoding it
+/// on a thread that serves checks.
+const REVOCATION_BYTES_MAX: usize = 16 * 1024;
 
 /// What an API knows about the sender of a change.
 #[derive(Clone, Copy, Debug)]
@@ -110,6 +117,7 @@ pub(super) async fn replicate(
     cluster.ensure_member()?;
     let (size, deadline) = (request_size(&request), Instant::now() + WRITE_WAIT);
     let time_left = || deadline.saturating_duration_since(Instant::now());
+    let work = classify(service, &request, size);
     let mut is_paced = false;
     loop {
         let known = service.views.policy().state.credentials.get(credential).cloned();
@@ -118,13 +126,16 @@ pub(super) async fn replicate(
         let user =
             if let Some(CredentialKind::User { user, .. }) = kind { Some(user) } else { None };
         let tenant = Tenant { org, credential, user };
-        let permit = service.pdp.acquire(tenant, Work::Write(size), QUEUE_WAIT_MAX).await?;
+        let permit = service.pdp.acquire(tenant, work, QUEUE_WAIT_MAX).await?;
         let leader_wait =
             if origin == Origin::Client { time_left().min(LEADER_WAIT) } else { Duration::ZERO };
         match (cluster.leader(leader_wait).await, origin) {
             (Some(Leader::Local), _) => {}
             (Some(Leader::Remote(leader)), Origin::Client) => {
-                return Ok(cluster.forward(leader, credential, &request, time_left()).await?);
+                // The leader gives a confirmation as much time as a preview can have.
+                let is_confirmation = request.expect.is_some();
+                let wait = if is_confirmation { DEADLINE_MAX } else { time_left() + FORWARD_SLACK };
+                return Ok(cluster.forward(leader, credential, &request, wait).await?);
             }
             (None, Origin::Client) => return Err(retry_later("no leader is known")),
             (_, Origin::Peer) => {
@@ -159,6 +170,18 @@ pub(super) async fn replicate(
             WriteResult::NotLeader => return Err(retry_later("leadership moved")),
         }
     }
+}
+
+/// The quota that a change counts against. Confirmations and the changes behind them can fill the
+/// usual one for a long time, so revocations have their own.
+fn classify(service: &Inner, request: &SubmitRequest, size: usize) -> Work {
+    if size <= REVOCATION_BYTES_MAX
+        && let Ok(command) = decode_command(&request.command)
+        && service.views.policy().state.is_revocation(&Mutation::from(&command))
+    {
+        return Work::Revocation;
+    }
+    Work::Write(size)
 }
 
 /// The size for which a request is charged.

@@ -4,15 +4,18 @@
 mod queue;
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Envelope;
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::outcome::{Outcome, Rejection};
 use bailiwick_rpc::api::{ApiError, At};
+use bailiwick_rpc::limits::DEADLINE_MAX;
 use bailiwick_storage::{Payload, Reply, decode_envelope, encode_envelope};
 use futures::{StreamExt, TryFutureExt};
 use openraft::raft::WriteOption;
+use tokio::time::timeout;
 
 use super::Write;
 use super::consensus::Raft;
@@ -45,14 +48,18 @@ impl Writer {
     /// Logs a client's command, unless the applied state already shows that it cannot succeed.
     pub(super) async fn log_command(
         &self,
-        write: Write<'_>,
+        mut write: Write<'_>,
         envelope: Arc<Envelope>,
         bytes_max: usize,
+        is_revocation: bool,
     ) -> Result<Proposed, ApiError> {
-        if let Some(expected) = write.request.expect.clone()
-            && self.differs_from_preview(envelope.clone(), expected).await?
-        {
-            return Ok(Proposed::PreviewOutdated);
+        if let Some(expected) = write.request.expect.clone() {
+            let started = Instant::now();
+            if self.differs_from_preview(envelope.clone(), expected, is_revocation).await? {
+                return Ok(Proposed::PreviewOutdated);
+            }
+            // The comparison has a time limit of its own.
+            write.deadline += started.elapsed();
         }
         let encoding = envelope.clone();
         let payload = self.run_sized(write.size, move || encode(&encoding, bytes_max)).await??;
@@ -71,6 +78,7 @@ impl Writer {
         &self,
         envelope: Arc<Envelope>,
         expected: String,
+        is_revocation: bool,
     ) -> Result<bool, Error> {
         let view = self.reader.latest();
         // A retry of an applied change gets the recorded outcome, whatever has happened since.
@@ -78,7 +86,14 @@ impl Writer {
             return Ok(false);
         }
         let compare = move || compare_preview(&view.state, &envelope, &expected);
-        Ok(self.pool.run_blocking(compare).await? == Verdict::Differs)
+        match timeout(DEADLINE_MAX, self.pool.run_comparison(is_revocation, compare)).await {
+            Ok(verdict) => Ok(verdict? == Verdict::Differs),
+            Err(_) => Err(Error::Unavailable(format!(
+                "after {} s, the change was still being compared with its preview: retry with the \
+                 same request ID",
+                DEADLINE_MAX.as_secs()
+            ))),
+        }
     }
 
     /// Executes a large command on a copy of the state, so that not every node has to read it only

@@ -1,27 +1,29 @@
 //! Compares a change with the preview that its sender has seen (`--expect`).
 //!
 //! Computing an impact can take seconds, so it runs on the background pool with a copy of the tip.
-//! Meanwhile the planner holds back the requests of that organisation, and no others. The result
-//! counts only if nothing that it depends on has changed by the time the request is planned.
+//! Meanwhile the planner holds back the requests of that organisation, so that they cannot keep a
+//! confirmation from finishing. Revocations are never held back. If anything that a comparison
+//! depends on changes before its request is planned, it is cancelled and starts again.
 
-use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_policy::codec::without_key;
 use bailiwick_policy::command::{Actor, Envelope};
-use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId};
 use bailiwick_policy::outcome::{Rejection, RejectionCode};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::ApiError;
+use futures::FutureExt;
 use futures::future::BoxFuture;
-use futures::stream::FuturesUnordered;
-use futures::{FutureExt, StreamExt};
 
 use super::Pending;
+use super::progress::Stage;
 
 /// How a change compares with its preview.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,32 +39,47 @@ pub enum Verdict {
 /// The organisation whose objects a request reads and writes, or `None` for the whole cluster.
 type Scope = Option<OrgCode>;
 
-/// The comparisons in progress: at most one for each scope.
+/// The comparisons in progress. A scope has at most one, apart from those of revocations.
 pub(super) struct Comparisons {
     pool: BackgroundPool,
-    by_scope: BTreeMap<Scope, Comparison>,
-    running: FuturesUnordered<BoxFuture<'static, (Scope, Result<Verdict, ApiError>)>>,
+    active: Vec<Comparison>,
 }
 
 /// A request whose preview is being compared.
-pub(super) struct Comparison {
-    pub(super) pending: Pending,
-    /// Whether the state that the comparison started from is outdated.
-    pub(super) is_invalidated: bool,
-    result: Option<Result<Verdict, ApiError>>,
+struct Comparison {
+    scope: Scope,
+    request_id: RequestId,
+    pending: Pending,
+    status: Status,
+}
+
+enum Status {
+    /// Dropping the future cancels the work.
+    Running(BoxFuture<'static, Result<Verdict, ApiError>>),
+    Finished(Result<Verdict, ApiError>),
+    /// The state that the comparison started from is outdated, or its caller has given up.
+    Cancelled,
 }
 
 impl Comparisons {
     pub(super) fn new(pool: BackgroundPool) -> Self {
-        Self { pool, by_scope: BTreeMap::new(), running: FuturesUnordered::new() }
+        Self { pool, active: Vec::new() }
     }
 
-    /// Whether a command must wait for a comparison. The cluster's own commands never wait.
-    pub(super) fn holds_back(&self, tip: &State, envelope: &Envelope) -> bool {
-        !self.by_scope.is_empty()
-            && envelope.actor != Actor::System
-            && (self.by_scope.contains_key(&None)
-                || self.by_scope.contains_key(&scope_of(tip, envelope)))
+    /// Whether a command must wait for a comparison. The cluster's own commands never wait. A
+    /// revocation waits only for an earlier copy of itself, so that a retry repeats no work.
+    pub(super) fn holds_back(&self, tip: &State, envelope: &Envelope, is_revocation: bool) -> bool {
+        if self.active.is_empty() || envelope.actor == Actor::System {
+            return false;
+        }
+
+        let scope = scope_of(tip, envelope);
+        let mut active = self.active.iter();
+        if is_revocation {
+            active.any(|other| other.scope == scope && other.request_id == envelope.request_id)
+        } else {
+            active.any(|other| other.scope.is_none() || other.scope == scope)
+        }
     }
 
     /// Starts a comparison for a command that is not held back.
@@ -72,52 +89,90 @@ impl Comparisons {
         pending: Pending,
         envelope: Arc<Envelope>,
         expected: Arc<str>,
+        is_revocation: bool,
     ) {
-        let (scope, pool, state) = (scope_of(tip, &envelope), self.pool.clone(), tip.clone());
-        let comparison = Comparison { pending, is_invalidated: false, result: None };
-        self.by_scope.insert(scope.clone(), comparison);
-        let compare = async move {
-            let verdict = pool.run_blocking(move || compare_preview(&state, &envelope, &expected));
-            (scope, verdict.await.map_err(ApiError::from))
+        let scope = scope_of(tip, &envelope);
+        let request_id = envelope.request_id;
+
+        let pool = self.pool.clone();
+        let state = tip.clone();
+        let compare = move || compare_preview(&state, &envelope, &expected);
+        let verdict = async move {
+            pool.run_comparison(is_revocation, compare).await.map_err(ApiError::from)
         };
-        self.running.push(compare.boxed());
+
+        pending.progress.start_comparison();
+        let status = Status::Running(verdict.boxed());
+        self.active.push(Comparison { scope, request_id, pending, status });
     }
 
-    /// Waits until a comparison finishes. Cancel safe.
+    /// Waits until a running comparison ends. Cancel safe.
     pub(super) async fn wait(&mut self) {
-        let Some((scope, result)) = self.running.next().await else {
-            return std::future::pending().await;
-        };
-        if let Some(comparison) = self.by_scope.get_mut(&scope) {
-            comparison.result = Some(result);
+        poll_fn(|cx| {
+            let has_ended = self.active.iter_mut().any(|comparison| comparison.advance(cx));
+            if has_ended { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.active.iter().any(Comparison::has_ended)
+    }
+
+    /// Removes a comparison that has ended, and returns its request. A request with a result must
+    /// be planned before any other, and one without must be compared again.
+    pub(super) fn take_ended(&mut self) -> Option<(Pending, Option<Result<Verdict, ApiError>>)> {
+        let position = self.active.iter().position(Comparison::has_ended)?;
+        let Comparison { pending, status, .. } = self.active.remove(position);
+        match status {
+            Status::Finished(result) => Some((pending, Some(result))),
+            Status::Running(_) | Status::Cancelled => Some((pending, None)),
         }
     }
 
-    pub(super) fn has_finished(&self) -> bool {
-        self.by_scope.values().any(|comparison| comparison.result.is_some())
-    }
-
-    /// Removes a finished comparison. Its request must be planned before any other.
-    pub(super) fn take_finished(&mut self) -> Option<(Comparison, Result<Verdict, ApiError>)> {
-        let finished = |_: &Scope, comparison: &mut Comparison| comparison.result.is_some();
-        let (_, mut comparison) = self.by_scope.extract_if(.., finished).next()?;
-        let result = comparison.result.take()?;
-        Some((comparison, result))
-    }
-
-    /// Invalidates the comparisons that depend on any of these changes.
+    /// Cancels the comparisons that depend on any of these changes.
     pub(super) fn invalidate(&mut self, changes: &[Delta]) {
-        for (scope, comparison) in &mut self.by_scope {
-            comparison.is_invalidated |= changes.iter().any(|change| {
-                scope.is_none()
-                    || change.org() == scope.as_ref()
-                    || matches!(change.id(), Some(ObjectId::Platform | ObjectId::Clock))
-            });
+        for comparison in &mut self.active {
+            if changes.iter().any(|change| comparison.depends_on(change)) {
+                comparison.invalidate();
+            }
         }
     }
 
+    /// Cancels all comparisons, because the tip has been replaced.
     pub(super) fn invalidate_all(&mut self) {
-        self.by_scope.values_mut().for_each(|comparison| comparison.is_invalidated = true);
+        for comparison in &mut self.active {
+            comparison.pending.invalidations += 1;
+            comparison.invalidate();
+        }
+    }
+}
+
+impl Comparison {
+    /// Polls a running comparison, and returns whether this has ended it.
+    fn advance(&mut self, cx: &mut Context<'_>) -> bool {
+        let Status::Running(verdict) = &mut self.status else { return false };
+        if self.pending.reply.poll_closed(cx).is_ready() {
+            self.status = Status::Cancelled;
+        } else if let Poll::Ready(result) = verdict.poll_unpin(cx) {
+            self.status = Status::Finished(result);
+        }
+        self.has_ended()
+    }
+
+    fn has_ended(&self) -> bool {
+        !matches!(self.status, Status::Running(_))
+    }
+
+    fn depends_on(&self, change: &Delta) -> bool {
+        self.scope.is_none()
+            || change.org() == self.scope.as_ref()
+            || matches!(change.id(), Some(ObjectId::Platform | ObjectId::Clock))
+    }
+
+    fn invalidate(&mut self) {
+        self.status = Status::Cancelled;
+        self.pending.progress.set(Stage::Overtaken);
     }
 }
 

@@ -12,10 +12,12 @@
 mod batch;
 mod expect;
 mod pipeline;
+mod progress;
 #[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bailiwick_pdp::admission::Permit;
 use bailiwick_pdp::task::BackgroundPool;
@@ -30,9 +32,11 @@ use futures::future::BoxFuture;
 use tokio::sync::{mpsc, oneshot};
 
 pub use expect::{Verdict, compare_preview, preview_outdated};
+pub use progress::Unanswered;
 
 use super::propose::Proposed;
 use pipeline::Pipeline;
+use progress::Progress;
 
 /// What the planner needs from Raft.
 pub trait Log: Send + 'static {
@@ -60,8 +64,14 @@ pub enum Appended {
 /// Something to plan.
 pub enum Request {
     /// A command, and the digest that its preview must still have. For an erasure, `redactor` has
-    /// the user's values from the audit log.
-    Command { envelope: Arc<Envelope>, expect: Option<Arc<str>>, redactor: Option<Box<Redactor>> },
+    /// the user's values from the audit log. A revocation never waits for another command's
+    /// comparison.
+    Command {
+        envelope: Arc<Envelope>,
+        expect: Option<Arc<str>>,
+        redactor: Option<Box<Redactor>>,
+        is_revocation: bool,
+    },
     /// An audit entry for a membership change.
     Event(ClusterEvent),
     /// Raises the cluster version. A new cluster does that without an audit entry.
@@ -74,7 +84,8 @@ struct Pending {
     reply: oneshot::Sender<Proposed>,
     /// Held until Raft has finished with the request, even if the caller gives up.
     permit: Permit,
-    /// How often the state changed while the request's preview was being compared.
+    progress: Progress,
+    /// How often the tip was replaced while the request's preview was being compared.
     invalidations: u32,
 }
 
@@ -117,11 +128,22 @@ impl Planner {
         (Self(queue), inbox)
     }
 
-    /// Submits a request and waits for its result, or returns `None` if the planner has stopped.
-    /// A request that is cancelled before it is planned is skipped.
-    pub async fn submit(&self, request: Request, permit: Permit) -> Option<Proposed> {
-        let (reply, result) = oneshot::channel();
-        self.0.send(Pending { request, reply, permit, invalidations: 0 }).ok()?;
-        result.await.ok()
+    /// Submits a request, and waits up to `wait` for its result, plus the time that a confirmation
+    /// needs for its comparison. A request that times out or is cancelled before it is planned is
+    /// skipped.
+    pub async fn submit(
+        &self,
+        request: Request,
+        wait: Duration,
+        permit: Permit,
+    ) -> Result<Proposed, Unanswered> {
+        let is_confirmation = matches!(request, Request::Command { expect: Some(_), .. });
+        let (reply, answer) = oneshot::channel();
+        let progress = Progress::default();
+
+        let pending =
+            Pending { request, reply, permit, progress: progress.clone(), invalidations: 0 };
+        self.0.send(pending).map_err(|_| Unanswered::Stopped)?;
+        progress.wait_for_answer(answer, wait, is_confirmation).await
     }
 }

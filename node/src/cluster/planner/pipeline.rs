@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::batch::{Answer, Batch};
 use super::expect::{Comparisons, Verdict};
+use super::progress::Stage;
 use super::{Appended, Log, Pending, Request};
 use crate::cluster::propose::Proposed;
 
@@ -35,7 +36,8 @@ const UNSHARED_BYTES_MAX: usize = 64 * 1024 * 1024;
 const REQUEST_BYTES: usize = 1024;
 /// How long the planner waits for its entries before it takes the view anyway.
 const DRAIN_WAIT: Duration = Duration::from_secs(5);
-/// How often a preview is compared before its request fails.
+/// How often the tip may be replaced under a comparison before its request fails. Another node is
+/// then probably the leader.
 pub(super) const COMPARISONS_MAX: u32 = 3;
 
 /// The requests of one entry, with the answers that they get if it is applied.
@@ -78,7 +80,7 @@ impl<L: Log> Pipeline<L> {
         loop {
             let busy_until = self.busy_until().filter(|until| *until > Instant::now());
             let is_ready = busy_until.is_none();
-            let has_work = self.has_work || self.comparisons.has_finished();
+            let has_work = self.has_work || self.comparisons.has_ended();
             tokio::select! {
                 biased;
                 Some((id, answers, appended)) = self.in_flight.next() => {
@@ -146,22 +148,16 @@ impl<L: Log> Pipeline<L> {
         self.unshared_bytes = 0;
     }
 
-    /// Plans the requests whose previews have been compared.
+    /// Plans the requests whose previews have been compared, and queues the overtaken ones first.
     fn plan_compared(&mut self, batch: &mut Batch, answers: &mut Answers) {
         while !batch.is_full()
-            && let Some((comparison, result)) = self.comparisons.take_finished()
+            && let Some((pending, result)) = self.comparisons.take_ended()
         {
-            let mut pending = comparison.pending;
-            pending.invalidations += u32::from(comparison.is_invalidated);
             match result {
-                Err(error) => pending.answer(Proposed::Failed(error)),
-                Ok(verdict) if !comparison.is_invalidated => {
-                    self.plan(pending, verdict, batch, answers);
-                }
-                Ok(_) if pending.invalidations < COMPARISONS_MAX => {
-                    self.waiting.push_front(pending)
-                }
-                Ok(_) => pending.answer(Proposed::Failed(ApiError::new(
+                Some(Ok(verdict)) => self.plan(pending, verdict, batch, answers),
+                Some(Err(error)) => pending.answer(Proposed::Failed(error)),
+                None if pending.invalidations < COMPARISONS_MAX => self.waiting.push_front(pending),
+                None => pending.answer(Proposed::Failed(ApiError::new(
                     ApiError::UNAVAILABLE,
                     "the policy kept changing while the change was compared with its preview: \
                      retry with the same request ID",
@@ -181,10 +177,12 @@ impl<L: Log> Pipeline<L> {
                 self.waiting.push_front(pending);
                 break;
             }
-            if let Request::Command { envelope, expect, .. } = &pending.request
+            if let Request::Command { envelope, expect, is_revocation, .. } = &pending.request
                 && !pending.reply.is_closed()
             {
-                if self.comparisons.holds_back(batch.tip(), envelope) {
+                let is_revocation = *is_revocation;
+                if self.comparisons.holds_back(batch.tip(), envelope, is_revocation) {
+                    pending.progress.set(Stage::HeldBack);
                     held_back.push_back(pending);
                     continue;
                 }
@@ -192,7 +190,7 @@ impl<L: Log> Pipeline<L> {
                     && !batch.tip().requests.contains_key(&envelope.request_id)
                 {
                     let (envelope, expected) = (envelope.clone(), expected.clone());
-                    self.comparisons.start(batch.tip(), pending, envelope, expected);
+                    self.comparisons.start(batch.tip(), pending, envelope, expected, is_revocation);
                     continue;
                 }
             }
@@ -209,7 +207,9 @@ impl<L: Log> Pipeline<L> {
         batch: &mut Batch,
         answers: &mut Answers,
     ) {
-        // A caller that gave up may have made other changes since.
+        // A caller that gave up may have made other changes since. It reads the stage after it has
+        // closed the channel, so the stage must be set first.
+        pending.progress.set(Stage::Planned(Instant::now()));
         if pending.reply.is_closed() {
             return;
         }

@@ -1,18 +1,18 @@
 //! Tests the planner against a log whose entries the test commits, refuses or leaves in flight.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
 use bailiwick_policy::command::{Actor, Command, EndpointRow, Field, PutMode, StoreRow, TillRow};
 use bailiwick_policy::execute::execute;
-use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::mutation::Submission;
+use bailiwick_policy::ids::{ObjectId, RequestId, Tick};
+use bailiwick_policy::mutation::{Mutation, Submission};
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::plan::{Plan, plan_submission};
 use bailiwick_policy::preview::preview;
 use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::ApiError;
+use bailiwick_rpc::limits::DEADLINE_MAX;
 use bailiwick_storage::codec::{Logged, STEP_BYTES_MAX, decode_payload};
 use bailiwick_storage::offline;
 use futures::FutureExt;
@@ -28,6 +28,7 @@ use crate::cluster::new_request_id;
 
 const NOW: Tick = Tick(1_780_000_000_000);
 const MS: Duration = Duration::from_millis(1);
+const WAIT: Duration = Duration::from_secs(5);
 
 fn parse<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().unwrap()
@@ -112,17 +113,19 @@ struct Fixture {
 
 impl Fixture {
     fn submit(&self, envelope: Envelope, expect: Option<String>) -> JoinHandle<Proposed> {
+        let is_revocation = self.log.applied().is_revocation(&Mutation::from(&envelope.command));
         let request = Request::Command {
             envelope: Arc::new(envelope),
             expect: expect.map(Arc::from),
             redactor: None,
+            is_revocation,
         };
         self.request(request)
     }
 
     fn request(&self, request: Request) -> JoinHandle<Proposed> {
         let planner = self.planner.clone();
-        tokio::spawn(async move { planner.submit(request, Permit::default()).await.unwrap() })
+        tokio::spawn(async move { planner.submit(request, WAIT, Permit::default()).await.unwrap() })
     }
 
     /// Submits a command, and lets the planner run. The paused clock advances only when no task and
@@ -405,6 +408,160 @@ async fn a_comparison_is_repeated_if_the_state_changes_but_not_for_ever() {
         }
         assert_eq!(answer(previewed).await, ApiError::UNAVAILABLE);
         assert!(fixture.in_flight().is_empty());
+    })
+    .await;
+    runtime.shutdown_background();
+}
+
+fn suspend(store: &str) -> Command {
+    Command::Suspend { target: ObjectId::Store(parse("acme"), parse(store)) }
+}
+
+/// A state with these stores, and a change that takes an endpoint from those that are active.
+fn state_and_lockout(stores: &[&str]) -> (State, Command) {
+    let mut state = initial_state();
+    for code in stores {
+        execute(&mut state, &envelope(create_store("acme", code)));
+    }
+    execute(&mut state, &envelope(create_till("t1")));
+    execute(&mut state, &envelope(create_group("Empty")));
+    let endpoint =
+        EndpointRow { resource: Field::To(parse("Tasks")), ..EndpointRow::new("GET", "/tasks") };
+    let rows = vec![endpoint];
+    let import = Command::PutEndpoints { org: parse("acme"), mode: PutMode::Import, rows };
+    execute(&mut state, &envelope(import));
+    (state, set_default("acme", "Empty"))
+}
+
+async fn is_committed(handle: JoinHandle<Proposed>) -> bool {
+    answer(handle).await.starts_with("revision")
+}
+
+/// The message of a request that has failed without changing anything.
+async fn failure(handle: JoinHandle<Proposed>) -> String {
+    assert!(handle.is_finished(), "the request has no answer");
+    match handle.await.unwrap() {
+        Proposed::Failed(error) if error.code == ApiError::UNAVAILABLE => error.message,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn revocations_overtake_a_confirmation_which_commits_if_its_impact_is_the_same() {
+    let stores = ["a", "b", "c", "d", "e"];
+    let (state, _) = state_and_lockout(&stores);
+    let (pool, run_one, runtime) = gated_pool();
+    let command = create_group("Previewed");
+    let expected = digest(&state, &command);
+    with_pool(state, pool, async |fixture| {
+        let previewed = fixture.submit(envelope(command), Some(expected));
+        let ordinary = fixture.send(create_store("acme", "later")).await;
+        for code in stores {
+            let revocation = fixture.send(suspend(code)).await;
+            fixture.commit_all().await;
+            assert!(is_committed(revocation).await);
+        }
+        assert!(!previewed.is_finished() && !ordinary.is_finished());
+
+        run_one().await;
+        fixture.commit_all().await;
+        assert!(is_committed(previewed).await);
+        assert!(is_committed(ordinary).await);
+    })
+    .await;
+    runtime.shutdown_background();
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_overtaken_confirmation_conflicts_if_its_impact_has_changed() {
+    let (state, command) = state_and_lockout(&["a", "b"]);
+    let (pool, run_one, runtime) = gated_pool();
+    let expected = digest(&state, &command);
+    with_pool(state, pool, async |fixture| {
+        let previewed = fixture.submit(envelope(command), Some(expected));
+        let revocation = fixture.send(suspend("a")).await;
+        fixture.commit_all().await;
+        assert!(is_committed(revocation).await);
+
+        run_one().await;
+        fixture.commit_all().await;
+        assert_eq!(answer(previewed).await, "outdated");
+    })
+    .await;
+    runtime.shutdown_background();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_revocation_does_not_wait_for_the_digest_of_another_revocation() {
+    let (state, _) = state_and_lockout(&["a", "b"]);
+    let (pool, run_one, runtime) = gated_pool();
+    let command = create_group("Previewed");
+    let expected = digest(&state, &command);
+    let expected_revocation = digest(&state, &suspend("a"));
+    with_pool(state, pool, async |fixture| {
+        let revocation = fixture.submit(envelope(suspend("a")), Some(expected_revocation));
+        sleep(MS).await;
+        let previewed = fixture.submit(envelope(command), Some(expected));
+        let other = fixture.send(suspend("b")).await;
+        fixture.commit_all().await;
+        assert!(is_committed(other).await);
+
+        run_one().await;
+        fixture.commit_all().await;
+        assert!(is_committed(revocation).await);
+        assert!(!previewed.is_finished());
+
+        run_one().await;
+        fixture.commit_all().await;
+        assert!(is_committed(previewed).await);
+    })
+    .await;
+    runtime.shutdown_background();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_confirmation_gets_the_time_of_a_preview_and_its_retry_repeats_no_work() {
+    let (state, command) = state_and_lockout(&["a"]);
+    let (pool, run_one, runtime) = gated_pool();
+    let expected = digest(&state, &command);
+    with_pool(state, pool, async |fixture| {
+        let confirmation = envelope(command);
+        let first = fixture.submit(confirmation.clone(), Some(expected.clone()));
+        sleep(DEADLINE_MAX - WAIT / 2).await;
+        let retry = fixture.submit(confirmation, Some(expected));
+        sleep(MS).await;
+
+        run_one().await;
+        // The entry has its own time for a quorum.
+        sleep(WAIT * 3 / 4).await;
+        fixture.commit_all().await;
+        let first = answer(first).await;
+        assert!(first.starts_with("revision"), "{first}");
+        assert_eq!(answer(retry).await, first);
+    })
+    .await;
+    runtime.shutdown_background();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_timeout_names_the_comparison_and_changes_nothing() {
+    let state = initial_state();
+    let (pool, _never_run, runtime) = gated_pool();
+    let command = create_store("acme", "previewed");
+    let expected = digest(&state, &command);
+    with_pool(state, pool, async |fixture| {
+        let previewed = fixture.submit(envelope(command), Some(expected));
+        let held_back = fixture.send(create_store("acme", "held")).await;
+        sleep(WAIT).await;
+        assert!(failure(held_back).await.contains("an earlier change was still being compared"));
+
+        sleep(DEADLINE_MAX).await;
+        assert!(failure(previewed).await.contains("the change was still being compared"));
+
+        // The abandoned comparison holds nothing back.
+        fixture.send(create_store("acme", "later")).await;
+        fixture.commit_all().await;
+        assert_eq!(fixture.stores("acme"), ["later"]);
     })
     .await;
     runtime.shutdown_background();

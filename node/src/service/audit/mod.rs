@@ -44,6 +44,17 @@ impl AuditLog {
         let result = self.pool.run_limited(&self.readers, move || read(&reader)).await?;
         result.map_err(unavailable)
     }
+
+    /// Reads the entry of a change that was just made. Previews count as readers, and the reply to
+    /// a revocation must not wait for them.
+    pub async fn read_for_write<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&AuditReader) -> Result<T, Fault> + Send + 'static,
+    ) -> Result<T, Error> {
+        let reader = self.reader.clone();
+        let result = self.pool.run_for_write(move || read(&reader)).await?;
+        result.map_err(unavailable)
+    }
 }
 
 impl Service {

@@ -208,5 +208,5 @@ async fn created_at(cx: &Context, revision: Revision) -> Result<Vec<ObjectId>, E
         let changes = row.iter().flat_map(|row| &row.changes);
         Ok(changes.filter(|change| change.before.is_none()).filter_map(Delta::id).collect())
     };
-    cx.service.audit.read(read).await
+    cx.service.audit.read_for_write(read).await
 }

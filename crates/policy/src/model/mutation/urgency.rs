@@ -10,6 +10,7 @@ use crate::model::command::{Command, Verb};
 use crate::model::follower::Follower;
 use crate::model::ids::{ModuleId, ObjectId};
 use crate::model::permission::{Actions, ModuleGrant};
+use crate::model::sign_in::SignInCommand;
 use crate::model::state::{OrgState, SET, State};
 use crate::model::stored::{AttachmentEdit, AttachmentValue, Delta};
 
@@ -21,6 +22,16 @@ impl State {
             Urgent => Urgent,
             Growth | Ordinary => of_mutation(self, mutation),
         }
+    }
+
+    /// Whether a mutation takes access away, or gives it in an emergency, and so must not wait for
+    /// previews. A sign-in is urgent only on a full disk.
+    #[doc(hidden)]
+    pub fn is_revocation(&self, mutation: &Mutation) -> bool {
+        if let Mutation::SignIn { request, .. } = mutation {
+            return matches!(request, SignInCommand::End { .. });
+        }
+        self.urgency(mutation) == Urgent
     }
 }
 
