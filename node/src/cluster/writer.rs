@@ -76,8 +76,9 @@ impl Writer {
             if write.is_from_org && !is_undo { ORG_COMMAND_BYTES_MAX } else { COMMAND_BYTES_MAX };
         let is_revocation = self.reader.latest().state.is_revocation(&mutation);
         drop(mutation);
+        let replicating = self.replicate(write, envelope, redactor, bytes_max, is_revocation);
         let proposed = tokio::select! {
-            proposed = self.replicate(write, envelope, redactor, bytes_max, is_revocation) => proposed?,
+            proposed = replicating => proposed?,
             // The other nodes may still apply the entry.
             () = self.disk_watch.wait_for_stall() => Proposed::Unknown(
                 "the leader's disk is not responding: query the outcome by the request ID"

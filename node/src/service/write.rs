@@ -29,7 +29,7 @@ use crate::cluster::{Leader, Write, WriteResult};
 const WRITE_WAIT: Duration = Duration::from_secs(5);
 /// How long a write waits for a leader to be elected.
 const LEADER_WAIT: Duration = Duration::from_secs(2);
-/// How much longer than the leader a forwarding node waits, so that it learns the cause of a timeout.
+/// How much longer than the leader a forwarding node waits, to learn the cause of a timeout.
 const FORWARD_SLACK: Duration = Duration::from_millis(500);
 /// A larger revocation shares the quota of other changes, because recognising it means decoding it
 /// on a thread that serves checks.
