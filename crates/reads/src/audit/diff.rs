@@ -18,7 +18,7 @@ use bailiwick_rpc::api::DiffReply;
 use bailiwick_rpc::call::DiffRequest;
 
 use super::{AuditLog, AuditPage, AuditSubject, Order, take_fitting, wait_for_revision, weight};
-use crate::{Context, Read};
+use crate::{Context, Read, abridge};
 
 /// The changes that a reply lists. Further ones are only counted.
 const DIFF_CHANGES: usize = 200;
@@ -80,10 +80,12 @@ async fn diff(
             .cloned()
             .chain(timed.filter(|change| change.org() == Some(&org)))
             .collect();
+        let mut impact = impact(&isolate_org(&before, &org), &isolate_org(&after, &org), &all);
+        abridge::impact(&mut impact);
         Ok(DiffReply {
             from,
             to,
-            impact: impact(&isolate_org(&before, &org), &isolate_org(&after, &org), &all),
+            impact,
             changes_total: changes.len() as u64,
             changes: take_fitting(changes.into_iter().take(DIFF_CHANGES)),
         })
