@@ -85,7 +85,7 @@ pub(super) fn warn_of_owner_resuming(
 
 /// Checks that an org has an active owner (UM-6).
 pub(super) fn has_owner(org: &OrgState) -> Result<(), Rejection> {
-    if org.users.values().any(|user| user.active && user.user_type == UserType::Owner) {
+    if org.owners().any(|user| user.active) {
         return Ok(());
     }
     let message = format!(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{OrgState, State};
 use crate::model::credential::CertificateName;
 use crate::model::ids::ObjectId;
-use crate::model::object::{Application, Credential, CredentialKind, Secret, User, UserType};
+use crate::model::object::{Application, Credential, CredentialKind, Secret, User};
 use crate::model::version::ClusterVersion;
 
 impl State {
@@ -95,9 +95,8 @@ impl State {
             self.valid_credentials_of(holder.clone()).next().is_some()
                 || self.credentials_of(holder).any(|own| self.is_refreshable(own))
         };
-        org.users
-            .values()
-            .filter(|user| user.active && user.user_type == UserType::Owner)
+        org.owners()
+            .filter(|user| user.active)
             .filter(|user| !org.attachments.is_service_account(&user.org, &user.id))
             .filter(signs_in)
     }

@@ -8,7 +8,7 @@ use super::Side;
 use super::calls::Call;
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::model::ids::{ApplicationId, UserId};
-use crate::model::object::{CredentialKind, UserType};
+use crate::model::object::CredentialKind;
 use crate::model::stored::{Delta, Grants, Stored};
 
 /// Subjects that need to be compared. It may have more than that, but never fewer. Those whom only
@@ -41,9 +41,11 @@ impl Touched {
         }
 
         for org in [before.org, after.org] {
-            let users =
-                org.users.values().filter(|user| is_everybody || user.user_type == UserType::Owner);
-            touched.users.extend(users.map(|user| user.id.clone()));
+            if is_everybody {
+                touched.users.extend(org.users.keys().cloned());
+            } else {
+                touched.users.extend(org.owners().map(|owner| owner.id.clone()));
+            }
             let applications = org
                 .applications
                 .values()
