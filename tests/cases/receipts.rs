@@ -310,3 +310,44 @@ async fn an_impact_is_compared_after_the_change_has_waited_for_its_turn() {
     }
     panic!("no change was found to affect others than its preview said");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_command_line_reads_its_own_writes() {
+    let story = Story::begin();
+    story.phase("establish");
+    let cluster = Cluster::start(settings()).await;
+    seed::retailer(&cluster.node(1).caller, ORG, 3).await;
+    cluster.equal().await;
+    let cli = cluster.cli(ORG);
+    let check = ["check", "--subject", "till:s1/t1", "--action", "GET", "--resource", "/v2/tasks"];
+    let warning = "no node has confirmed";
+
+    story.phase("every node answers with the last change");
+    for (address, (group, code)) in
+        cluster.addresses().into_iter().zip([("Instore", 0), ("POS", 1), ("Instore", 0)])
+    {
+        cli.expect(0, &["allocate", "--group", group, "s1"]);
+        let ran = cli.at(&[address]).run(&check);
+        assert_eq!(ran.code.min(1), code, "{ran}");
+    }
+
+    story.phase("nodes that lack the last change delay one command, and none with --at");
+    let receipts = cluster.folder().join("state/bailiwick/receipts");
+    let file = std::fs::read_dir(&receipts).unwrap().next().unwrap().unwrap().path();
+    let last = Receipt(std::fs::read_to_string(&file).unwrap());
+    let (name, incarnation, revision) = last.parts().expect("a receipt");
+    std::fs::write(&file, Receipt::new(name, incarnation, Revision(revision.0 + 1_000)).0).unwrap();
+    assert!(!cli.with_flag("--at", "local").expect(0, &check).stderr.contains(warning));
+    assert!(cli.expect(0, &check).stderr.contains(warning));
+    assert!(!cli.expect(0, &check).stderr.contains(warning));
+
+    story.phase("a receipt from before a restore is ignored");
+    std::fs::write(&file, Receipt::new(name, incarnation + 1, revision).0).unwrap();
+    assert_eq!(cli.expect(0, &check).stderr, "");
+
+    story.phase("a change succeeds although its receipt cannot be saved");
+    std::fs::remove_dir_all(&receipts).unwrap();
+    std::fs::write(&receipts, "").unwrap();
+    cli.expect(0, &["allocate", "--group", "Instore", "s2"]);
+    cli.expect(0, &check);
+}

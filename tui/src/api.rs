@@ -6,7 +6,7 @@ use std::path::PathBuf;
 pub use bailiwick_admin::backend::{CallError, SubmitOutcome};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::{
-    BackupReply, BackupRequest, MemberChangeReply, MemberChangeRequest, SubmitRequest,
+    At, BackupReply, BackupRequest, MemberChangeReply, MemberChangeRequest, SubmitRequest,
     UpgradeReply, UpgradeRequest,
 };
 use bailiwick_rpc::call::Call;
@@ -40,6 +40,10 @@ pub trait Api: Send + Sync + 'static {
     /// Whether a decision with this staleness is a stale answer from a node's last known policy.
     fn is_stale(&self, _staleness_ms: u64) -> bool {
         false
+    }
+    /// The consistency level of reads for which the user has chosen none.
+    fn default_at(&self) -> At {
+        At::Local
     }
     fn submit(&self, request: SubmitRequest) -> impl Future<Output = SubmitOutcome> + Send;
     fn change_members(

@@ -8,6 +8,7 @@ use bailiwick_policy::moment as time;
 
 mod api;
 mod irreversible;
+mod last_change;
 mod remote;
 mod sentence;
 mod show;

@@ -8,13 +8,18 @@ use bailiwick_client::health::ClusterHealth;
 use bailiwick_client::{Client, ClientError, Committed, WriteOutcome};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_rpc::api::{
-    BackupReply, BackupRequest, MemberChangeReply, MemberChangeRequest, SubmitRequest,
+    At, BackupReply, BackupRequest, MemberChangeReply, MemberChangeRequest, SubmitRequest,
     UpgradeReply, UpgradeRequest,
 };
 use bailiwick_rpc::call::Call;
 use tokio::sync::watch;
 
 use crate::api::{Api, CallError, Health, SubmitOutcome};
+use crate::last_change::{LastChange, Unconfirmed};
+
+/// How long a command waits for a node to have the user's last change. The client gives one node two
+/// seconds, so another can still be asked.
+const CATCH_UP_WAIT: Duration = Duration::from_secs(3);
 
 /// A cluster that is called over the network.
 pub struct Remote {
@@ -22,18 +27,40 @@ pub struct Remote {
     /// How long the client tries to make a write and to find out its outcome.
     write_timeout: Duration,
     sign_in_problem: Option<watch::Receiver<Option<String>>>,
+    last_change: Option<LastChange>,
+    default_at: At,
 }
 
 impl Remote {
     /// Creates the connection from a client.
     pub fn new(client: Client) -> Self {
         let write_timeout = client.config().write_timeout;
-        Self { client, write_timeout, sign_in_problem: None }
+        Self {
+            client,
+            write_timeout,
+            sign_in_problem: None,
+            last_change: None,
+            default_at: At::Local,
+        }
     }
 
     /// Includes the problems of refreshing a sign-in in the health.
     pub fn with_sign_in(self, sign_in_problem: Option<watch::Receiver<Option<String>>>) -> Self {
         Self { sign_in_problem, ..self }
+    }
+
+    /// Records the receipt of each committed change.
+    pub(crate) fn with_last_change(self, last_change: Option<LastChange>) -> Self {
+        Self { last_change, ..self }
+    }
+
+    /// Makes reads include the last change of an earlier command. If that fails, they stay local.
+    pub(crate) async fn read_own_writes(&mut self) -> Result<(), Unconfirmed> {
+        let Some(last_change) = &self.last_change else { return Ok(()) };
+        let wait = CATCH_UP_WAIT.min(self.client.config().read_timeout / 2);
+        let at = last_change.catch_up(&*self, wait).await?;
+        self.default_at = at;
+        Ok(())
     }
 }
 
@@ -74,11 +101,20 @@ impl Api for Remote {
         self.client.is_stale(staleness_ms)
     }
 
+    fn default_at(&self) -> At {
+        self.default_at.clone()
+    }
+
     async fn submit(&self, request: SubmitRequest) -> SubmitOutcome {
         match self.client.submit_request(request, self.write_timeout).await {
             Ok(WriteOutcome::Committed(Committed {
                 receipt, revision, changed, warnings, ..
-            })) => SubmitOutcome::Committed { receipt, revision, changed, warnings },
+            })) => {
+                if let Some(last_change) = &self.last_change {
+                    last_change.record(&receipt);
+                }
+                SubmitOutcome::Committed { receipt, revision, changed, warnings }
+            }
             Ok(WriteOutcome::Rejected(body)) => SubmitOutcome::Rejected(body),
             Ok(WriteOutcome::Unknown { message, .. }) => SubmitOutcome::Unknown(message),
             Err(error) => SubmitOutcome::Failed(call_error(error)),

@@ -176,9 +176,9 @@ impl<A: Api> Context<'_, A> {
         Ok(self.api.call(WhoAmIRequest::new()).await?.now.map_or(fresh, |now| fresh.remade_at(now)))
     }
 
-    /// The state to read.
+    /// The state to read. By default, it includes the user's last change.
     pub fn at(&self) -> At {
-        self.common.at.clone().unwrap_or_default()
+        self.common.at.clone().unwrap_or_else(|| self.api.default_at())
     }
 
     /// The state to read where what is read decides what is written: the newest one, unless another

@@ -26,6 +26,7 @@ use super::out::Out;
 use super::settings::{self, Settings};
 use super::sso::{self, Refresher};
 use super::{help, lint, offline, open_console, run, scheduling};
+use crate::last_change::LastChange;
 use crate::remote::{Remote, call_error};
 use crate::show;
 
@@ -182,7 +183,13 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
     }
     block_on(Builder::new_current_thread(), async {
         let (org, read_only) = (settings.org.clone(), settings.read_only);
-        let (remote, _refresher) = connect_and_refresh(settings, out).await?;
+        let (mut remote, _refresher) = connect_and_refresh(settings, out).await?;
+        if reads_own_writes(&cli.common, verb) && remote.read_own_writes().await.is_err() {
+            out.note(
+                "warning: no node has confirmed that it has your last change, so the result may \
+                 not include it",
+            )?;
+        }
         let context = Context {
             api: &remote,
             common: &cli.common,
@@ -201,6 +208,12 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
             Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour => Ok(Exit::Done),
         }
     })
+}
+
+/// Whether a command waits for the user's last change. The commands that diagnose and repair a
+/// cluster must not wait for it.
+fn reads_own_writes(common: &Common, verb: &Verb) -> bool {
+    common.at.is_none() && !matches!(verb, Verb::Subcommand(Subcommand::Cluster(_)))
 }
 
 /// A warning if the caller's certificate expires soon, with what to do. Errors in the file are
@@ -317,14 +330,15 @@ pub(super) async fn connect_and_refresh(
     mut settings: Settings,
     out: &mut Out<'_>,
 ) -> Result<(Remote, Option<Refresher>), CliError> {
+    let last_change = LastChange::of_cluster(&settings.client.ca, &environment);
     let Some(store) = settings.sign_in.take() else {
-        return Ok((Remote::new(connect(settings)?), None));
+        return Ok((Remote::new(connect(settings)?).with_last_change(last_change), None));
     };
     sso::prepare(&store, &settings.client, out).await?;
     let client = connect(settings)?;
     let refresher = Refresher::start(store, client.clone())?;
     let remote = Remote::new(client).with_sign_in(refresher.as_ref().map(Refresher::problem));
-    Ok((remote, refresher))
+    Ok((remote.with_last_change(last_change), refresher))
 }
 
 fn connect(settings: Settings) -> Result<Client, CliError> {
