@@ -155,12 +155,19 @@ pub const GROUP_CONTROLS_MAX: usize = 1_000;
 pub const GROUP_SCOPES_MAX: usize = 10_000;
 
 /// Maximum total number of scopes that an organisation's users hold through user groups, counted
-/// once per member.
+/// once per member, unless the limit on their average allows more.
 ///
-/// The index stores every member's scopes so that checks are fast. At 100 bytes each, this is 200
-/// MB.
+/// The index stores every member's scopes so that checks are fast. A scope takes 18 bytes, and as
+/// much again for each scope that it implies.
 // limits.md: policy
 pub const MEMBER_SCOPES_MAX: usize = 2_000_000;
+
+/// Maximum average number of scopes that an organisation's users hold through user groups, from
+/// cluster version 2 on, unless the limit on their total allows more.
+///
+/// Keeps the index of a large organisation in proportion to the memory that its users take anyway.
+// limits.md: policy
+pub const MEMBER_SCOPES_AVERAGE_MAX: usize = 200;
 
 /// Maximum total number of access control assignments in an organisation's user groups.
 ///

@@ -10,7 +10,7 @@ use super::objects::list_names;
 use super::{controls, org as org_of, periods, users};
 use crate::limits::{
     ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, EXAMPLES_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
-    MEMBER_SCOPES_MAX, MEMBERS_MAX,
+    MEMBER_SCOPES_AVERAGE_MAX, MEMBER_SCOPES_MAX, MEMBERS_MAX,
 };
 use crate::model::command::{Assign, Reference, Verb};
 use crate::model::ids::*;
@@ -463,14 +463,23 @@ pub(super) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
         each.sum()
     };
     let scopes = all(org.new);
-    if scopes > MEMBER_SCOPES_MAX && scopes > all(org.old) {
+    let maximum = member_scopes_max(org.after, org.new);
+    if scopes > maximum && scopes > all(org.old) {
         let message = format!(
             "the members of all user groups would have {scopes} scopes in total, but the maximum \
-             is {MEMBER_SCOPES_MAX}: give each group only the scopes that its members need"
+             is {maximum}: give each group only the scopes that its members need"
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     Ok(())
+}
+
+/// The number of scopes that all members may hold, which grows with a large organisation.
+fn member_scopes_max(state: &State, org: &OrgState) -> usize {
+    if state.cluster_version < ClusterVersion::V2 {
+        return MEMBER_SCOPES_MAX;
+    }
+    MEMBER_SCOPES_MAX.max(org.users.len().saturating_mul(MEMBER_SCOPES_AVERAGE_MAX))
 }
 
 /// Checks that the access controls of a group don't have too many scopes together, unless they had

@@ -9,7 +9,7 @@ use bailiwick_policy::decide::request::{
 use bailiwick_policy::entitlements::entitlements;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::index::Index;
-use bailiwick_policy::limits::{MEMBER_SCOPES_MAX, REVERT_CHANGES_MAX};
+use bailiwick_policy::limits::{MEMBER_SCOPES_AVERAGE_MAX, MEMBER_SCOPES_MAX, REVERT_CHANGES_MAX};
 use bailiwick_policy::object::{Audience, Control, SetGrant, User, UserGroup, UserMore, UserType};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, Place};
@@ -430,6 +430,32 @@ fn the_members_of_all_groups_have_so_many_scopes_together() {
     world.ok(create_user_group("Few"));
     world.ok(join("few", &[last]));
     assert_eq!(world.no(give("few", &["all-0"])), RejectionCode::TooMany);
+}
+
+#[test]
+fn the_limit_on_the_scopes_of_members_grows_with_the_users() {
+    let mut world = acme_people();
+    let scopes: Vec<String> =
+        (0..MEMBER_SCOPES_AVERAGE_MAX).map(|number| format!("acme.scope{number}")).collect();
+    let scopes: Vec<&str> = scopes.iter().map(String::as_str).collect();
+    scopes.iter().for_each(|scope| drop(world.ok(create_scope(scope))));
+    world.ok(create_control("All", &scopes));
+    world.ok(create_control("One", &scopes[..1]));
+    world.ok(create_user_group("Everybody"));
+
+    let count = MEMBER_SCOPES_MAX / MEMBER_SCOPES_AVERAGE_MAX + 1;
+    let users: Vec<String> = (0..count).map(|number| format!("u{number}")).collect();
+    for batch in users.chunks(2_000) {
+        let rows = batch.iter().map(|user| user_row(user, &["org"])).collect();
+        world.ok(put_users(PutMode::Create, rows));
+        world.ok(join("everybody", &batch.iter().map(String::as_str).collect::<Vec<_>>()));
+    }
+
+    world.state.cluster_version = bailiwick_policy::version::ClusterVersion::V1;
+    assert_eq!(world.no(give("everybody", &["all"])), RejectionCode::TooMany);
+    world.state.cluster_version = crate::world::NEWEST;
+    world.ok(give("everybody", &["all"]));
+    assert_eq!(world.no(give("everybody", &["one"])), RejectionCode::TooMany);
 }
 
 #[test]
