@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bailiwick_client::home::{Lookup, state_file};
-use bailiwick_policy::report::list::{Anchor, List, ListQuery};
+use bailiwick_policy::ids::ObjectId;
 use bailiwick_rpc::api::{ApiError, At, Receipt};
-use bailiwick_rpc::call::ListRequest;
+use bailiwick_rpc::call::GetRequest;
 use sha2::{Digest, Sha256};
 use tokio::time::timeout;
 
@@ -52,16 +52,13 @@ impl LastChange {
     pub async fn catch_up<A: Api>(&self, api: &A, wait: Duration) -> Result<At, Unconfirmed> {
         let Some(receipt) = self.recent() else { return Ok(At::Local) };
         let at = At::AtLeast(receipt);
-        let query = ListQuery {
-            org: None,
-            list: List::Orgs,
-            text: String::new(),
-            anchor: Anchor::Start,
-            limit: 1,
-        };
 
-        match timeout(wait, api.call(ListRequest::new(query, at.clone()))).await {
+        // A lookup does not queue behind reports. The node reaches the revision before it looks for
+        // the object, so `not_found` confirms the receipt too.
+        let lookup = api.call(GetRequest::new(ObjectId::Cluster, at.clone()));
+        match timeout(wait, lookup).await {
             Ok(Ok(_)) => Ok(at),
+            Ok(Err(error)) if error.code() == ApiError::NOT_FOUND => Ok(at),
             // The receipt is from another cluster with the same CA, or from before a restore.
             Ok(Err(error)) if error.code() == ApiError::BAD_REQUEST => {
                 self.forget();
@@ -110,9 +107,8 @@ fn is_later(one: &Receipt, other: &Receipt) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::ids::{ObjectId, Revision};
+    use bailiwick_policy::ids::Revision;
     use bailiwick_policy::stored::Delta;
-    use bailiwick_rpc::call::GetRequest;
 
     use super::*;
     use crate::api::CallError;
