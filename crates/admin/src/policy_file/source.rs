@@ -31,8 +31,12 @@ impl Source {
         &self,
         is_meant: impl Fn(&str) -> bool,
     ) -> Result<(), PolicyFileError> {
-        let unmeant = self.placeholders.iter().filter(|(text, _)| !is_meant(text));
-        let Some((text, line)) = unmeant.min_by_key(|(_, line)| **line) else { return Ok(()) };
+        // Each call of `is_meant` may search the whole policy, so stop at the first failure.
+        let mut by_line: Vec<(&String, &u64)> = self.placeholders.iter().collect();
+        by_line.sort_by_key(|(_, line)| **line);
+        let Some((text, line)) = by_line.into_iter().find(|(text, _)| !is_meant(text)) else {
+            return Ok(());
+        };
         let message =
             format!("{}, or write `!!str` before a value that is literal", yaml::unrendered(text));
         Err(YamlError::Leftover { line: *line, message }.into())
