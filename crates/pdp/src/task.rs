@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bailiwick_policy::report::cancel::Cancellation;
 use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Interval, MissedTickBehavior};
 
 use crate::Error;
@@ -13,6 +13,18 @@ use crate::Error;
 tokio::task_local! {
     /// The cancellation of the query that the current task serves.
     static QUERY: Cancellation;
+    /// Set while an urgent query is polled.
+    static URGENT: ();
+}
+
+/// Marks a query that a revocation waits for, so that its blocking work does not wait for other
+/// queries.
+pub fn urgently<F: Future>(query: F) -> impl Future<Output = F::Output> {
+    URGENT.scope((), query)
+}
+
+fn is_urgent() -> bool {
+    URGENT.try_with(|_| ()).is_ok()
 }
 
 /// Returns a timer that fires at once and then every `period`, without catching up missed ticks.
@@ -35,7 +47,7 @@ impl BackgroundPool {
     /// messages and writes never wait behind slow reports.
     pub const THREADS: usize = Self::QUERY_THREADS + Self::REVOCATION_THREADS + 4;
     const QUERY_THREADS: usize = 8;
-    /// The threads that compare revocations with their previews while queries use all of theirs.
+    /// The threads that preview and compare revocations while other queries use all of theirs.
     const REVOCATION_THREADS: usize = 4;
 
     /// Runs slow work on the given runtime.
@@ -70,7 +82,7 @@ impl BackgroundPool {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
         let cancellation = QUERY.try_with(Cancellation::clone).unwrap_or_default();
-        let thread = self.queries.clone().acquire_owned().await;
+        let thread = self.thread(is_urgent()).await;
         self.run_cancellable(thread, cancellation, work).await
     }
 
@@ -82,11 +94,7 @@ impl BackgroundPool {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
         let guard = CancelOnDrop::default();
-        let thread = tokio::select! {
-            biased;
-            thread = self.queries.clone().acquire_owned() => thread,
-            thread = self.revocations.clone().acquire_owned(), if is_revocation => thread,
-        };
+        let thread = self.thread(is_revocation).await;
         self.run_cancellable(thread, guard.0.clone(), work).await
     }
 
@@ -99,17 +107,31 @@ impl BackgroundPool {
     }
 
     /// Runs blocking work once `limit` has a free permit, which is held until the work finishes.
+    /// An urgent query needs no permit.
     pub async fn run_limited<T: Send + 'static>(
         &self,
         limit: &Arc<Semaphore>,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
+        if is_urgent() {
+            return self.run_blocking(work).await;
+        }
+
         let permit = limit.clone().acquire_owned().await;
         self.run_blocking(move || {
             let _permit = permit;
             work()
         })
         .await
+    }
+
+    /// Waits for the right to use a thread. The semaphores are never closed.
+    async fn thread(&self, is_for_revocation: bool) -> Option<OwnedSemaphorePermit> {
+        tokio::select! {
+            biased;
+            thread = self.queries.clone().acquire_owned() => thread.ok(),
+            thread = self.revocations.clone().acquire_owned(), if is_for_revocation => thread.ok(),
+        }
     }
 
     /// Runs blocking work, and holds `permit` until it has finished or stopped.
@@ -186,16 +208,18 @@ mod tests {
                 pool.run_blocking(move || drop(gate.blocking_read()))
             });
             let write = async {
-                let both = futures::future::join(
+                let exhausted = Arc::new(Semaphore::new(0));
+                let all = futures::future::join3(
                     pool.run_for_write(|| ()),
                     pool.run_comparison(true, || ()),
+                    urgently(pool.run_limited(&exhausted, || ())),
                 );
-                let written = tokio::time::timeout(Duration::from_secs(30), both).await;
+                let written = tokio::time::timeout(Duration::from_secs(30), all).await;
                 drop(closed);
                 written
             };
             let (_, written) = futures::join!(join_all(queries), write);
-            assert!(matches!(written, Ok((Ok(()), Ok(())))));
+            assert!(matches!(written, Ok((Ok(()), Ok(()), Ok(())))));
         });
     }
 }

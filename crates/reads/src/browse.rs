@@ -26,6 +26,11 @@ impl Read for WhoAmIRequest {
 }
 
 impl Read for ListRequest {
+    /// The CLI learns the newest revision from this list before it previews a change.
+    fn is_urgent(&self, _state: &State) -> bool {
+        self.query.list == list::List::Orgs && self.query.limit == 1
+    }
+
     async fn serve(self, cx: Context) -> Result<ListReply, Error> {
         let mut reply = cx.evaluate(self.at, self.query, list).await?;
         cx.add_certificate_expiries(&mut reply.window.items).await?;

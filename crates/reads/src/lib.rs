@@ -40,6 +40,7 @@ pub mod usage;
 pub mod watch;
 
 use bailiwick_pdp::Error;
+use bailiwick_policy::state::State;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::Call;
 
@@ -57,6 +58,11 @@ pub trait Read: Call {
     /// The quota that the request counts against.
     fn cost(&self) -> Cost {
         Cost::Query
+    }
+
+    /// Whether a revocation may be waiting for this query, which must then not wait for others.
+    fn is_urgent(&self, _state: &State) -> bool {
+        false
     }
 
     /// The bytes of memory for which the caller is charged while the request is served.

@@ -8,6 +8,7 @@ use bailiwick_pdp::authn::{
     Authenticated, follower_forbidden, invitation_forbidden, role_forbidden,
 };
 use bailiwick_pdp::consistency::ReadView;
+use bailiwick_pdp::task::urgently;
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::{PlatformRole, Principal};
@@ -172,7 +173,24 @@ impl Context {
         T: Send + 'static,
         F: Future<Output = Result<T, Error>> + Send + 'static,
     {
-        let permit = self.service.pdp.acquire(self.tenant(), Work::Query, QUEUE_WAIT_MAX).await?;
+        self.query_as(Work::Query, handler).await
+    }
+
+    /// Like [`Self::query`], for a read that a revocation waits for. It has a quota of its own.
+    pub async fn urgent_query<T, F>(self, handler: impl FnOnce(Self) -> F) -> Result<T, Error>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, Error>> + Send + 'static,
+    {
+        self.query_as(Work::UrgentQuery, move |cx| urgently(handler(cx))).await
+    }
+
+    async fn query_as<T, F>(self, work: Work, handler: impl FnOnce(Self) -> F) -> Result<T, Error>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, Error>> + Send + 'static,
+    {
+        let permit = self.service.pdp.acquire(self.tenant(), work, QUEUE_WAIT_MAX).await?;
         let reply = permit.run(handler(self.clone())).await?;
         // A query can wait at several points, and then read data from after a revocation.
         self.reauthenticate()?;

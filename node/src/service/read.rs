@@ -55,6 +55,9 @@ impl Service {
                 let permit = self.0.pdp.admit_read(cx.viewer(), &at, 0, deadline).await?;
                 permit.run(request.serve(cx.into())).await
             }
+            Cost::Query if request.is_urgent(&cx.latest().state) => {
+                cx.urgent_query(|cx| request.serve(cx.into())).await
+            }
             Cost::Query => cx.query(|cx| request.serve(cx.into())).await,
             Cost::Remote => cx.remote(|cx| request.serve(cx.into())).await,
         }

@@ -557,6 +557,30 @@ async fn a_revocation_does_not_wait_for_the_quota_that_confirmations_fill() {
 }
 
 #[tokio::test]
+async fn the_reads_before_a_revocation_do_not_wait_for_the_quota_that_previews_fill() {
+    let fixture = Fixture::new(Quotas { queries: 2, ..QUOTAS }).await;
+    let owner = fixture.owner("ann").await.identity;
+    let gateway = fixture.gateway().await;
+    let authenticated = fixture.pdp.authenticate(&owner).unwrap();
+    let tenant = Tenant::from_viewer(&authenticated);
+    let _all = fixture.pdp.acquire(tenant, Work::Query, Duration::ZERO).await.unwrap();
+    let preview = |command: Command| PreviewRequest {
+        commands: vec![encode_command(&command).unwrap()],
+        without_impact: false,
+        at_least: None,
+    };
+
+    let first_org = ListQuery { org: None, list: List::Orgs, limit: 1, ..users() };
+    fixture.service.read(&owner, ListRequest::new(first_org, At::Local)).await.unwrap();
+    let revoke = preview(Command::RevokeCredential { id: gateway.id.clone() });
+    let reply = fixture.service.read(&owner, revoke).await.unwrap();
+    assert!(reply.rejected.is_none(), "{reply:?}");
+
+    let other = fixture.service.read(&owner, preview(rename("Acme Ltd"))).await;
+    assert!(other.is_err(), "other previews still share the quota");
+}
+
+#[tokio::test]
 async fn an_older_client_may_not_replace_the_catalogue() {
     let fixture = Fixture::new(QUOTAS).await;
     let platform = Box::new(bailiwick_policy::catalogue::authored());

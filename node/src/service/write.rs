@@ -9,11 +9,11 @@ use bailiwick_pdp::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
-use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::RULES;
 use bailiwick_reads::outcome;
+use bailiwick_reads::preview::{REVOCATION_BYTES_MAX, is_revocation};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::identity::Source;
 use bailiwick_rpc::limits::DEADLINE_MAX;
@@ -31,9 +31,6 @@ const WRITE_WAIT: Duration = Duration::from_secs(5);
 const LEADER_WAIT: Duration = Duration::from_secs(2);
 /// How much longer than the leader a forwarding node waits, to learn the cause of a timeout.
 const FORWARD_SLACK: Duration = Duration::from_millis(500);
-/// A larger revocation shares the quota of other changes, because recognising it means decoding it
-/// on a thread that serves checks.
-const REVOCATION_BYTES_MAX: usize = 16 * 1024;
 
 /// What an API knows about the sender of a change.
 #[derive(Clone, Copy, Debug)]
@@ -176,8 +173,7 @@ pub(super) async fn replicate(
 /// usual one for a long time, so revocations have their own.
 fn classify(service: &Inner, request: &SubmitRequest, size: usize) -> Work {
     if size <= REVOCATION_BYTES_MAX
-        && let Ok(command) = decode_command(&request.command)
-        && service.views.policy().state.is_revocation(&Mutation::from(&command))
+        && is_revocation(&service.views.policy().state, &request.command)
     {
         return Work::Revocation;
     }

@@ -42,6 +42,7 @@ pub(super) struct Account {
     pub checks: Option<Bucket>,
     pub write_rate: WriteRate,
     queries: Arc<Semaphore>,
+    urgent_queries: Arc<Semaphore>,
     remote_calls: Arc<Semaphore>,
     writes: Arc<Semaphore>,
     revocations: Arc<Semaphore>,
@@ -63,6 +64,7 @@ impl Account {
             checks: quotas.checks_per_s.map(|rate| Bucket::new(part.of(rate))),
             write_rate: WriteRate::new(interval / quotas.writes_per_s.max(1)),
             queries: semaphore(quotas.queries),
+            urgent_queries: semaphore(quotas.queries),
             remote_calls: semaphore(REMOTE_CALLS_MAX as u32),
             writes: semaphore(WRITES_MAX as u32),
             revocations: semaphore(WRITES_MAX as u32),
@@ -79,6 +81,7 @@ impl Account {
     pub fn concurrency(&self, work: Work) -> &Arc<Semaphore> {
         match work {
             Work::Query => &self.queries,
+            Work::UrgentQuery => &self.urgent_queries,
             Work::Remote => &self.remote_calls,
             Work::Write(_) => &self.writes,
             Work::Revocation => &self.revocations,
@@ -97,6 +100,7 @@ impl Account {
             &self.memory_kib,
             &self.messages_kib,
             &self.queries,
+            &self.urgent_queries,
             &self.remote_calls,
             &self.writes,
             &self.revocations,

@@ -108,6 +108,8 @@ impl<'a> Tenant<'a> {
 pub enum Work {
     /// A slow read, such as a list, a preview or a report. It runs on the background pool.
     Query,
+    /// A query that a revocation waits for. It does not queue behind other queries.
+    UrgentQuery,
     /// A request that waits for other nodes or for an identity provider.
     Remote,
     /// A write of the given size in bytes.
@@ -119,7 +121,7 @@ pub enum Work {
 impl Work {
     fn permits(self) -> u32 {
         match self {
-            Self::Query | Self::Remote | Self::Revocation => 1,
+            Self::Query | Self::UrgentQuery | Self::Remote | Self::Revocation => 1,
             // At most all the permits of one credential, so that any write can be admitted.
             Self::Write(bytes) => (1 + bytes / BYTES_PER_WRITE_PERMIT).min(WRITES_MAX / 2) as u32,
         }
@@ -343,7 +345,8 @@ impl Admission {
             let acquiring = account.concurrency(work).clone().acquire_many_owned(work.permits());
             held.push(timeout_at(deadline, acquiring).await.ok()?.ok()?);
         }
-        Some(Permit { held, pool: (work == Work::Query).then(|| self.pool.clone()) })
+        let is_query = matches!(work, Work::Query | Work::UrgentQuery);
+        Some(Permit { held, pool: is_query.then(|| self.pool.clone()) })
     }
 
     /// Waits until the write rate lets a write of the given size into the log.
