@@ -9,7 +9,6 @@ use crate::decide::evaluate::decide;
 use crate::decide::request::{Ask, Context, Reason, Request, Subject};
 use crate::model::command::{Actor, Command};
 use crate::model::ids::{Tick, UserId};
-use crate::model::object::UserType;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::State;
 use crate::report::preview::preview;
@@ -36,8 +35,7 @@ pub fn state_after(
 
 /// Returns an active owner of the organisation, for [`is_resource_unknown`].
 pub fn any_owner<'a>(state: &'a State, org: &str) -> Option<&'a UserId> {
-    let mut users = state.orgs.get(org)?.users.values();
-    users.find(|user| user.user_type == UserType::Owner && user.active).map(|user| &user.id)
+    state.orgs.get(org)?.owners().find(|user| user.active).map(|user| &user.id)
 }
 
 /// Whether a request is about a scope or an entity that does not exist. A denial doesn't reveal

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::{Meta, User, UserType};
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::report::assumed::any_owner;
 use bailiwick_policy::state::OrgState;
 use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
 use bailiwick_policy::temporary_places::{PlaceSource, TemporaryPlace};
@@ -73,6 +74,21 @@ proptest! {
                     prop_assert_eq!(org.users_at(place), scan(org, |own| own.may_meet(org, place)));
                     prop_assert_eq!(org.users_with_places([place]), scan(org, |own| own == place));
                 }
+            }
+        }
+    }
+
+    #[test]
+    fn the_owner_for_policy_tests_is_the_one_that_a_scan_finds(
+        mut state in state(),
+        acts in vec(act(), 1..30),
+    ) {
+        for act in acts {
+            play(&mut state, &[act]);
+            for (code, org) in &state.orgs {
+                let mut users = org.users.values();
+                let owner = users.find(|user| user.active && user.user_type == UserType::Owner);
+                prop_assert_eq!(any_owner(&state, code.as_str()), owner.map(|user| &user.id));
             }
         }
     }
