@@ -169,6 +169,34 @@ async fn a_preview_is_compared_with_a_change_that_is_not_applied_yet() {
     assert_eq!(summary(&settled(caller, &current).await), "committed");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_confirmation_through_another_node_is_compared_by_the_leader() {
+    let cluster = Cluster::start(settings()).await;
+    seed::retailer(&cluster.node(1).caller, ORG, 4).await;
+    let others = cluster.others(cluster.leader().await);
+    let caller = &others[0].caller;
+    let command = seed::allocate(ORG, &["s1"], Some("Admin"));
+    let confirmation = async || {
+        cluster.equal().await;
+        let commands = vec![encode_command(&command).expect("a command")];
+        let preview = PreviewRequest { commands, without_impact: false, at_least: None };
+        let digest = caller.preview(preview).await.expect("a preview").digest;
+        SubmitRequest { expect: Some(digest), ..request(new_id(), &command) }
+    };
+
+    // Another till widens the impact.
+    let outdated = confirmation().await;
+    settled(caller, &request(new_id(), &seed::tills(ORG, ["s1/t9"]))).await;
+    assert_eq!(summary(&settled(caller, &outdated).await), "conflict");
+
+    // An unrelated change does not.
+    let current = confirmation().await;
+    settled(caller, &request(new_id(), &seed::stores(ORG, ["unrelated"]))).await;
+    let reply = settled(caller, &current).await;
+    assert!(matches!(reply, SubmitReply::Committed { changed: true, .. }), "{reply:?}");
+    assert_eq!(settled(caller, &current).await, reply, "a retry gets the recorded outcome");
+}
+
 /// Kills the followers, and creates the same group twice. On the leader's tip, the second request
 /// is rejected because of the first. Returns the leader and both requests.
 async fn cut_off_with_two_entries(cluster: &Cluster, name: &str) -> (u64, [SubmitRequest; 2]) {
