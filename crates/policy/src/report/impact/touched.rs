@@ -27,7 +27,7 @@ impl Touched {
         let mut touched = Self::default();
         // At another time, the same assignments can grant something else.
         let is_same_time = before.state.clock == after.state.clock;
-        for change in changes.iter().filter(|change| !(is_same_time && grants_the_same(change))) {
+        for change in changes.iter().filter(|change| !(is_same_time && change.is_relabelling())) {
             if let Some(object) = change.after.as_ref().or(change.before.as_ref()) {
                 touched.add(before, after, object);
             }
@@ -119,19 +119,6 @@ impl Touched {
             | Stored::Erasure(_)
             | Stored::AuditRetention(_) => {}
         }
-    }
-}
-
-/// Whether a change edits only what no decision reads, such as a name or a description.
-fn grants_the_same(change: &Delta) -> bool {
-    match (&change.before, &change.after) {
-        (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) => {
-            old.controls == new.controls
-        }
-        (Some(Stored::Control(old)), Some(Stored::Control(new))) => old.scopes == new.scopes,
-        (Some(Stored::Scope(old)), Some(Stored::Scope(new))) => old.own == new.own,
-        (Some(Stored::Entity(_)), Some(Stored::Entity(_))) => true,
-        _other => false,
     }
 }
 
