@@ -33,7 +33,7 @@ pub(crate) fn preview(reply: &mut PreviewReply) {
 
     if impact(&mut reply.impact) {
         let warning = "the impact is too large to list in full: the users and applications shown \
-                       as `others` are only counted";
+                       as `others` are only counted, and their gains and losses may be rounded up";
         reply.warnings.push(warning.to_owned());
     }
 }
