@@ -212,7 +212,7 @@ enum Origin<'a> {
     /// It is the mutation of a pending proposal.
     Pending(&'a Proposal),
     /// It is the mutation of a schedule, which is approved as a whole, with its differences.
-    Scheduled(&'a [Vec<Delta>]),
+    Scheduled(&'a [Vec<Delta>], patch::Source),
     /// It is a part of a compound change, which is approved as a whole.
     Part,
 }
@@ -260,11 +260,13 @@ fn complete(
 ) -> Result<(), Rejection> {
     match (origin, mutation) {
         (Origin::Pending(proposal), _) => patch::rebase(draft, proposal, mutation)?,
-        (Origin::Scheduled(differences @ [_, ..]), _) => patch::reduce(draft, differences)?,
+        (Origin::Scheduled(differences @ [_, ..], source), _) => {
+            patch::reduce(draft, differences, source)?
+        }
         // An owner approves an operator's binding, which was checked when it was proposed.
         (_, Mutation::Basic(Command::Approve { .. })) => {}
         // A compound change is checked as a whole, and a schedule cannot create a credential.
-        (Origin::Part | Origin::Scheduled(_), _) => {}
+        (Origin::Part | Origin::Scheduled(..), _) => {}
         (Origin::Direct | Origin::NewProposal, _) => {
             credential_terms::check_bindings(draft, actor)?;
             sign_ins::check_no_own_credential(draft, actor)?;

@@ -20,6 +20,7 @@ use super::{collections, group_sets, issuer_options, labels};
 use crate::limits::PROPOSAL_PLACES_MAX;
 use crate::model::group_sets::stored_sets;
 use crate::model::ids::{ObjectId, OrgCode, StoreCode};
+use crate::model::intent::Intent;
 use crate::model::labels::{difference, edited};
 use crate::model::mutation::{Edit, Mutation};
 use crate::model::object::{Meta, Proposal, Settings};
@@ -34,6 +35,24 @@ use merge::{Conflict, Versions};
 
 /// The changes of a command, by object.
 type Patch<'a> = BTreeMap<ObjectId, &'a Delta>;
+
+/// What a stored difference records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    /// What the command did when it was submitted.
+    Submission,
+    /// What the approver of a schedule saw. That can be the result of a merge, and so less than the
+    /// command would do to the same object.
+    Approval,
+}
+
+impl Source {
+    /// The source of a schedule's differences.
+    pub(super) fn of(intent: Option<&Intent>) -> Self {
+        let is_approved = intent.is_some_and(|intent| intent.approver.is_some());
+        if is_approved { Self::Approval } else { Self::Submission }
+    }
+}
 
 /// Adds the planned changes to a new proposal, if its approval will need them.
 pub(super) fn attach(
@@ -74,7 +93,7 @@ pub(super) fn rebase(
         return Ok(());
     }
     match proposal.patch() {
-        Some(patch) => reduce(draft, &[patch]),
+        Some(patch) => reduce(draft, &[patch], Source::Submission),
         // A request was never planned. Its approver reviews what it does now.
         None if Pending::Proposal(proposal).is_request(draft.state) => Ok(()),
         None => check_unchanged(draft, proposal, mutation),
@@ -82,10 +101,14 @@ pub(super) fn rebase(
 }
 
 /// Reduces the draft of a deferred command to its stored differences.
-pub(super) fn reduce(draft: &mut Draft<'_>, patches: &[Vec<Delta>]) -> Result<(), Rejection> {
+pub(super) fn reduce(
+    draft: &mut Draft<'_>,
+    patches: &[Vec<Delta>],
+    source: Source,
+) -> Result<(), Rejection> {
     let patches: Vec<Patch<'_>> = patches.iter().map(|patch| by_object(patch)).collect();
     let replanned = with_temporary_places(draft)?;
-    merge_changes(draft, &patches)?;
+    merge_changes(draft, &patches, source)?;
     let merged = with_temporary_places(draft)?;
 
     let run = Run {
@@ -112,12 +135,16 @@ fn with_temporary_places(draft: &Draft<'_>) -> Result<Vec<Delta>, Rejection> {
 }
 
 /// Replaces each change of the draft by the result of applying the patches to its object.
-fn merge_changes(draft: &mut Draft<'_>, patches: &[Patch<'_>]) -> Result<(), Rejection> {
+fn merge_changes(
+    draft: &mut Draft<'_>,
+    patches: &[Patch<'_>],
+    source: Source,
+) -> Result<(), Rejection> {
     let mut conflicts = Vec::new();
     let mut is_merged = false;
     for replanned in draft.take_changes() {
         let Some(id) = replanned.id() else { continue };
-        let Ok(result) = merged_in_turn(draft, patches, &id, &replanned) else {
+        let Ok(result) = merged_in_turn(draft, patches, source, &id, &replanned) else {
             conflicts.push(id);
             continue;
         };
@@ -165,6 +192,7 @@ fn check_unchanged(
 fn merged_in_turn(
     draft: &Draft<'_>,
     patches: &[Patch<'_>],
+    source: Source,
     id: &ObjectId,
     replanned: &Delta,
 ) -> Result<Option<Stored>, Conflict> {
@@ -176,7 +204,8 @@ fn merged_in_turn(
             Err(Conflict) if patch.contains_key(id) => replanned.before.clone(),
             Err(Conflict) => continue,
         };
-        result = merged(draft, patch, id, &Delta { before, after: replanned.after.clone() });
+        result =
+            merged(draft, patch, source, id, &Delta { before, after: replanned.after.clone() });
     }
     result
 }
@@ -185,6 +214,7 @@ fn merged_in_turn(
 fn merged(
     draft: &Draft<'_>,
     patch: &Patch<'_>,
+    source: Source,
     id: &ObjectId,
     replanned: &Delta,
 ) -> Result<Option<Stored>, Conflict> {
@@ -199,7 +229,8 @@ fn merged(
     {
         return Ok(replanned.after.clone());
     }
-    if let Some((AttachmentKind::TemporaryPlaces, user)) = &replanned.attachment_key() {
+    let attachment = replanned.attachment_key();
+    if let Some((AttachmentKind::TemporaryPlaces, user)) = &attachment {
         return Ok(merged_temporary_places(draft, patch, user, replanned));
     }
     let temporary = match id {
@@ -213,33 +244,14 @@ fn merged(
             _other => Ok(replanned.before.clone()),
         };
     };
-    let apply_to = |current| three_way(draft, id, proposed, temporary.copied(), current);
-
     // An earlier schedule has another revision and time when it runs than when it was projected.
-    if content(proposed.before.as_ref()) != content(replanned.before.as_ref()) {
-        return apply_to(&replanned.before);
+    if content(proposed.before.as_ref()) == content(replanned.before.as_ref()) {
+        let was_shown = source == Source::Approval && proposed.before.is_some();
+        return Ok(if was_shown { &proposed.after } else { &replanned.after }.clone());
     }
-
-    // The object is as it was, so the command's result stands, unless it does more than the patch.
-    // It can: an approval stores what its approver saw, which may be the result of a merge.
-    let result = content(replanned.after.as_ref());
-    let exceeds_patch = content(proposed.after.as_ref()) != result
-        && apply_to(&replanned.after).is_ok_and(|patched| content(patched.as_ref()) == result);
-    if exceeds_patch { apply_to(&replanned.before) } else { Ok(replanned.after.clone()) }
-}
-
-/// Applies a stored difference to another version of its object. For a user, `temporary` is the
-/// difference in their temporary places.
-fn three_way(
-    draft: &Draft<'_>,
-    id: &ObjectId,
-    proposed: &Delta,
-    temporary: Option<&Delta>,
-    current: &Option<Stored>,
-) -> Result<Option<Stored>, Conflict> {
-    let sides = [&proposed.before, &proposed.after, current];
-    let stored = current.as_ref().or(proposed.object()).and_then(Stored::attachment);
-    match proposed.attachment_key() {
+    let sides = [&proposed.before, &proposed.after, &replanned.before];
+    let stored = replanned.object().and_then(Stored::attachment);
+    match attachment {
         Some((AttachmentKind::IssuerOptions, ObjectId::Settings(org))) => {
             let [base, wanted, current] =
                 sides.map(|side| issuer_options::stored_options(side.as_ref()));

@@ -40,7 +40,8 @@ pub(super) fn outcome(
     intent: Option<&Intent>,
 ) -> Result<Plan, Rejection> {
     let differences = intent.map_or(&[][..], |intent| &intent.differences);
-    let plan = planned(state, scheduled, due, Origin::Scheduled(differences))?;
+    let origin = Origin::Scheduled(differences, patch::Source::of(intent));
+    let plan = planned(state, scheduled, due, origin)?;
     let obstacle = |change: &Delta| match (&change.before, &change.after) {
         (None, Some(Stored::Credential(_))) => Some("it creates a secret"),
         (_, Some(Stored::Override(_))) => Some("break-glass access is for emergencies"),
@@ -69,7 +70,7 @@ pub(super) fn create(
     let nested = submission.nested(&scheduled.mutation);
     let proposed = match origin {
         Origin::Pending(proposal) => Pending::Proposal(proposal).intent(state),
-        Origin::Direct | Origin::NewProposal | Origin::Scheduled(_) | Origin::Part => None,
+        Origin::Direct | Origin::NewProposal | Origin::Scheduled(..) | Origin::Part => None,
     };
     let plan = outcome(state, nested, due, proposed)?;
     let open = schedules(org).filter(|schedule| schedule.status.is_open());
@@ -174,7 +175,9 @@ fn intended_differences(
         changes.retain(|change| change.id().is_some_and(|id| state.get(&id) != change.before));
         warn_of_reversal(draft, scheduled, &changes);
         differences.push(patch::storable(changes)?);
-        warn_of_conflict(draft, &later, scheduled, due, &differences);
+
+        let origin = Origin::Scheduled(&differences, patch::Source::of(proposed));
+        warn_of_conflict(draft, &later, scheduled, due, origin);
     }
     Ok(differences)
 }
@@ -205,9 +208,9 @@ fn warn_of_conflict(
     later: &State,
     scheduled: Submission<'_>,
     due: Tick,
-    differences: &[Vec<Delta>],
+    origin: Origin<'_>,
 ) {
-    let run = planned(later, scheduled, due, Origin::Scheduled(differences));
+    let run = planned(later, scheduled, due, origin);
     if run.is_err_and(|rejection| rejection.code == RejectionCode::Conflict) {
         draft.warn(
             "the change conflicts with an earlier schedule, and will fail if that one runs: cancel \

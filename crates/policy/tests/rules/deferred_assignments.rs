@@ -73,6 +73,22 @@ fn an_approved_move_leaves_a_set_that_was_assigned_after_its_proposal() {
 }
 
 #[test]
+fn an_approved_move_keeps_the_time_limit_that_was_proposed() {
+    let mut world = with_manager();
+    world.ok(limit_care(NORTH_1));
+    let deferred = at(world.now + HOUR, relocate("mia", NORTH_1, "store:south-1"));
+    let proposal = world.proposed("acme-ann", deferred);
+    world.ok(give("mia", "Care", NORTH_1));
+
+    let approval = world.ok_as(by("acme-bob"), approve(proposal));
+    assert!(run(&mut world, ScheduleId(approval.revision.0)).row.is_some());
+
+    let sets = &world.state.orgs["acme"].users["mia"].more().sets;
+    let moved = sets.iter().filter(|grant| grant.places.contains(&id("store:south-1")));
+    assert_eq!(Vec::from_iter(moved.map(|grant| grant.bounds)), [hours(0, 9)]);
+}
+
+#[test]
 fn a_transfer_does_not_reverse_a_later_revocation_or_time_limit() {
     let revocation = assign("mia", Verb::Set, &[("Care", &[NORTH_1])]);
     for later in [revocation, limit_care(NORTH_2)] {
