@@ -305,6 +305,14 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
         let [had, has] = [before, after].map(|state| state.orgs["acme"].temporary_places(&user));
         !had.is_empty() && had == has
     };
+    // A suspended user also loses the calls that are open to everybody, at any place.
+    let is_suspended_elsewhere = |subject: &str, place: &Place| {
+        let org = &after.orgs["acme"];
+        let user = subject.strip_prefix("user:").and_then(|id| org.users.get(id));
+        user.is_some_and(|user| {
+            !user.active && !user.more().places.iter().any(|own| own.covers(org, place))
+        })
+    };
     // An owner holds everything, whatever becomes of an endpoint.
     for ((subject, moment), now) in has.iter().filter(|((subject, _), _)| !owns(subject)) {
         let blank = vec![false; now.len()];
@@ -325,7 +333,8 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
                 return Some(format!("{} gains what `{actor}` doesn't hold", what()));
             }
             let is_later_elsewhere = *moment > after.clock.0 && keeps_temporary_places(subject);
-            if old[at] && !now[at] && !administers(&rights, &place) && !is_later_elsewhere {
+            let is_elsewhere = is_later_elsewhere || is_suspended_elsewhere(subject, &place);
+            if old[at] && !now[at] && !administers(&rights, &place) && !is_elsewhere {
                 return Some(format!("{} loses it by `{actor}`, who has no right there", what()));
             }
         }

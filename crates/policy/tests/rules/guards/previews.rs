@@ -40,8 +40,9 @@ fn judge_decisions(step: &Step<'_>) -> Verdict {
 
     for (is_gain, from, to) in [(false, &had, &has), (true, &has, &had)] {
         for (key @ (subject, moment), answers) in from {
-            let is_there =
-                |at: usize| id::<Place>(STORE_PLACES[at / QUESTIONS]).is_known(&after.orgs["acme"]);
+            let is_there = |at: usize| {
+                is_compared(&step.before.state, &after, &id(STORE_PLACES[at / QUESTIONS]))
+            };
             let differs = |at: usize| answers[at] && !to.get(key).is_some_and(|other| other[at]);
             let Some(at) = (0..answers.len()).find(|at| differs(*at) && is_there(*at)) else {
                 continue;
@@ -62,6 +63,13 @@ fn judge_decisions(step: &Step<'_>) -> Verdict {
         }
     }
     Ok(())
+}
+
+/// Whether a preview reports access at a place. It does not if the place is removed, or created
+/// closed: only those who administer its zone can then act there, in order to open it.
+fn is_compared(before: &State, after: &State, place: &Place) -> bool {
+    let [old, new] = [before, after].map(|state| &state.orgs["acme"]);
+    place.is_known(new) && (place.is_known(old) || new.is_place_open(place))
 }
 
 /// The state in which a step ends if nothing else happens first, and the changes that lead there.
