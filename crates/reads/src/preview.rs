@@ -19,8 +19,11 @@ use crate::{Context, Read, Snapshot, abridge, erasure, followers, redact};
 /// Maximum number of changed objects that a preview lists. The rest are only counted.
 // limits.md: requests
 const CHANGES_LISTED: usize = 200;
-/// A larger revocation shares the quotas of other changes, because recognising it means decoding it
-/// on a thread that serves checks.
+/// Maximum size of a revocation that has a quota of its own.
+///
+/// A larger one shares the quotas of other changes, because recognising it means decoding it on a
+/// thread that serves checks.
+// limits.md: requests
 pub const REVOCATION_BYTES_MAX: usize = 16 * 1024;
 
 /// Whether an encoded command is a revocation. See [`REVOCATION_BYTES_MAX`].
