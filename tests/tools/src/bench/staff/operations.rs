@@ -281,6 +281,9 @@ fn affected(preview: &Value, effect: &str) -> Result<Vec<String>, String> {
             subjects.extend(examples.iter().filter_map(Value::as_str).map(str::to_owned));
         }
     }
+
+    // A subject has a second row if their access changes again when a membership ends.
+    subjects.dedup();
     Ok(subjects)
 }
 
