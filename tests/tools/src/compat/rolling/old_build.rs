@@ -6,7 +6,6 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 
 use bailiwick_storage::engine::{Database, Engine, Order, RocksEngine, Visit};
-use tokio::net::TcpStream;
 
 use super::run::{Build, ORG, Run};
 use bailiwick_tests::compat::copy_directory;
@@ -39,8 +38,10 @@ pub async fn check_empty_node_is_refused(cluster: &mut Cluster) {
     // A further node runs the build that the cluster was started with.
     let id = cluster.add_node();
     let node = cluster.remove_node(id);
-    until("the old node listens", BOUND, async || {
-        TcpStream::connect(&node.peer_addr).await.map_err(|error| error.to_string())
+    // A node binds its ports before it answers on them, and one that is silent can be added.
+    until("the old node serves", BOUND, async || {
+        let log = node.process.log_text();
+        if log.contains("serving") { Ok(()) } else { Err(log) }
     })
     .await;
 
