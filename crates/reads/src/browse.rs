@@ -27,7 +27,7 @@ impl Read for WhoAmIRequest {
 
 impl Read for ListRequest {
     /// The CLI learns the newest revision from this list before it previews a change.
-    fn is_urgent(&self, _state: &State) -> bool {
+    fn is_urgent(&self) -> bool {
         self.query.list == list::List::Orgs && self.query.limit == 1
     }
 

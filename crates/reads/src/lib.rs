@@ -40,9 +40,9 @@ pub mod usage;
 pub mod watch;
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::state::State;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::Call;
+use serde_bytes::ByteBuf;
 
 pub use context::{Caller, Context, Snapshot};
 pub use fixed_host::FixedHost;
@@ -61,8 +61,13 @@ pub trait Read: Call {
     }
 
     /// Whether a revocation may be waiting for this query, which must then not wait for others.
-    fn is_urgent(&self, _state: &State) -> bool {
+    fn is_urgent(&self) -> bool {
         false
+    }
+
+    /// The encoded commands that this query previews. A preview of revocations is urgent too.
+    fn previewed_commands(&self) -> &[ByteBuf] {
+        &[]
     }
 
     /// The bytes of memory for which the caller is charged while the request is served.

@@ -10,6 +10,7 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::{FaultsReply, FaultsRequest};
+use serde_bytes::ByteBuf;
 use sha2::{Digest, Sha256};
 
 use crate::audit::AuditLog;
@@ -19,22 +20,10 @@ use crate::{Context, Read, Snapshot, abridge, erasure, followers, redact};
 /// Maximum number of changed objects that a preview lists. The rest are only counted.
 // limits.md: requests
 const CHANGES_LISTED: usize = 200;
-/// Maximum size of a revocation that has a quota of its own.
-///
-/// A larger one shares the quotas of other changes, because recognising it means decoding it on a
-/// thread that serves checks.
-// limits.md: requests
-pub const REVOCATION_BYTES_MAX: usize = 16 * 1024;
-
-/// Whether an encoded command is a revocation. See [`REVOCATION_BYTES_MAX`].
-pub fn is_revocation(state: &State, command: &[u8]) -> bool {
-    decode_command(command).is_ok_and(|command| state.is_revocation(&Mutation::from(&command)))
-}
 
 impl Read for PreviewRequest {
-    fn is_urgent(&self, state: &State) -> bool {
-        self.size() <= REVOCATION_BYTES_MAX
-            && self.commands.iter().all(|command| is_revocation(state, command))
+    fn previewed_commands(&self) -> &[ByteBuf] {
+        &self.commands
     }
 
     fn size(&self) -> usize {

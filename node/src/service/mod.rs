@@ -29,6 +29,7 @@ mod metrics;
 mod peer_requests;
 mod provision;
 mod read;
+mod revocations;
 mod search;
 mod sign_in;
 mod status;

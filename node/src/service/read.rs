@@ -15,6 +15,7 @@ use serde_bytes::ByteBuf;
 use tokio::time::timeout;
 
 use super::Service;
+use super::revocations::are_revocations;
 
 impl Service {
     /// Serves a read of the policy or of its audit log.
@@ -55,10 +56,14 @@ impl Service {
                 let permit = self.0.pdp.admit_read(cx.viewer(), &at, 0, deadline).await?;
                 permit.run(request.serve(cx.into())).await
             }
-            Cost::Query if request.is_urgent(&cx.latest().state) => {
-                cx.urgent_query(|cx| request.serve(cx.into())).await
+            Cost::Query => {
+                let previewed = request.previewed_commands();
+                if request.is_urgent() || are_revocations(&self.0, cx.tenant(), previewed).await {
+                    cx.urgent_query(|cx| request.serve(cx.into())).await
+                } else {
+                    cx.query(|cx| request.serve(cx.into())).await
+                }
             }
-            Cost::Query => cx.query(|cx| request.serve(cx.into())).await,
             Cost::Remote => cx.remote(|cx| request.serve(cx.into())).await,
         }
     }

@@ -581,6 +581,28 @@ async fn the_reads_before_a_revocation_do_not_wait_for_the_quota_that_previews_f
 }
 
 #[tokio::test]
+async fn a_large_revocation_and_its_preview_do_not_wait_for_the_usual_quotas() {
+    let fixture = Fixture::new(Quotas { queries: 2, ..QUOTAS }).await;
+    let owner = fixture.owner("ann").await.identity;
+    let authenticated = fixture.pdp.authenticate(&owner).unwrap();
+    let tenant = Tenant::from_viewer(&authenticated);
+    let _queries = fixture.pdp.acquire(tenant, Work::Query, Duration::ZERO).await.unwrap();
+    let _writes = fixture.pdp.acquire(tenant, Work::Write(1 << 20), Duration::ZERO).await.unwrap();
+
+    for active in [false, true] {
+        let stores = (0..2_000).map(|n| format!("store-{n:05}").parse().unwrap()).collect();
+        let request = submission(&Command::SetStoresActive { org: acme(), stores, active });
+        assert!(request.command.len() > 16 * 1024);
+        let commands = vec![request.command.clone()];
+        let preview = PreviewRequest { commands, without_impact: false, at_least: None };
+
+        // An admitted request is answered, although the stores do not exist.
+        assert_eq!(fixture.service.read(&owner, preview).await.is_err(), active);
+        assert_eq!(fixture.service.submit(&owner, request, options()).await.is_err(), active);
+    }
+}
+
+#[tokio::test]
 async fn an_older_client_may_not_replace_the_catalogue() {
     let fixture = Fixture::new(QUOTAS).await;
     let platform = Box::new(bailiwick_policy::catalogue::authored());

@@ -13,7 +13,6 @@ use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::RULES;
 use bailiwick_reads::outcome;
-use bailiwick_reads::preview::{REVOCATION_BYTES_MAX, is_revocation};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::identity::Source;
 use bailiwick_rpc::limits::DEADLINE_MAX;
@@ -21,6 +20,7 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 use super::access::Context;
+use super::revocations::are_revocations;
 use super::{Inner, redact};
 use crate::cluster::{Leader, Write, WriteResult};
 
@@ -114,15 +114,19 @@ pub(super) async fn replicate(
     cluster.ensure_member()?;
     let (size, deadline) = (request_size(&request), Instant::now() + WRITE_WAIT);
     let time_left = || deadline.saturating_duration_since(Instant::now());
-    let work = classify(service, &request, size);
+
+    let known = service.views.policy().state.credentials.get(credential).cloned();
+    let kind = known.as_ref().map(|known| &known.kind);
+    let org = kind.and_then(CredentialKind::org);
+    let user = if let Some(CredentialKind::User { user, .. }) = kind { Some(user) } else { None };
+    let tenant = Tenant { org, credential, user };
+
+    // Confirmations and the changes behind them can fill the usual quota for a long time.
+    let revokes = are_revocations(service, tenant, std::slice::from_ref(&request.command)).await;
+    let work = if revokes { Work::Revocation(size) } else { Work::Write(size) };
+
     let mut is_paced = false;
     loop {
-        let known = service.views.policy().state.credentials.get(credential).cloned();
-        let kind = known.as_ref().map(|known| &known.kind);
-        let org = kind.and_then(CredentialKind::org);
-        let user =
-            if let Some(CredentialKind::User { user, .. }) = kind { Some(user) } else { None };
-        let tenant = Tenant { org, credential, user };
         let permit = service.pdp.acquire(tenant, work, QUEUE_WAIT_MAX).await?;
         let leader_wait =
             if origin == Origin::Client { time_left().min(LEADER_WAIT) } else { Duration::ZERO };
@@ -167,17 +171,6 @@ pub(super) async fn replicate(
             WriteResult::NotLeader => return Err(retry_later("leadership moved")),
         }
     }
-}
-
-/// The quota that a change counts against. Confirmations and the changes behind them can fill the
-/// usual one for a long time, so revocations have their own.
-fn classify(service: &Inner, request: &SubmitRequest, size: usize) -> Work {
-    if size <= REVOCATION_BYTES_MAX
-        && is_revocation(&service.views.policy().state, &request.command)
-    {
-        return Work::Revocation;
-    }
-    Work::Write(size)
 }
 
 /// The size for which a request is charged.

@@ -84,7 +84,7 @@ impl Account {
             Work::UrgentQuery => &self.urgent_queries,
             Work::Remote => &self.remote_calls,
             Work::Write(_) => &self.writes,
-            Work::Revocation => &self.revocations,
+            Work::Revocation(_) => &self.revocations,
         }
     }
 

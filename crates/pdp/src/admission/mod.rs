@@ -65,6 +65,8 @@ const REMOTE_CALLS_MAX: usize = 32;
 const WRITES_MAX: usize = 16;
 /// A write takes one more of these permits for each multiple of this size.
 const BYTES_PER_WRITE_PERMIT: usize = 1_024;
+/// A revocation takes one more permit for each multiple of this size.
+const BYTES_PER_REVOCATION_PERMIT: usize = 16 * 1_024;
 /// How often a credential's rejections are logged, and how long the alarm stays raised.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 /// How often accounts that were not used since the previous pass are dropped.
@@ -114,14 +116,18 @@ pub enum Work {
     Remote,
     /// A write of the given size in bytes.
     Write(usize),
-    /// A small write that takes access away. It does not queue behind other writes.
-    Revocation,
+    /// A write of the given size that takes access away. It does not queue behind other writes.
+    Revocation(usize),
 }
 
 impl Work {
     fn permits(self) -> u32 {
         match self {
-            Self::Query | Self::UrgentQuery | Self::Remote | Self::Revocation => 1,
+            Self::Query | Self::UrgentQuery | Self::Remote => 1,
+            // A large revocation leaves its credential a permit for a small one.
+            Self::Revocation(bytes) => {
+                (1 + bytes / BYTES_PER_REVOCATION_PERMIT).min(WRITES_MAX / 2 - 1) as u32
+            }
             // At most all the permits of one credential, so that any write can be admitted.
             Self::Write(bytes) => (1 + bytes / BYTES_PER_WRITE_PERMIT).min(WRITES_MAX / 2) as u32,
         }
