@@ -26,9 +26,9 @@ impl Read for WhoAmIRequest {
 }
 
 impl Read for ListRequest {
-    /// The CLI learns the newest revision from this list before it previews a change.
+    /// The console and the CLI find the targets of a revocation in lists.
     fn is_urgent(&self) -> bool {
-        self.query.list == list::List::Orgs && self.query.limit == 1
+        true
     }
 
     async fn serve(self, cx: Context) -> Result<ListReply, Error> {

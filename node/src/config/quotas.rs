@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 pub struct Shares {
     /// Memory for an organisation's in-flight requests, in MiB. Minimum: 32.
     pub memory_mib: u32,
-    /// Concurrent queries per organisation, such as lists, previews and audit log searches.
-    /// Previews of revocations have a separate quota of the same size. Minimum: 2. `questions` is
-    /// accepted as an alias.
+    /// Concurrent queries per organisation, such as reports, previews and audit log searches.
+    /// Lists and previews of revocations share a separate quota of the same size. Minimum: 2.
+    /// `questions` is accepted as an alias.
     #[serde(rename(deserialize = "queries"), alias = "questions")]
     pub questions: u32,
     /// Changes per second per organisation, enforced while this node is the leader. Each 64 KiB of

@@ -570,8 +570,15 @@ async fn the_reads_before_a_revocation_do_not_wait_for_the_quota_that_previews_f
         at_least: None,
     };
 
-    let first_org = ListQuery { org: None, list: List::Orgs, limit: 1, ..users() };
-    fixture.service.read(&owner, ListRequest::new(first_org, At::Local)).await.unwrap();
+    fixture.service.read(&owner, ListRequest::new(users(), At::Local)).await.unwrap();
+    let suspend = |org, stores| Command::SetStoresActive { org, stores, active: false };
+    let selector = "group:Admin".parse().unwrap();
+    let selection = fixture.service.plan_selection(&owner, acme(), selector, suspend).await;
+    assert!(!matches!(
+        selection,
+        Err(FileError::Service(Error::Overloaded(_) | Error::Unavailable(_)))
+    ));
+
     let revoke = preview(Command::RevokeCredential { id: gateway.id.clone() });
     let reply = fixture.service.read(&owner, revoke).await.unwrap();
     assert!(reply.rejected.is_none(), "{reply:?}");

@@ -108,7 +108,7 @@ impl<'a> Tenant<'a> {
 /// Work whose concurrency is limited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Work {
-    /// A slow read, such as a list, a preview or a report. It runs on the background pool.
+    /// A slow read, such as a preview or a report. It runs on the background pool.
     Query,
     /// A query that a revocation waits for. It does not queue behind other queries.
     UrgentQuery,

@@ -32,7 +32,7 @@ pub use batches::Batches;
 use org_view::OrgView;
 
 use super::Service;
-use super::access::Access;
+use super::access::{Access, Context};
 
 /// Maximum size of a policy file, an import or a call log in a management API request.
 // limits.md: requests
@@ -246,7 +246,10 @@ impl Service {
             let commands = batches.map(|part| command(seen.org.clone(), part.to_vec())).collect();
             Ok(Planned::new(commands, seen, None))
         };
-        self.with_org_view(caller, org, At::Linearizable, plan).await
+
+        // Like a list, a selection may be the first step of a revocation.
+        let cx = self.admit(caller, Access::Browse, 0).await?;
+        cx.urgent_query(|cx| run_on_org_view(cx, org, At::Linearizable, plan)).await?
     }
 
     /// The distinct calls of a log, for [`Self::suggest`].
@@ -273,17 +276,23 @@ impl Service {
         work: impl FnOnce(&OrgView) -> Result<T, FileError> + Send + 'static,
     ) -> Result<T, FileError> {
         let cx = self.admit(caller, Access::Browse, 0).await?;
-        let query = cx.query(|cx| async move {
-            let (read, viewer) = cx.read_with_viewer(&at).await?;
-            let org = cx.caller().resolve_org(Some(org))?;
-            if !read.view.state.orgs.contains_key(&org) {
-                return Err(Error::org_not_found(org));
-            }
-            let work = move || work(&OrgView::new(read.view, viewer, org));
-            cx.service.pdp.admission().pool().run_limited(&cx.service.file_slots, work).await
-        });
-        query.await?
+        cx.query(|cx| run_on_org_view(cx, org, at, work)).await?
     }
+}
+
+async fn run_on_org_view<T: Send + 'static>(
+    cx: Context,
+    org: OrgCode,
+    at: At,
+    work: impl FnOnce(&OrgView) -> T + Send + 'static,
+) -> Result<T, Error> {
+    let (read, viewer) = cx.read_with_viewer(&at).await?;
+    let org = cx.caller().resolve_org(Some(org))?;
+    if !read.view.state.orgs.contains_key(&org) {
+        return Err(Error::org_not_found(org));
+    }
+    let work = move || work(&OrgView::new(read.view, viewer, org));
+    cx.service.pdp.admission().pool().run_limited(&cx.service.file_slots, work).await
 }
 
 /// Counts the lines of a CSV file before it is decoded, whichever way they end.
