@@ -8,6 +8,7 @@
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_policy::codec::without_key;
@@ -21,9 +22,13 @@ use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::ApiError;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use tokio::time::Instant;
 
 use super::Pending;
 use super::progress::Stage;
+
+/// For how long a comparison may keep starting again. Clients wait longer, so they get the cause.
+pub(super) const RESTARTING_MAX: Duration = Duration::from_secs(5);
 
 /// How a change compares with its preview.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -173,6 +178,26 @@ impl Comparison {
     fn invalidate(&mut self) {
         self.status = Status::Cancelled;
         self.pending.progress.set(Stage::Overtaken);
+    }
+}
+
+/// Ends a confirmation that other changes keep overtaking.
+#[derive(Default)]
+pub(super) struct Restarts {
+    first: Option<Instant>,
+}
+
+impl Restarts {
+    /// Notes that the comparison must start again. Fails if that has gone on for too long.
+    pub(super) fn record(&mut self) -> Result<(), ApiError> {
+        if self.first.get_or_insert_with(Instant::now).elapsed() < RESTARTING_MAX {
+            return Ok(());
+        }
+        Err(ApiError::new(
+            ApiError::UNAVAILABLE,
+            "other changes, such as revocations, kept overtaking this one while it was compared \
+             with its preview: retry with the same request ID when they have finished",
+        ))
     }
 }
 

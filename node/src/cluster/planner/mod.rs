@@ -35,6 +35,7 @@ pub use expect::{Verdict, compare_preview, preview_outdated};
 pub use progress::Unanswered;
 
 use super::propose::Proposed;
+use expect::Restarts;
 use pipeline::Pipeline;
 use progress::Progress;
 
@@ -87,6 +88,7 @@ struct Pending {
     progress: Progress,
     /// How often the tip was replaced while the request's preview was being compared.
     invalidations: u32,
+    restarts: Restarts,
 }
 
 impl Pending {
@@ -141,8 +143,14 @@ impl Planner {
         let (reply, answer) = oneshot::channel();
         let progress = Progress::default();
 
-        let pending =
-            Pending { request, reply, permit, progress: progress.clone(), invalidations: 0 };
+        let pending = Pending {
+            request,
+            reply,
+            permit,
+            progress: progress.clone(),
+            invalidations: 0,
+            restarts: Restarts::default(),
+        };
         self.0.send(pending).map_err(|_| Unanswered::Stopped)?;
         progress.wait_for_answer(answer, wait, is_confirmation).await
     }

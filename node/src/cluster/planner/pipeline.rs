@@ -151,12 +151,17 @@ impl<L: Log> Pipeline<L> {
     /// Plans the requests whose previews have been compared, and queues the overtaken ones first.
     fn plan_compared(&mut self, batch: &mut Batch, answers: &mut Answers) {
         while !batch.is_full()
-            && let Some((pending, result)) = self.comparisons.take_ended()
+            && let Some((mut pending, result)) = self.comparisons.take_ended()
         {
             match result {
                 Some(Ok(verdict)) => self.plan(pending, verdict, batch, answers),
                 Some(Err(error)) => pending.answer(Proposed::Failed(error)),
-                None if pending.invalidations < COMPARISONS_MAX => self.waiting.push_front(pending),
+                None if pending.invalidations < COMPARISONS_MAX => {
+                    match pending.restarts.record() {
+                        Ok(()) => self.waiting.push_front(pending),
+                        Err(error) => pending.answer(Proposed::Failed(error)),
+                    }
+                }
                 None => pending.answer(Proposed::Failed(ApiError::new(
                     ApiError::UNAVAILABLE,
                     "the policy kept changing while the change was compared with its preview: \

@@ -22,6 +22,7 @@ use tokio::task::{JoinHandle, LocalSet};
 use tokio::time::sleep;
 
 use super::batch::{Answer, Batch};
+use super::expect::RESTARTING_MAX;
 use super::pipeline::{COMPARISONS_MAX, DELAY_MAX};
 use super::*;
 use crate::cluster::new_request_id;
@@ -467,6 +468,27 @@ async fn revocations_overtake_a_confirmation_which_commits_if_its_impact_is_the_
         fixture.commit_all().await;
         assert!(is_committed(previewed).await);
         assert!(is_committed(ordinary).await);
+    })
+    .await;
+    runtime.shutdown_background();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_confirmation_that_revocations_keep_overtaking_fails_with_that_cause() {
+    let stores = ["a", "b", "c"];
+    let (state, command) = state_and_lockout(&stores);
+    let (pool, _never_run, runtime) = gated_pool();
+    let expected = digest(&state, &command);
+    with_pool(state, pool, async |fixture| {
+        let previewed = fixture.submit(envelope(command), Some(expected));
+        for code in stores {
+            sleep(RESTARTING_MAX / 2).await;
+            assert!(!previewed.is_finished());
+            let revocation = fixture.send(suspend(code)).await;
+            fixture.commit_all().await;
+            assert!(is_committed(revocation).await);
+        }
+        assert!(failure(previewed).await.contains("revocations, kept overtaking"));
     })
     .await;
     runtime.shutdown_background();
