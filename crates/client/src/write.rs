@@ -93,6 +93,8 @@ pub struct Write {
     /// proposed.
     conflict: Option<String>,
     last: NotMade,
+    /// The last error from a node, which explains a timeout better than the retry that it cut off.
+    refusal: Option<String>,
 }
 
 impl Write {
@@ -103,6 +105,7 @@ impl Write {
             maybe: false,
             asking: false,
             conflict: None,
+            refusal: None,
             last: NotMade::NotSent("the request was not sent to any node".to_owned()),
         }
     }
@@ -189,6 +192,7 @@ impl Write {
     fn refused(&mut self, error: ApiError) -> Next {
         let passing = is_passing(&error);
         let certain = !self.maybe;
+        self.refusal = Some(error.to_string());
         self.last = NotMade::Refused(error);
         match (passing, certain) {
             // Nothing was proposed by this node; it or another may do so in a while.
@@ -229,7 +233,10 @@ impl Write {
     fn last_words(&self) -> String {
         match &self.last {
             NotMade::Refused(error) => error.to_string(),
-            NotMade::NotSent(cause) => cause.clone(),
+            NotMade::NotSent(cause) => match &self.refusal {
+                Some(refusal) => format!("{cause} (an earlier attempt failed: {refusal})"),
+                None => cause.clone(),
+            },
         }
     }
 }
@@ -274,6 +281,18 @@ mod tests {
         );
         assert!(is_unknown(&w.clone().on(Heard::TimeIsUp)), "not applied yet isn't never");
         assert!(matches!(w.on(Heard::Answer(committed())), Next::Done(WriteOutcome::Committed(_))));
+    }
+
+    #[test]
+    fn a_timeout_names_the_error_of_an_earlier_attempt() {
+        let mut write = Write::new(RequestId(1));
+        write.on(Heard::Error(ApiError::new(ApiError::UNAVAILABLE, "overtaken")));
+        write.on(Heard::Lost("request timed out".into()));
+
+        let Next::Done(WriteOutcome::Unknown { message, .. }) = write.on(Heard::TimeIsUp) else {
+            panic!("the outcome must be unknown");
+        };
+        assert!(message.contains("overtaken"), "{message}");
     }
 
     #[test]
