@@ -19,7 +19,7 @@ use tokio::time::timeout;
 
 use super::Write;
 use super::consensus::Raft;
-use super::planner::{Verdict, compare_preview};
+use super::planner::{Verdict, compare_with_applied};
 use super::propose::{Proposed, reply_of};
 use super::writer::{SMALL_COMMAND_BYTES, Writer, ensure_size};
 
@@ -79,20 +79,20 @@ impl Writer {
         envelope: Arc<Envelope>,
         expected: String,
         is_revocation: bool,
-    ) -> Result<bool, Error> {
-        let view = self.reader.latest();
-        // A retry of an applied change gets the recorded outcome, whatever has happened since.
-        if view.state.requests.contains_key(&envelope.request_id) {
-            return Ok(false);
-        }
-        let compare = move || compare_preview(&view.state, &envelope, &expected);
-        match timeout(DEADLINE_MAX, self.pool.run_comparison(is_revocation, compare)).await {
+    ) -> Result<bool, ApiError> {
+        let applied = || self.reader.latest().state.clone();
+        let compare =
+            compare_with_applied(&self.pool, applied, &envelope, &expected, is_revocation);
+        match timeout(DEADLINE_MAX, compare).await {
             Ok(verdict) => Ok(verdict? == Verdict::Differs),
-            Err(_) => Err(Error::Unavailable(format!(
-                "after {} s, the change was still being compared with its preview: retry with the \
-                 same request ID",
-                DEADLINE_MAX.as_secs()
-            ))),
+            Err(_) => Err(ApiError::new(
+                ApiError::UNAVAILABLE,
+                format!(
+                    "after {} s, the change was still being compared with its preview: retry with \
+                     the same request ID",
+                    DEADLINE_MAX.as_secs()
+                ),
+            )),
         }
     }
 

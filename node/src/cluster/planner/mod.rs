@@ -31,7 +31,9 @@ use bailiwick_storage::Payload;
 use futures::future::BoxFuture;
 use tokio::sync::{mpsc, oneshot};
 
-pub use expect::{Verdict, compare_preview, preview_outdated};
+#[cfg(test)]
+pub use expect::compare_preview;
+pub use expect::{Verdict, compare_with_applied, preview_outdated};
 pub use progress::Unanswered;
 
 use super::propose::Proposed;

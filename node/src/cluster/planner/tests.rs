@@ -673,3 +673,23 @@ fn a_change_whose_preview_was_rejected_cannot_take_effect() {
         plan_between(|batch, envelope| batch.add_command(envelope, Verdict::Rejected).0);
     assert_eq!(answer, RejectionCode::Conflict.as_str());
 }
+
+#[tokio::test]
+async fn at_version_1_a_change_that_is_applied_during_a_comparison_restarts_it() {
+    let (before, command) = state_and_lockout(&["a", "b"]);
+    let expected = digest(&before, &command);
+    let confirmation = Arc::new(envelope(command));
+    let pool = BackgroundPool::new(Handle::current());
+
+    for (concurrent, verdict) in
+        [(suspend("a"), Verdict::Differs), (create_group("Unrelated"), Verdict::Matches)]
+    {
+        let mut after = before.clone();
+        execute(&mut after, &envelope(concurrent));
+        let state = Mutex::new(before.clone());
+        let applied = || std::mem::replace(&mut *state.lock(), after.clone());
+
+        let compared = compare_with_applied(&pool, applied, &confirmation, &expected, false).await;
+        assert_eq!(compared.unwrap(), verdict);
+    }
+}
