@@ -2,8 +2,8 @@
 
 use std::time::{Duration, SystemTime};
 
-use bailiwick_client::Credential;
 use bailiwick_client::home::environment;
+use bailiwick_client::{ClientConfig, Credential};
 use tokio::runtime::Builder;
 
 use super::args::{Common, Login, Sso};
@@ -16,10 +16,6 @@ use crate::console::{self, Opening, SignIn};
 
 /// How often the console asks every node for its status.
 const PROBE_EVERY: Duration = Duration::from_secs(1);
-
-/// How long the console's client tries to find out the outcome of a write. After that the outcome
-/// is shown as unknown, and the console asks for it.
-const WRITE_TIME: Duration = Duration::from_secs(5);
 
 pub(super) fn run(common: &Common, tour: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
     as_of::refuse(common)?;
@@ -51,7 +47,7 @@ fn open(
     let needs_sign_in =
         matches!(settings.client.credential, Credential::None) && settings.sign_in.is_none();
     settings.client.probe_every = (!needs_sign_in).then_some(PROBE_EVERY);
-    settings.client.write_timeout = WRITE_TIME;
+    settings.client.write_timeout = write_timeout(&settings.client);
     let reminder = reminder(&settings.client.credential, SystemTime::now());
     let opening = Opening {
         org: settings.org.clone(),
@@ -71,6 +67,12 @@ fn open(
     Ok(request)
 }
 
+/// Every write of the console is a confirmation, which takes as long as its preview. The first
+/// attempt gets half of this time, and must last until the reply: a conflict is not recorded.
+fn write_timeout(client: &ClientConfig) -> Duration {
+    client.read_timeout.saturating_mul(2)
+}
+
 fn sign_in(common: &Common, request: &SignIn) -> Result<(), CliError> {
     let settings = settings::resolve(common, &environment)?;
     let options = Sso::default();
@@ -81,4 +83,18 @@ fn sign_in(common: &Common, request: &SignIn) -> Result<(), CliError> {
     }
     let lines = super::out::to_lines(&result, false, 200)?;
     Err(CliError::Local(lines.into_iter().map(|line| line.text).collect::<Vec<_>>().join("; ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_attempt_of_a_confirmation_gets_the_time_of_a_preview() {
+        let mut client = ClientConfig::new(Vec::new(), "ca.pem".into(), Credential::None);
+        assert_eq!(write_timeout(&client), client.write_timeout);
+
+        client.read_timeout = Duration::from_secs(60);
+        assert_eq!(write_timeout(&client) / 2, client.read_timeout);
+    }
 }
