@@ -21,12 +21,12 @@ mod tests;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::impact::impact;
-use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::preview::Preview;
 use bailiwick_policy::report::document::{BadDocument, Document};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::ApiError;
 
+pub use self::batches::warnings;
 pub use self::export::{Caller, PolicyExport, export};
 pub use self::locate::locate_rejection;
 pub use self::source::{Source, load};
@@ -64,12 +64,6 @@ pub enum PolicyFileError {
          large, apply one section at a time"
     )]
     PruneTooLarge,
-    #[error(
-        "the change needs several batches, and between them users could have access that neither \
-         the present policy nor the file gives, or lack access that both give: apply the `users` \
-         section separately, before or after the rest"
-    )]
-    TransientAccess,
     #[error("organisation `{0}` not found, or not visible to this credential")]
     UnknownOrg(OrgCode),
     #[error(
@@ -92,7 +86,6 @@ impl PolicyFileError {
             Self::Invalid { .. } => "invalid_policy_file",
             Self::OtherOrg { .. } => "export_of_other_org",
             Self::PruneTooLarge => "too_large_to_preview",
-            Self::TransientAccess => "transient_access",
             Self::UnknownOrg(_) => "org_unknown",
             Self::ExportForbidden(_) => ApiError::FORBIDDEN,
             Self::Serialize(_) => "serialization_failed",
@@ -143,7 +136,7 @@ pub fn plan(
             error,
         })?;
     let removes = changes.iter().any(|change| change.after.is_none());
-    let commands = batches::split(state, org, changes)?;
+    let commands = batches::split(org, changes)?;
     if prune && removes && !can_be_previewed(&commands) {
         return Err(PolicyFileError::PruneTooLarge);
     }
@@ -153,12 +146,7 @@ pub fn plan(
 /// Returns the changes and the impact of the commands from [`plan`], without validating them. The
 /// impact is complete only if `state` has the organisation's whole policy.
 pub fn preview(state: &State, commands: &[Command], now: Tick) -> Preview {
-    let mut changes = Vec::new();
-    for command in commands {
-        if let Mutation::Apply { changes: batch, .. } = Mutation::from(command) {
-            changes.extend(batch);
-        }
-    }
+    let changes: Vec<_> = commands.iter().flat_map(batches::changes_of).collect();
 
     let mut before = state.clone();
     before.clock = now;

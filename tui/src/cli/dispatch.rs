@@ -130,7 +130,7 @@ pub(crate) async fn plan<A: Api>(
             let (command, secret) = task.await?;
             (vec![command].into(), Some(secret))
         }
-        Change::Apply(args) => (files::commands(context, args).await?.into(), None),
+        Change::Apply(args) => (files::commands(context, args).await?, None),
         Change::Approve(args) => {
             (vec![Command::Approve { org: context.org().await?, proposal: args.id }].into(), None)
         }

@@ -23,6 +23,7 @@ use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest, Receipt, RejectionBod
 use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
 use serde::Serialize;
 
+use super::action::Plan;
 use super::args::Apply;
 use super::context::Context;
 use super::document::read_document;
@@ -131,6 +132,9 @@ pub(crate) async fn apply<A: Api>(
         })));
     }
     context.writable()?;
+    for warning in planned.warnings() {
+        out.note(&format!("warning: {warning}"))?;
+    }
 
     let expect = args.expect.as_deref();
     let is_reviewed = expect.is_some() || confirm::is_interactive(context);
@@ -166,6 +170,7 @@ pub(crate) async fn preview<A: Api>(
         Some(reply) => PreviewResult(reply),
         None => write::dry_run(context, &planned.commands).await?,
     };
+    result.0.warnings.extend(planned.warnings());
     if let Some((_, body)) = &mut result.0.rejected {
         planned.text.locate(body);
     }
@@ -176,8 +181,9 @@ pub(crate) async fn preview<A: Api>(
 pub(crate) async fn commands<A: Api>(
     context: &Context<'_, A>,
     args: &Apply,
-) -> Result<Vec<Command>, CliError> {
-    Ok(plan(context, &args.file, args.into()).await?.commands)
+) -> Result<Plan, CliError> {
+    let planned = plan(context, &args.file, args.into()).await?;
+    Ok(Plan { warnings: planned.warnings(), commands: planned.commands, reads: Vec::new() })
 }
 
 impl From<&Apply> for ApplyOptions {
@@ -194,6 +200,12 @@ pub(crate) struct Planned {
     pub text: PolicyText,
     /// The policy at that revision, as far as the caller sees it.
     state: State,
+}
+
+impl Planned {
+    fn warnings(&self) -> Vec<String> {
+        policy_file::warnings(&self.state, &self.commands)
+    }
 }
 
 /// The content of a policy file, which is kept because a pipe can't be read again.
@@ -221,7 +233,6 @@ pub(crate) async fn plan<A: Api>(
         PolicyFileError::Yaml(_) | PolicyFileError::Truncated | PolicyFileError::Invalid { .. } => {
             file_error(path, error)
         }
-        PolicyFileError::TransientAccess => file_error(path, error),
         PolicyFileError::OtherOrg { .. } => {
             file_error(path, format!("{error}, or pass --from-other-org to copy it"))
         }

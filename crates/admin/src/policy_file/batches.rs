@@ -3,7 +3,7 @@
 //! The policy between two batches is in force too. So the objects that users share come first, and
 //! all changes of one user stay in one batch. A new user then gets their final access at once. An
 //! existing user who is changed later has their old assignments under the new definitions for a
-//! while, which is refused if that could give or take access that neither policy does.
+//! while, and so has a store. [`warnings`] reports the access that this gives or takes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,31 +26,29 @@ use crate::submit::BATCH_BYTES_MAX;
 const BATCH_CHANGES_MAX: usize = 1_000;
 
 /// Returns the commands that make the changes, which must be in an order that can be loaded.
-pub(super) fn split(
-    state: &State,
-    org: &OrgState,
-    changes: Vec<Delta>,
-) -> Result<Vec<Command>, PolicyFileError> {
+pub(super) fn split(org: &OrgState, changes: Vec<Delta>) -> Result<Vec<Command>, PolicyFileError> {
     if changes.len() <= BATCH_CHANGES_MAX {
         let batches = cut(org, &changes)?;
         if batches.len() <= 1 {
-            return Ok(batches.into_iter().map(|batch| batch.command).collect());
+            return Ok(batches);
         }
     }
 
-    let (stages, changes): (Vec<Stage>, Vec<Delta>) = in_stages(changes).into_iter().unzip();
-    let batches = cut(org, &changes)?;
+    cut(org, &in_stages(changes))
+}
 
-    let in_first_batch = batches.first().map_or(0, |batch| batch.changes);
-    let shared_end = stages.partition_point(|stage| *stage == Stage::Shared);
-    let reassigned_end = stages.partition_point(|stage| *stage <= Stage::ReassignedUsers);
-    let shared = changes.get(..shared_end).unwrap_or_default();
-    let late = changes.get(shared_end.max(in_first_batch)..reassigned_end).unwrap_or_default();
-    if has_transient_access(state, org, shared, late) {
-        return Err(PolicyFileError::TransientAccess);
+/// Warns if one of the batches from [`plan`](super::plan) gives or takes access, and a later one
+/// reverses that. The impact of the whole change does not show such access.
+pub fn warnings(state: &State, commands: &[Command]) -> Vec<String> {
+    if commands.len() <= 1 || !has_transient_access(state, commands) {
+        return Vec::new();
     }
-
-    Ok(batches.into_iter().map(|batch| batch.command).collect())
+    vec![format!(
+        "between the {} batches, users, applications, stores or tills may have access that \
+         neither the present policy nor the file gives, or lack access that both give: to choose \
+         the order, apply the file's sections separately",
+        commands.len()
+    )]
 }
 
 /// When a change is applied.
@@ -70,7 +68,7 @@ enum Stage {
 }
 
 /// Sorts the changes by stage and by user, and otherwise keeps their order.
-fn in_stages(changes: Vec<Delta>) -> Vec<(Stage, Delta)> {
+fn in_stages(changes: Vec<Delta>) -> Vec<Delta> {
     let mut user_stages: BTreeMap<UserId, Stage> = BTreeMap::new();
     for change in &changes {
         if let Some(user) = user_of(change) {
@@ -100,7 +98,7 @@ fn in_stages(changes: Vec<Delta>) -> Vec<(Stage, Delta)> {
         staged.push((stage, change));
     }
     staged.sort_by_cached_key(|(stage, change)| (*stage, user_of(change).cloned()));
-    staged
+    staged.into_iter().map(|(_, change)| change).collect()
 }
 
 /// The user whom a change is about, directly or through an attachment.
@@ -140,35 +138,55 @@ fn has_same_assignments(old: &User, new: &User) -> bool {
     old.user_type == new.user_type && old.active == new.active && *old.more() == more
 }
 
-/// Whether the `shared` changes give access to the users whom the `late` changes then take some
-/// from, or the reverse. It need not be the same access, so the answer errs towards `true`.
-fn has_transient_access(state: &State, org: &OrgState, shared: &[Delta], late: &[Delta]) -> bool {
-    let late_users: BTreeSet<&UserId> =
-        late.iter().filter_map(user_of).filter(|id| org.users.contains_key(*id)).collect();
-    if shared.is_empty() || late_users.is_empty() {
+/// Access that changes once counts once, both in its batch and in the whole change. So if the
+/// batches add up to more than the whole, some access changes and then changes back.
+fn has_transient_access(state: &State, commands: &[Command]) -> bool {
+    let mut batches: Vec<Vec<Delta>> = commands.iter().map(changes_of).collect();
+    for batch in &mut batches {
+        batch.retain(|change| can_be_transient(state, change));
+    }
+    batches.retain(|batch| !batch.is_empty());
+
+    // Each user changes in a single batch.
+    let all = batches.concat();
+    if batches.len() <= 1 || all.iter().all(|change| user_of(change).is_some()) {
         return false;
     }
 
-    let mut before = state.clone();
-    for user in org.users.values().filter(|user| !late_users.contains(&user.id)) {
-        before.apply(&Delta { before: Some(Stored::User(user.clone())), after: None });
+    let mut current = state.clone();
+    let mut in_batches = 0;
+    for batch in &batches {
+        let next = applied(&current, batch);
+        in_batches += count_differences(&impact(&current, &next, batch));
+        current = next;
     }
-    let between = applied(&before, shared);
-    let first = impact(&before, &between, shared);
-    if first.people.is_empty() {
-        return false;
-    }
-
-    let second = impact(&between, &applied(&between, late), late);
-    (gives(&first) && takes(&second)) || (takes(&first) && gives(&second))
+    in_batches > count_differences(&impact(state, &current, &all))
 }
 
-fn gives(impact: &Impact) -> bool {
-    impact.people.iter().any(|row| row.gained > 0)
+/// New users get their final access at once, and a profile gives none. Leaving them out spares the
+/// largest files most of the work.
+fn can_be_transient(state: &State, change: &Delta) -> bool {
+    if let (Some(Stored::User(old)), Some(Stored::User(new))) = (&change.before, &change.after) {
+        return !has_same_assignments(old, new);
+    }
+    let Some(user) = user_of(change) else { return true };
+    let org = change.org().and_then(|code| state.orgs.get(code));
+    org.is_some_and(|org| org.users.contains_key(user))
 }
 
-fn takes(impact: &Impact) -> bool {
-    impact.people.iter().any(|row| row.lost > 0)
+/// The number of gains and losses of all subjects, plus the places that open or close.
+fn count_differences(impact: &Impact) -> u64 {
+    let people: u64 = impact.people.iter().map(|row| row.subjects * (row.gained + row.lost)).sum();
+    let places: u64 = impact.places.iter().map(|row| row.places).sum();
+    impact.gained + impact.lost + people + places
+}
+
+/// The changes in a batch.
+pub(super) fn changes_of(command: &Command) -> Vec<Delta> {
+    match Mutation::from(command) {
+        Mutation::Apply { changes, .. } => changes,
+        _other => Vec::new(),
+    }
 }
 
 /// The state after the changes, which are not validated.
@@ -178,14 +196,8 @@ pub(super) fn applied(state: &State, changes: &[Delta]) -> State {
     after
 }
 
-struct Batch {
-    command: Command,
-    /// The number of changes in the command.
-    changes: usize,
-}
-
 /// Cuts the changes into batches, in their order.
-fn cut(org: &OrgState, changes: &[Delta]) -> Result<Vec<Batch>, PolicyFileError> {
+fn cut(org: &OrgState, changes: &[Delta]) -> Result<Vec<Command>, PolicyFileError> {
     let mut batches = Vec::new();
     let mut remaining = changes;
     while !remaining.is_empty() {
@@ -201,14 +213,14 @@ fn cut(org: &OrgState, changes: &[Delta]) -> Result<Vec<Batch>, PolicyFileError>
 fn push_batches(
     org: &OrgState,
     changes: &[Delta],
-    batches: &mut Vec<Batch>,
+    batches: &mut Vec<Command>,
 ) -> Result<(), PolicyFileError> {
     let command =
         Mutation::Apply { org: org.org.org.clone(), changes: changes.to_vec() }.into_command();
     let fits = encode_command(&command).map_err(PolicyFileError::Encode)?.len() <= BATCH_BYTES_MAX;
     let (first, second) = split_near(changes, changes.len() / 2);
     if fits || second.is_empty() {
-        batches.push(Batch { command, changes: changes.len() });
+        batches.push(command);
         return Ok(());
     }
     push_batches(org, first, batches)?;

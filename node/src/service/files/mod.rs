@@ -95,12 +95,20 @@ pub struct Planned {
     pub can_be_previewed: bool,
     /// Observations about an imported file.
     pub notes: Option<Notes>,
+    /// Warnings that the cluster cannot derive from the commands.
+    pub warnings: Vec<String>,
 }
 
 impl Planned {
     fn new(commands: Vec<Command>, seen: &OrgView, notes: Option<Notes>) -> Self {
         let can_be_previewed = submit::can_be_previewed(&commands);
-        Self { commands, revision: seen.view.revision, can_be_previewed, notes }
+        Self {
+            commands,
+            revision: seen.view.revision,
+            can_be_previewed,
+            notes,
+            warnings: Vec::new(),
+        }
     }
 }
 
@@ -181,7 +189,8 @@ impl Service {
         let plan = move |seen: &OrgView| {
             let file = policy_file::load(&file, YAML_BUDGET)?;
             let commands = policy_file::plan(file, seen.visible_state(), &seen.org, options)?;
-            Ok(Planned::new(commands, seen, None))
+            let warnings = policy_file::warnings(seen.visible_state(), &commands);
+            Ok(Planned { warnings, ..Planned::new(commands, seen, None) })
         };
         self.with_org_view(caller, org, at, plan).await
     }

@@ -101,7 +101,7 @@ impl Write {
         org: &OrgCode,
         plan: impl Future<Output = Result<Planned, FileError>>,
     ) -> Result<FileWritten, Problem> {
-        self.submit_planned(org, async { Ok((plan.await?, Vec::new())) }).await
+        self.submit_planned(org, async { plan.await.map_err(Problem::from) }).await
     }
 
     /// Handles the commands that `plan` derives from the state at a revision.
@@ -113,16 +113,15 @@ impl Write {
         let plan = async {
             let (Batched { commands, warnings }, revision) = plan.await?;
             let can_be_previewed = can_be_previewed(&commands);
-            Ok((Planned { commands, revision, can_be_previewed, notes: None }, warnings))
+            Ok(Planned { commands, revision, can_be_previewed, notes: None, warnings })
         };
         self.submit_planned(org, plan).await
     }
 
-    /// `plan` also returns the warnings that the cluster cannot derive from the commands.
     async fn submit_planned(
         &self,
         org: &OrgCode,
-        plan: impl Future<Output = Result<(Planned, Vec<String>), Problem>>,
+        plan: impl Future<Output = Result<Planned, Problem>>,
     ) -> Result<FileWritten, Problem> {
         let (service, caller) = (self.call.service(), self.call.caller());
         // After the first request, the same file amounts to other commands or to none.
@@ -131,24 +130,20 @@ impl Write {
         {
             return Ok(self.finished(self.resolved_batch(org, resolution)?, None));
         }
-        let (mut planned, warnings) = plan.await?;
+        let mut planned = plan.await?;
         for command in std::mem::take(&mut planned.commands) {
             planned.commands.push(self.deferred(command, Some(org.clone()))?);
         }
         if self.options.dry_run {
-            return self.preview_file(planned, warnings).await;
+            return self.preview_file(planned).await;
         }
         let mut finished = self.submit_commands(org, planned.commands, planned.revision).await?;
-        finished.warnings.extend(warnings);
+        finished.warnings.extend(planned.warnings);
         Ok(self.finished(finished, planned.notes))
     }
 
-    async fn preview_file(
-        &self,
-        planned: Planned,
-        warnings: Vec<String>,
-    ) -> Result<FileWritten, Problem> {
-        let Planned { commands, revision, can_be_previewed, notes } = planned;
+    async fn preview_file(&self, planned: Planned) -> Result<FileWritten, Problem> {
+        let Planned { commands, revision, can_be_previewed, notes, warnings } = planned;
         let mut body = FilePreview {
             dry_run: true,
             revision: revision.0,
