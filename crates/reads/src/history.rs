@@ -183,7 +183,8 @@ fn find_change(
 ) -> Result<Search, Error> {
     let subjects = deciding_subjects(org);
     let page = AuditPage { from: state.revision, order: Order::Down, max: SEARCHED_ENTRIES + 1 };
-    let (mut rewind, mut read) = (Rewind::new(state, denial), 0);
+    let mut rewind = Rewind::new(state, denial);
+    let mut read = 0;
     for row in audit.about(&subjects, page)? {
         let row = row?;
         if row.revision <= since {

@@ -110,7 +110,8 @@ impl Failover {
     async fn lost_leader(&self) -> Option<u64> {
         let (leader, node) = self.consensus.leader()?;
         // Read barriers keep this connection open for as long as the leader responds.
-        let (peers, wait) = (&self.consensus.peers, 2 * self.heartbeat);
+        let peers = &self.consensus.peers;
+        let wait = 2 * self.heartbeat;
         let is_refused = peers.is_refused((leader, &node.peer), Purpose::ReadIndex, wait).await;
         let is_silent = self.silence()? >= self.heartbeat * 3 / 2;
         (is_refused && is_silent).then_some(leader)

@@ -40,7 +40,8 @@ fn locate_in_object(text: &str, rejection: &RejectionBody) -> Option<String> {
 
     let quoted = message.split('`').skip(1).step_by(2);
     let named: Vec<&str> = quoted.chain(rejection.examples.iter().map(String::as_str)).collect();
-    let (mut entry, mut value) = (None, None);
+    let mut entry = None;
+    let mut value = None;
     yaml::search(text, |node| {
         let Some(keys) = entries.iter().find(|keys| is_within(node, keys)) else { return };
         if node.path.len() == keys.len() {

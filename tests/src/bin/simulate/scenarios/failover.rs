@@ -38,7 +38,8 @@ pub async fn with_slow_disks(world: &'static World, workload: &Workload) {
 pub async fn shorter_log(world: &'static World, workload: &Workload) {
     // With equal logs, the survivor with the higher ID would be elected.
     let [leader, first, second] = roles(world);
-    let (ahead, behind) = (first.min(second), first.max(second));
+    let ahead = first.min(second);
+    let behind = first.max(second);
     let partition = Fault::OneWayPartition(BTreeSet::from([(leader, behind)]));
     partition.begin(world).await;
     change(world, workload, leader).await;
