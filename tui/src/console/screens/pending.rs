@@ -328,7 +328,7 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
             out.extend([(text, theme.warn), (format!("  request {}", sent.id), theme.dim)]);
             out.extend(not_applied.then(|| {
                 (
-                    "  Press ctrl-r to resend. The request ID ensures it is applied only once."
+                    "  Not applied so far. Press ctrl-r to resend: it is applied only once."
                         .to_owned(),
                     theme.text,
                 )

@@ -432,9 +432,10 @@ pub fn on_outcome(
         Ok(OutcomeReply::Known(SubmitReply::Unknown { message })) => message,
         Ok(OutcomeReply::NotApplied) => {
             *not_applied = true;
-            "the change has not been applied yet, but may still be in flight".to_owned()
+            // The cause may be a conflict, which no node records.
+            unknown.take().unwrap_or_default()
         }
-        Err(error) => format!("cannot check the outcome: {error}"),
+        Err(error) => format!("a check of the outcome failed: {error}"),
     });
     fx.push(Effect::AskOutcome { id: request, delay_ms });
 }

@@ -204,8 +204,11 @@ fn an_unknown_outcome_is_asked_for_until_it_is_known() {
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let staged = driver.model.stage.edits.first().expect("it isn't forgotten").clone();
-    let Phase::Sent { not_applied, sent, .. } = staged.phase else { panic!("{:?}", staged.phase) };
+    let Phase::Sent { not_applied, sent, unknown, .. } = staged.phase else {
+        panic!("{:?}", staged.phase)
+    };
     assert!(not_applied, "a node has said that it isn't applied so far");
+    assert_eq!(unknown.as_deref(), Some("the connection broke"), "the cause stays visible");
     assert!(driver.screen().contains("outcome unknown, checking"), "{}", driver.screen());
     driver.press("d");
     assert_eq!(driver.model.stage.edits.len(), 1, "what was sent can't be discarded");
