@@ -147,7 +147,7 @@ impl Fake {
             mute: Shared::default(),
             faults: Shared::default(),
             members: Shared::default(),
-            cluster_version: Shared::new(ClusterVersion::V3),
+            cluster_version: Shared::new(ClusterVersion::V4),
             old_builds: Shared::default(),
             upgrades: Shared::default(),
             breaks: Shared::default(),

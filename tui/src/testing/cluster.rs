@@ -198,7 +198,7 @@ pub(super) fn report(fake: &Fake) -> VersionReport {
 pub(super) fn upgrade(fake: &Fake, request: UpgradeRequest) -> Result<UpgradeReply, CallError> {
     fake.upgrades.borrow_mut().push(request.clone());
     fake.ensure_upgraded()?;
-    let (report, from, to) = (report(fake), fake.cluster_version.get(), ClusterVersion::V3);
+    let (report, from, to) = (report(fake), fake.cluster_version.get(), ClusterVersion::V4);
     if from == to {
         return Ok(UpgradeReply { from, to, report, ..UpgradeReply::default() });
     }

@@ -21,6 +21,9 @@ impl ClusterVersion {
     /// The state records the intent of deferred changes, the authors of credentials and reviews,
     /// revoked provider sessions, and the IDs of erased users.
     pub const V3: Self = Self(3);
+    /// The state holds rules, opening hours, placed memberships and `may-assign`. Omitting all of
+    /// them never widens access, on which older followers and exports rely.
+    pub const V4: Self = Self(4);
 }
 
 impl Default for ClusterVersion {
@@ -52,6 +55,8 @@ impl Feature {
     pub const SCHEDULES: Self = Self::v2("a scheduled change", "make it directly");
     pub const REVIEWS: Self = Self::v2("an access review", "review an export of the users");
     pub const AUDIT_RETENTION: Self = Self::v3("a retention period", "keep the whole audit log");
+    pub const RULES: Self = Self::v4("a rule", "use an action table");
+    pub const HOURS: Self = Self::v4("a place with opening hours", "omit them");
 
     pub const fn v2(name: &'static str, alternative: &'static str) -> Self {
         Self { version: ClusterVersion::V2, name, alternative }
@@ -59,6 +64,10 @@ impl Feature {
 
     pub const fn v3(name: &'static str, alternative: &'static str) -> Self {
         Self { version: ClusterVersion::V3, name, alternative }
+    }
+
+    pub const fn v4(name: &'static str, alternative: &'static str) -> Self {
+        Self { version: ClusterVersion::V4, name, alternative }
     }
 
     /// The first of the features that need the highest version.
@@ -91,7 +100,7 @@ pub struct VersionRange {
 
 impl VersionRange {
     /// The range of this build.
-    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V3 };
+    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V4 };
     /// The range of a build that does not report one.
     pub const UNVERSIONED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V1 };
 

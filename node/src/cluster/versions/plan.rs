@@ -13,6 +13,7 @@ const FEATURES: &[(ClusterVersion, &str)] = &[
     ),
     (ClusterVersion::V3, "the provider session of a revoked sign-in cannot start another one"),
     (ClusterVersion::V3, "the ID of an erased user cannot be reused"),
+    (ClusterVersion::V4, "rules, opening hours, memberships at places and `may-assign`"),
 ];
 
 /// Plans an upgrade to the newest version that every member confirms, but not beyond `up_to`.

@@ -40,7 +40,7 @@ pub fn settings() -> Settings {
     if random_ratio(3, 4) {
         config += "freshness_interval_ms = 500\n";
     }
-    Settings { nodes: if random_ratio(1, 3) { 5 } else { 3 }, version: random_range(1..=3), config }
+    Settings { nodes: if random_ratio(1, 3) { 5 } else { 3 }, version: random_range(1..=4), config }
 }
 
 pub async fn run(world: &'static World, workload: &'static Workload) {

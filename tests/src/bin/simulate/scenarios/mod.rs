@@ -70,7 +70,7 @@ impl Scenario {
         };
         let nodes =
             if matches!(self, Self::KilledLeaderOfFive | Self::SlowFailover) { 5 } else { 3 };
-        Settings { nodes, version: 3, config: config.to_owned() }
+        Settings { nodes, version: 4, config: config.to_owned() }
     }
 
     pub async fn run(self, world: &'static World, workload: &'static Workload) {
