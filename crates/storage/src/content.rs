@@ -60,6 +60,8 @@ pub fn content_hash(state: &State) -> [u8; 32] {
             | Stored::Override(_)
             | Stored::Settings(_)
             | Stored::Platform(_)
+            | Stored::Rule(_)
+            | Stored::Hours(_)
             | Stored::Attachment(_) => {}
         }
         for part in [object::key(&object.id()), object::body(&object)] {

@@ -196,6 +196,10 @@ text_id!(
     ExclusionId, "exclusion ID", |what, text| check_code(what, text, true)
 );
 text_id!(
+    /// A rule, unique in its org.
+    RuleId, "rule ID", |what, text| check_code(what, text, true)
+);
+text_id!(
     /// A user of an org.
     UserId, "user ID", |what, text| check_code(what, text, true)
 );

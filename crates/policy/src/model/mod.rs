@@ -7,6 +7,8 @@
 
 pub mod access;
 #[doc(hidden)]
+pub mod access_rule;
+#[doc(hidden)]
 pub mod action_resource;
 pub mod action_table;
 pub(crate) mod action_table_lint;
@@ -27,11 +29,15 @@ pub mod exclusion;
 #[doc(hidden)]
 pub mod follower;
 pub mod group_sets;
+#[doc(hidden)]
+pub mod hours;
 pub mod ids;
 #[doc(hidden)]
 pub mod intent;
 pub mod issuer;
 pub mod labels;
+#[doc(hidden)]
+pub mod memberships;
 #[doc(hidden)]
 pub mod modules;
 pub mod moment;
@@ -53,7 +59,13 @@ pub mod provider_session;
 pub mod reach;
 pub mod reassignment;
 
+#[doc(hidden)]
+pub mod alternatives;
+pub(crate) mod entity_action;
+pub mod held_rules;
 pub mod review;
+pub(crate) mod rule_lint;
+mod rule_tests;
 pub mod schedule;
 pub mod scopes;
 pub mod sign_in;

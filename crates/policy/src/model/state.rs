@@ -14,9 +14,11 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::model::audit_retention::AuditRetention;
 use crate::model::codec::IdKind;
+use crate::model::condition::Date;
 use crate::model::directory::Directory;
 use crate::model::effects::EntryId;
 use crate::model::follower::Extent;
+use crate::model::hours::Hours;
 use crate::model::ids::*;
 use crate::model::issuer::{Issuer, IssuerOptions, SignIn, TokenSubject};
 use crate::model::object::*;
@@ -29,17 +31,21 @@ use crate::model::version::ClusterVersion;
 mod attachments;
 mod authors;
 mod credentials;
+mod memberships;
 mod names;
 mod places;
 mod put;
 mod records;
 mod requests;
+mod rules;
 
 pub(crate) use attachments::external_id_of;
 pub use attachments::{Attachments, Linked};
 pub use names::*;
 pub(crate) use put::bounds_of;
 pub use records::Records;
+#[doc(hidden)]
+pub use rules::Rules;
 
 /// The whole policy at one revision, and the data that replication needs.
 #[derive(Clone, Debug, Default)]
@@ -172,6 +178,11 @@ pub struct OrgState {
     pub settings: Option<Arc<Settings>>,
     /// Changes that wait for a second person, the oldest first.
     pub proposals: OrdMap<RequestId, Arc<Proposal>>,
+    #[doc(hidden)]
+    pub rules: Rules,
+    /// Opening hours by place and date. Weekly hours have no date.
+    #[doc(hidden)]
+    pub hours: OrdMap<(Place, Option<Date>), Arc<Hours>>,
     /// Additional data about the other objects.
     pub attachments: Attachments,
     /// Workflow data, such as scheduled changes.
@@ -248,6 +259,8 @@ impl OrgState {
             overrides: OrdMap::new(),
             settings: None,
             proposals: OrdMap::new(),
+            rules: Rules::default(),
+            hours: OrdMap::new(),
             attachments: Attachments::default(),
             records: Records::default(),
             extent: None,
@@ -292,6 +305,8 @@ impl OrgState {
             .chain(self.proposals.values().cloned().map(Stored::Proposal))
             .chain(self.stores.values().cloned().map(Stored::Store))
             .chain(self.tills.values().cloned().map(Stored::Till))
+            .chain(self.rules.iter().cloned().map(Stored::Rule))
+            .chain(self.hours.values().cloned().map(Stored::Hours))
             .chain(self.attachments.objects())
             .chain(self.records.objects())
     }
@@ -440,6 +455,10 @@ impl State {
                 IdKind::Record(id) => org()?.records.get(&id).cloned().map(Stored::Record),
                 IdKind::Erasure(id) => org()?.erasures.get(&id).cloned().map(Stored::Erasure),
                 IdKind::AuditRetention => self.audit_retention.clone().map(Stored::AuditRetention),
+                IdKind::Rule(id) => org()?.rules.get(id.as_str()).cloned().map(Stored::Rule),
+                IdKind::Hours(place, date) => {
+                    org()?.hours.get(&(place, date)).cloned().map(Stored::Hours)
+                }
                 IdKind::Object => None,
             },
             ObjectId::Scope(_, id) => org()?.scopes.get(id).cloned().map(Stored::Scope),

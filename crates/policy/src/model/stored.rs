@@ -10,7 +10,9 @@ pub use attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue
 pub use record::{Record, RecordId, RecordValue};
 use serde::{Deserialize, Serialize};
 
+use crate::model::access_rule::AccessRule;
 use crate::model::audit_retention::AuditRetention;
+use crate::model::hours::Hours;
 use crate::model::ids::{ObjectId, OrgCode, UserId};
 use crate::model::object::*;
 use crate::model::version::Feature;
@@ -46,6 +48,8 @@ pub enum Stored {
     Record(Arc<Record>),
     Erasure(Arc<ErasureMarker>),
     AuditRetention(Arc<AuditRetention>),
+    Rule(Arc<AccessRule>),
+    Hours(Arc<Hours>),
 }
 
 /// The ID of a removed object, which no other object of the organisation can get.
@@ -135,6 +139,8 @@ object_accessors! {
     Record(o) => o.value.id().object_id(&o.org), Some(&o.org);
     Erasure(o) => o.id(), Some(&o.org);
     AuditRetention(_o) => AuditRetention::id(), None;
+    Rule(o) => AccessRule::object_id(&o.org, &o.id), Some(&o.org);
+    Hours(o) => Hours::object_id(&o.org, &o.place, o.opening.date()), Some(&o.org);
 }
 
 impl Stored {
@@ -145,6 +151,8 @@ impl Stored {
             Self::Record(record) => Some(record.value.feature()),
             Self::Erasure(_) => Some(Feature::ERASURE),
             Self::AuditRetention(_) => Some(Feature::AUDIT_RETENTION),
+            Self::Rule(_) => Some(Feature::RULES),
+            Self::Hours(_) => Some(Feature::HOURS),
             Self::Proposal(proposal) if proposal.has_patch() => {
                 Some(Feature::v2("a proposal with its planned changes", "make the change directly"))
             }
@@ -198,6 +206,18 @@ impl From<Attachment> for Stored {
 impl From<Record> for Stored {
     fn from(record: Record) -> Self {
         Self::Record(Arc::new(record))
+    }
+}
+
+impl From<AccessRule> for Stored {
+    fn from(rule: AccessRule) -> Self {
+        Self::Rule(Arc::new(rule))
+    }
+}
+
+impl From<Hours> for Stored {
+    fn from(hours: Hours) -> Self {
+        Self::Hours(Arc::new(hours))
     }
 }
 

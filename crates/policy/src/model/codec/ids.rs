@@ -1,20 +1,31 @@
 //! The IDs of tombstones, attachments, records, erasure markers and the audit log's retention,
 //! which are all an [`ObjectId::Retired`]. Its text is `KIND:ID`, `attachment:KIND:TARGET`,
 //! `record:KIND:ID`, `erasure:PSEUDONYM` or, in the reserved organisation, `audit-retention`.
+//!
+//! Rules and hours are `attachment:rule:ID` and `attachment:hours:PLACE:DAY`, because a released
+//! build would take any new prefix for a tombstone.
 
 use std::fmt;
 use std::sync::Arc;
 
 use super::reserved_org;
+use crate::model::access_rule::AccessRule;
 use crate::model::audit_retention::AuditRetention;
-use crate::model::ids::{ObjectId, OrgCode, UserId};
+use crate::model::condition::Date;
+use crate::model::hours::Hours;
+use crate::model::ids::{ObjectId, OrgCode, RuleId, UserId};
 use crate::model::object::Retired;
+use crate::model::place::Place;
 use crate::model::stored::{AttachmentKind, ErasureMarker, RecordId};
 
 pub(super) const ATTACHMENT: &str = "attachment:";
 pub(super) const RECORD: &str = "record:";
 pub(super) const ERASURE: &str = "erasure:";
 pub(super) const AUDIT_RETENTION: &str = "audit-retention";
+const RULE: &str = "rule";
+const HOURS: &str = "hours";
+/// Takes the place of the date in the ID of weekly hours.
+const WEEKLY: &str = "weekly";
 
 /// What an [`ObjectId`] identifies.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -29,6 +40,9 @@ pub enum IdKind {
     /// The marker of the erasure with this pseudonym.
     Erasure(UserId),
     AuditRetention,
+    Rule(RuleId),
+    /// The hours of a place on a date, or its weekly hours.
+    Hours(Place, Option<Date>),
 }
 
 impl ObjectId {
@@ -38,7 +52,7 @@ impl ObjectId {
         if &**text == AUDIT_RETENTION && org == reserved_org() {
             return IdKind::AuditRetention;
         }
-        let attachment = || parse_attachment(org, text.strip_prefix(ATTACHMENT)?);
+        let attachment = || parse_attached(org, text.strip_prefix(ATTACHMENT)?);
         let record = || RecordId::parse(text.strip_prefix(RECORD)?).map(IdKind::Record);
         let erasure = || text.strip_prefix(ERASURE)?.parse().ok().map(IdKind::Erasure);
         attachment()
@@ -56,6 +70,8 @@ impl ObjectId {
     /// Implements [`Self::kind`]. An attachment from a newer node is still called one.
     pub(in crate::model) fn encoded_kind(&self) -> &'static str {
         match (self, self.classify()) {
+            (_, IdKind::Rule(_)) => RULE,
+            (_, IdKind::Hours(..)) => HOURS,
             (Self::Retired(_, text), _) if text.starts_with(ATTACHMENT) => "attachment",
             (_, IdKind::Record(id)) => id.kind(),
             (_, IdKind::AuditRetention) => AUDIT_RETENTION,
@@ -69,6 +85,7 @@ impl ObjectId {
         match self.classify() {
             IdKind::Record(id) => write!(f, "{id}"),
             IdKind::AuditRetention => f.write_str(text),
+            IdKind::Rule(_) | IdKind::Hours(..) => f.write_str(text.trim_start_matches(ATTACHMENT)),
             _ if text.starts_with(ATTACHMENT) => f.write_str(text),
             _ => write!(f, "retired:{text}"),
         }
@@ -83,6 +100,29 @@ impl AttachmentKind {
 
     pub(super) fn key(self, target: &ObjectId) -> String {
         format!("{ATTACHMENT}{}:{target}", self.as_str())
+    }
+}
+
+impl AccessRule {
+    /// The ID under which a rule is stored.
+    pub fn object_id(org: &OrgCode, id: &RuleId) -> ObjectId {
+        ObjectId::Retired(org.clone(), Self::key(id).into())
+    }
+
+    pub(super) fn key(id: &RuleId) -> String {
+        format!("{ATTACHMENT}{RULE}:{id}")
+    }
+}
+
+impl Hours {
+    /// The ID under which a place's hours on a date, or its weekly hours, are stored.
+    pub fn object_id(org: &OrgCode, place: &Place, date: Option<Date>) -> ObjectId {
+        ObjectId::Retired(org.clone(), Self::key(place, date).into())
+    }
+
+    pub(super) fn key(place: &Place, date: Option<Date>) -> String {
+        let day = date.map_or_else(|| WEEKLY.to_owned(), |date| date.to_string());
+        format!("{ATTACHMENT}{HOURS}:{place}:{day}")
     }
 }
 
@@ -133,8 +173,22 @@ pub(crate) fn tombstone_id(org: &OrgCode, what: Arc<str>) -> ObjectId {
     ObjectId::Retired(org.clone(), what)
 }
 
-fn parse_attachment(org: &OrgCode, text: &str) -> Option<IdKind> {
-    let (kind, target) = text.split_once(':')?;
+/// Parses what follows [`ATTACHMENT`].
+fn parse_attached(org: &OrgCode, text: &str) -> Option<IdKind> {
+    match text.split_once(':')? {
+        (RULE, id) => id.parse().ok().map(IdKind::Rule),
+        (HOURS, rest) => parse_hours(rest),
+        (kind, target) => parse_attachment(org, kind, target),
+    }
+}
+
+fn parse_hours(text: &str) -> Option<IdKind> {
+    let (place, day) = text.rsplit_once(':')?;
+    let date = if day == WEEKLY { None } else { Some(day.parse().ok()?) };
+    Some(IdKind::Hours(place.parse().ok()?, date))
+}
+
+fn parse_attachment(org: &OrgCode, kind: &str, target: &str) -> Option<IdKind> {
     let kind = *AttachmentKind::ALL.iter().find(|known| known.as_str() == kind)?;
     let target = match target.split_once(':')? {
         ("user", id) => ObjectId::User(org.clone(), id.parse().ok()?),

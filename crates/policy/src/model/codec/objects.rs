@@ -9,7 +9,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::ids::{ATTACHMENT, AUDIT_RETENTION, ERASURE, IdKind, RECORD};
 use super::reserved_org;
+use crate::model::access_rule::AccessRule;
 use crate::model::audit_retention::AuditRetention;
+use crate::model::hours::Hours;
 use crate::model::ids::OrgCode;
 use crate::model::object::{Meta, Object, Retired};
 use crate::model::outcome::Change;
@@ -33,6 +35,13 @@ macro_rules! conversions {
                     Stored::AuditRetention(it) => {
                         let what = with_value(AUDIT_RETENTION.to_owned(), &it.value);
                         retired(reserved_org(), what, &it.meta)
+                    }
+                    Stored::Rule(it) => {
+                        retired(&it.org, with_value(AccessRule::key(&it.id), &it.terms), &it.meta)
+                    }
+                    Stored::Hours(it) => {
+                        let key = Hours::key(&it.place, it.opening.date());
+                        retired(&it.org, with_value(key, &it.opening), &it.meta)
                     }
                 }
             }
@@ -127,6 +136,12 @@ pub(super) fn decode(retired: &Retired) -> Option<Stored> {
         IdKind::AuditRetention => {
             let value = serde_json::from_str(json()?).ok()?;
             Stored::AuditRetention(Arc::new(AuditRetention { value, meta }))
+        }
+        IdKind::Rule(id) => {
+            AccessRule { org, id, terms: serde_json::from_str(json()?).ok()?, meta }.into()
+        }
+        IdKind::Hours(place, _) => {
+            Hours { org, place, opening: serde_json::from_str(json()?).ok()?, meta }.into()
         }
         IdKind::Object | IdKind::Tombstone(_) => return None,
     })

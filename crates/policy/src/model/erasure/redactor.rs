@@ -298,7 +298,9 @@ impl Redactor {
             | Stored::Clock(_)
             | Stored::Tombstone(_)
             | Stored::Erasure(_)
-            | Stored::AuditRetention(_) => {}
+            | Stored::AuditRetention(_)
+            | Stored::Rule(_)
+            | Stored::Hours(_) => {}
         }
         if self.is_author(&object.meta().created_by, is_own_credential) {
             object.meta_mut().created_by = self.pseudonym_label();
@@ -388,7 +390,9 @@ impl Redactor {
             | AttachmentValue::IssuerOptions(_)
             | AttachmentValue::SignIn(_)
             | AttachmentValue::PermissionSets(_)
-            | AttachmentValue::TemporaryPlaces(_) => {}
+            | AttachmentValue::TemporaryPlaces(_)
+            | AttachmentValue::PlacedMemberships(_)
+            | AttachmentValue::MayAssign(_) => {}
         }
     }
 
@@ -453,7 +457,9 @@ impl Redactor {
             IdKind::Record(RecordId::Schedule(_) | RecordId::Review(_))
             | IdKind::Tombstone(_)
             | IdKind::Erasure(_)
-            | IdKind::AuditRetention => {}
+            | IdKind::AuditRetention
+            | IdKind::Rule(_)
+            | IdKind::Hours(..) => {}
         }
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+use super::memberships::MembershipLookups;
 use super::put::{join, leave};
 use crate::model::action_table::Table;
 use crate::model::directory::{Directory, Link};
@@ -38,6 +39,8 @@ pub struct Attachments {
     labelled: OrdMap<StoreCode, Arc<Attachment>>,
     /// Derived: the followers, revoked ones too.
     followers: OrdMap<CredentialId, Follower>,
+    /// Derived.
+    pub(super) memberships: MembershipLookups,
 }
 
 /// The users and user groups that are linked to one directory.
@@ -278,11 +281,13 @@ impl Attachments {
         {
             self.followers.insert(id.clone(), follower.clone());
         }
+        self.memberships.add(&attachment);
         self.by_target.insert((target, kind), attachment);
     }
 
     pub(super) fn remove(&mut self, target: &ObjectId, kind: AttachmentKind) {
         let Some(old) = self.by_target.remove(&(target.clone(), kind)) else { return };
+        self.memberships.remove(&old);
         if let (AttachmentKind::Labels, ObjectId::Store(_, store)) = (kind, target) {
             self.labelled.remove(store);
         }

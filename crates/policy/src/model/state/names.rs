@@ -77,6 +77,8 @@ pub fn shown_name(object: &Stored) -> Option<&Name> {
         | Stored::Record(_)
         | Stored::Erasure(_)
         | Stored::AuditRetention(_)
+        | Stored::Rule(_)
+        | Stored::Hours(_)
         | Stored::Scope(_)
         | Stored::Override(_)
         | Stored::Settings(_)

@@ -1,8 +1,8 @@
 //! Finds users by place, without reading the organisation's other users.
 //!
-//! A user's own places limit everything that the user holds (UM-2), so these lookups give the
-//! candidates for any question about a place. They include suspended users, and temporary places
-//! that start later.
+//! A user holds nothing beyond their own places and those of their placed memberships (UM-2), so
+//! these lookups give the candidates for any question about a place. They include suspended users,
+//! and periods that start later.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -17,15 +17,16 @@ use crate::model::place::Place;
 
 impl OrgState {
     /// The users who may act at a place or in a part of it, ordered by ID: those with an own place
-    /// that [may meet](Place::may_meet) it. For a store, that is the store itself, a zone or a
-    /// concept above it, or the org.
+    /// or a placed membership that [may meet](Place::may_meet) it. For a store, that is the store
+    /// itself, a zone or a concept above it, or the org.
     pub fn users_at(&self, place: &Place) -> Vec<&Arc<User>> {
         if let Place::Store(store) = place {
             return self.users_with_places(&self.places_covering(store));
         }
 
-        let named = self.place_users.keys().chain(self.attachments.temporary_users.keys());
-        self.users_with_places(named.filter(|own| own.may_meet(self, place)))
+        let own = self.place_users.keys().chain(self.attachments.temporary_users.keys());
+        let named = own.chain(self.attachments.memberships.by_place.keys());
+        self.users_with_places(named.filter(|named| named.may_meet(self, place)))
     }
 
     /// The users whose present places cover a store, ordered by ID from `start`. It reads only as
@@ -44,8 +45,8 @@ impl OrgState {
             .filter_map(move |id| self.users.get(id))
     }
 
-    /// The users whose own places name any of these, ordered by ID. The trees are ignored. An
-    /// owner's only place is the org.
+    /// The users whose own places or placed memberships name any of these, ordered by ID. The
+    /// trees are ignored. An owner's only place is the org.
     pub fn users_with_places<'a>(
         &self,
         places: impl IntoIterator<Item = &'a Place>,
@@ -55,7 +56,8 @@ impl OrgState {
             ids.extend(self.place_users.get(place).into_iter().flatten());
 
             let temporary = self.attachments.temporary_users.get(place).into_iter().flatten();
-            ids.extend(temporary.filter(|id| !self.is_owner(id)));
+            let placed = self.attachments.placed_at(place);
+            ids.extend(temporary.chain(placed).filter(|id| !self.is_owner(id)));
         }
 
         ids.into_iter().filter_map(|id| self.users.get(id)).collect()

@@ -22,7 +22,10 @@ fn is_noted(object: &Stored) -> bool {
     named
         || both
         || !object.attached_grants().periods().is_empty()
-        || matches!(object, Stored::Override(_) | Stored::Credential(_) | Stored::Proposal(_))
+        || matches!(
+            object,
+            Stored::Override(_) | Stored::Credential(_) | Stored::Proposal(_) | Stored::Rule(_)
+        )
 }
 
 /// Returns the time limits in an object.
@@ -42,7 +45,29 @@ pub(crate) fn bounds_of(object: &Stored) -> Vec<Bounds> {
         Stored::Credential(o) => vec![o.bounds],
         Stored::Proposal(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
         Stored::Attachment(o) => o.grants().periods(),
-        _always => Vec::new(),
+        Stored::Rule(o) => vec![o.terms.bounds],
+        Stored::Cluster(_)
+        | Stored::Org(_)
+        | Stored::Zone(_)
+        | Stored::Concept(_)
+        | Stored::Store(_)
+        | Stored::Till(_)
+        | Stored::Resource(_)
+        | Stored::Endpoint(_)
+        | Stored::Group(_)
+        | Stored::Scope(_)
+        | Stored::Entity(_)
+        | Stored::Control(_)
+        | Stored::Set(_)
+        | Stored::Role(_)
+        | Stored::Settings(_)
+        | Stored::Platform(_)
+        | Stored::Clock(_)
+        | Stored::Tombstone(_)
+        | Stored::Record(_)
+        | Stored::Erasure(_)
+        | Stored::AuditRetention(_)
+        | Stored::Hours(_) => Vec::new(),
     }
 }
 
@@ -112,6 +137,10 @@ impl State {
                 org.retired.insert(o.what.clone(), o.clone());
             }),
             Stored::Attachment(o) => self.in_org(&o.org, |org| org.attachments.put(o.clone())),
+            Stored::Rule(o) => self.in_org(&o.org, |org| org.rules.put(o)),
+            Stored::Hours(o) => self.in_org(&o.org, |org| {
+                org.hours.insert((o.place.clone(), o.opening.date()), o.clone());
+            }),
             Stored::Record(o) => self.put_record(o.clone()),
             Stored::Erasure(o) => self.in_org(&o.org, |org| {
                 org.erasures.insert(o.pseudonym.clone(), o.clone());
@@ -200,6 +229,10 @@ impl State {
                 IdKind::Record(id) => self.remove_record(org, &id),
                 IdKind::Erasure(id) => self.in_org(org, |org| _ = org.erasures.remove(&id)),
                 IdKind::AuditRetention => self.audit_retention = None,
+                IdKind::Rule(id) => self.in_org(org, |org| org.rules.remove(&id)),
+                IdKind::Hours(place, date) => {
+                    self.in_org(org, |org| _ = org.hours.remove(&(place, date)))
+                }
                 IdKind::Object => {}
             },
             ObjectId::Credential(id) => {

@@ -2,6 +2,7 @@
 //! is released and cannot gain a field. Storage, the audit log, undo and proposals handle an
 //! attachment like any other object.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,7 @@ use crate::model::ids::{
 use crate::model::intent::Intent;
 use crate::model::issuer::{IssuerOptions, IssuerOptionsEdit, OptionsByIssuer};
 use crate::model::labels::{LabelEdits, Labels};
+use crate::model::memberships::PlacedMemberships;
 use crate::model::modules::CustomModules;
 use crate::model::object::{Meta, SetGrant};
 use crate::model::permission::Actions;
@@ -77,6 +79,10 @@ pub enum AttachmentValue {
     Modules(CustomModules),
     /// Makes a credential that of a follower.
     Follower(Follower),
+    /// A user's memberships at places; never empty.
+    PlacedMemberships(PlacedMemberships),
+    /// The user groups that the admins in a user group may assign; never empty.
+    MayAssign(BTreeSet<UserGroupId>),
 }
 
 /// The kind of an attachment. An object has at most one attachment of each kind.
@@ -100,6 +106,8 @@ pub enum AttachmentKind {
     Exclusions,
     Modules,
     Follower,
+    PlacedMemberships,
+    MayAssign,
 }
 
 /// A requested change of an attachment.
@@ -128,6 +136,7 @@ pub enum Grants<'a> {
     Nothing,
     GroupSets(&'a UserGroupId, &'a [SetGrant]),
     TemporaryPlaces(&'a UserId, &'a [TemporaryPlace]),
+    PlacedMemberships(&'a UserId, &'a PlacedMemberships),
     /// It selects the scopes and the conditions of an entity's actions, for every subject.
     Actions(&'a Table),
     /// It defines the permissions that permission sets can grant.
@@ -144,6 +153,7 @@ impl Grants<'_> {
         match self {
             Self::GroupSets(_, sets) => sets.iter().map(|grant| grant.bounds).collect(),
             Self::TemporaryPlaces(_, places) => places.iter().map(|place| place.bounds).collect(),
+            Self::PlacedMemberships(_, placed) => placed.iter().map(|it| it.bounds).collect(),
             Self::Nothing
             | Self::Actions(_)
             | Self::Modules(_)
@@ -157,6 +167,7 @@ impl Grants<'_> {
         match self {
             Self::GroupSets(_, sets) => sets.iter().map(|grant| grant.places.len()).sum(),
             Self::TemporaryPlaces(_, places) => places.len(),
+            Self::PlacedMemberships(_, placed) => placed.len(),
             Self::Nothing
             | Self::Actions(_)
             | Self::Modules(_)
@@ -175,6 +186,9 @@ impl Attachment {
             (AttachmentValue::TemporaryPlaces(places), ObjectId::User(_, user)) => {
                 Grants::TemporaryPlaces(user, places)
             }
+            (AttachmentValue::PlacedMemberships(placed), ObjectId::User(_, user)) => {
+                Grants::PlacedMemberships(user, placed)
+            }
             (AttachmentValue::Link(link), ObjectId::User(..)) => {
                 link.external_id.as_ref().map_or(Grants::Nothing, Grants::Identity)
             }
@@ -182,10 +196,11 @@ impl Attachment {
             (AttachmentValue::ActionTable(table), _) => Grants::Actions(table),
             (AttachmentValue::Modules(modules), _) => Grants::Modules(modules),
             (AttachmentValue::IssuerOptions(options), _) => Grants::Tokens(options),
-            // The first two apply to no other target, and no request names a user group.
+            // The first three apply to no other target, and no request names a user group.
             (
                 AttachmentValue::PermissionSets(_)
                 | AttachmentValue::TemporaryPlaces(_)
+                | AttachmentValue::PlacedMemberships(_)
                 | AttachmentValue::Link(_),
                 _,
             ) => Grants::Nothing,
@@ -199,7 +214,8 @@ impl Attachment {
                 | AttachmentValue::Intent(_)
                 | AttachmentValue::ProviderSessions(_)
                 | AttachmentValue::Exclusions(_)
-                | AttachmentValue::Follower(_),
+                | AttachmentValue::Follower(_)
+                | AttachmentValue::MayAssign(_),
                 _,
             ) => Grants::Nothing,
         }
@@ -248,6 +264,8 @@ impl AttachmentValue {
             Self::Exclusions(_) => AttachmentKind::Exclusions,
             Self::Modules(_) => AttachmentKind::Modules,
             Self::Follower(_) => AttachmentKind::Follower,
+            Self::PlacedMemberships(_) => AttachmentKind::PlacedMemberships,
+            Self::MayAssign(_) => AttachmentKind::MayAssign,
         }
     }
 
@@ -282,6 +300,8 @@ impl AttachmentKind {
         Self::Exclusions,
         Self::Modules,
         Self::Follower,
+        Self::PlacedMemberships,
+        Self::MayAssign,
     ];
 
     /// Whether only planning writes this kind. No client can set, undo or read it.
@@ -301,7 +321,9 @@ impl AttachmentKind {
             | Self::TemporaryPlaces
             | Self::Exclusions
             | Self::Follower
-            | Self::Modules => false,
+            | Self::Modules
+            | Self::PlacedMemberships
+            | Self::MayAssign => false,
         }
     }
 
@@ -325,6 +347,8 @@ impl AttachmentKind {
             Self::Exclusions => "exclusions",
             Self::Modules => "modules",
             Self::Follower => "follower",
+            Self::PlacedMemberships => "placed-memberships",
+            Self::MayAssign => "may-assign",
         }
     }
 
@@ -332,7 +356,10 @@ impl AttachmentKind {
     pub fn applies_to(self, target: &ObjectId) -> bool {
         match self {
             Self::ExternalId => matches!(target, ObjectId::User(..) | ObjectId::Application(..)),
-            Self::ServiceAccount | Self::TemporaryPlaces | Self::ProviderSessions => {
+            Self::ServiceAccount
+            | Self::TemporaryPlaces
+            | Self::ProviderSessions
+            | Self::PlacedMemberships => {
                 matches!(target, ObjectId::User(..))
             }
             Self::ActionTable => matches!(target, ObjectId::Entity(..)),
@@ -342,7 +369,7 @@ impl AttachmentKind {
             Self::Directory => matches!(target, ObjectId::Application(..)),
             Self::Link => matches!(target, ObjectId::User(..) | ObjectId::UserGroup(..)),
             Self::IssuerOptions => matches!(target, ObjectId::Settings(_)),
-            Self::PermissionSets => matches!(target, ObjectId::UserGroup(..)),
+            Self::PermissionSets | Self::MayAssign => matches!(target, ObjectId::UserGroup(..)),
             Self::Labels => matches!(target, ObjectId::Store(..)),
             Self::Exclusions | Self::Modules => matches!(target, ObjectId::Org(_)),
             Self::Author => {
@@ -373,6 +400,8 @@ impl AttachmentKind {
             Self::Exclusions => Feature::v3("an exclusion", "omit it"),
             Self::Modules => Feature::v3("a custom module", "omit it"),
             Self::Follower => Feature::v3("a follower", "run a learner"),
+            Self::PlacedMemberships => Feature::v4("a membership at a place", "omit the place"),
+            Self::MayAssign => Feature::v4("a user group with `may-assign`", "omit it"),
             Self::TemporaryPlaces => {
                 Feature::v2("widening a user's places", "edit the user's places")
             }
@@ -403,6 +432,8 @@ impl fmt::Display for AttachmentKind {
             Self::Exclusions => "exclusions",
             Self::Modules => "custom modules",
             Self::Follower => "follower settings",
+            Self::PlacedMemberships => "memberships at places",
+            Self::MayAssign => "assignable groups",
         })
     }
 }

@@ -6,9 +6,10 @@
 //! version for the objects that use it, and list the types that it contains.
 
 use crate::model::{
-    access, action_table, audit_retention, command, condition, directory, effects, erasure,
-    exclusion, follower, intent, issuer, object, outcome, people, permission, place, platform,
-    proposal, provider_session, review, schedule, sign_in, stored, temporary_places,
+    access, access_rule, action_table, audit_retention, command, condition, directory, effects,
+    erasure, exclusion, follower, hours, intent, issuer, memberships, object, outcome, people,
+    permission, place, platform, proposal, provider_session, review, schedule, sign_in, stored,
+    temporary_places,
 };
 
 macro_rules! structs {
@@ -143,7 +144,7 @@ enums! {
     stored::AttachmentValue { ExternalId(_), ServiceAccount, ActionTable(_), SearchRight,
         Directory(_), Link(_), IssuerOptions(_), SignIn(_), PermissionSets(_), Labels(_),
         TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_), Exclusions(_), Modules(_),
-        Follower(_) }
+        Follower(_), PlacedMemberships(_), MayAssign(_) }
     action_table::PropertySource { Resource, Action }
     action_table::Scalar { Bool(_), Integer(_), Text(_) }
     issuer::EmailVerification { Required, Vouched, Assumed }
@@ -158,8 +159,8 @@ enums! {
     effects::Write { Put(_), Remove(_) }
 }
 
-// Cluster version 3, with the last six kinds of attachment. A table without `properties` and
-// `require` needs only version 2.
+// Cluster version 3, with the attachments from `Author` to `Follower`. A table without `properties`
+// and `require` needs only version 2.
 structs! {
     action_table::Table { creator_property, properties, rows }
     action_table::Row { action, when, require, scopes }
@@ -173,7 +174,20 @@ structs! {
     audit_retention::Floor { revision, head }
 }
 enums! {
-    condition::PropertyType { Number, Text, Boolean, Address }
-    condition::Test { Compare(_, _, _), OneOf(_, _), NotEqual(_, _), Creator { is_subject }, Time(_) }
+    // No table can decode `Person`, or the tests after `Time`. Rules, in version 4, have them.
+    condition::PropertyType { Number, Text, Boolean, Address, Person }
+    condition::Test { Compare(_, _, _), OneOf(_, _), NotEqual(_, _), Creator { is_subject }, Time(_),
+        Subject { property, is_subject }, Pair(_, _, _), StoreOpen, Outside(_) }
     intent::BundleKind { AccessGroup, AccessControl, UserGroup, PermissionSet, Role }
+}
+
+// Cluster version 4, with the last two kinds of attachment.
+structs! {
+    access_rule::AccessRule { org, id, terms, meta }
+    access_rule::RuleTerms { group, allow, tests, at, except, bounds }
+    hours::Hours { org, place, opening, meta }
+    memberships::PlacedMembership { group, place, bounds }
+}
+enums! {
+    hours::Opening { Weekly(_), Dated { date, windows } }
 }
