@@ -12,12 +12,16 @@ use std::sync::Arc;
 pub use entry_kind::EntryKind;
 pub use operation::{Approval, Edit, Nesting, Operation, Sender, Urgency};
 
+use crate::model::access_rule::RuleCommand;
 use crate::model::audit_retention::Floor;
 use crate::model::command::{Actor, Command, Envelope};
 use crate::model::directory::Provision;
 use crate::model::group_sets::AssignGroupSets;
-use crate::model::ids::{ObjectId, OrgCode, RequestId, ReviewId, Revision, Tick, UserId};
+use crate::model::hours::HoursCommand;
+use crate::model::ids::{ObjectId, OrgCode, RequestId, ReviewId, Revision, RuleId, Tick, UserId};
+use crate::model::memberships::{EditMayAssign, PlaceMembers};
 use crate::model::object::Proposal;
+use crate::model::place::Place;
 use crate::model::provider_session::ProviderSession;
 use crate::model::reassignment::Reassignment;
 use crate::model::review::ReviewCommand;
@@ -58,6 +62,14 @@ pub enum Mutation {
     Widen { org: OrgCode, request: Widening },
     /// Moves users, copies a user, or transfers the holders of a bundle.
     Reassign { org: OrgCode, request: Reassignment },
+    /// Sets, edits or removes a rule.
+    Rule { org: OrgCode, id: RuleId, request: RuleCommand },
+    /// Sets or removes opening hours.
+    Hours { org: OrgCode, place: Place, request: HoursCommand },
+    /// Adds or ends memberships at places.
+    PlaceMembers { org: OrgCode, request: PlaceMembers },
+    /// Changes which user groups the admins in a group may assign.
+    MayAssign { org: OrgCode, request: EditMayAssign },
     /// Schedules a change. The time zone is only displayed.
     Schedule { org: OrgCode, scheduled: Deferred, due: Tick, time_zone: Option<Arc<str>> },
     /// Cancels a pending schedule, or dismisses a failed one.

@@ -12,15 +12,19 @@ use serde::{Deserialize, Serialize};
 
 use super::credentials::{reserved_org, unwrap_expiry};
 use super::objects::{self, retired, with_value, without_decoding};
+use crate::model::access_rule::RuleCommand;
 use crate::model::audit_retention::Floor;
 use crate::model::command::{Command, Idempotency};
 use crate::model::directory::Provision;
 use crate::model::group_sets::AssignGroupSets;
-use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
+use crate::model::hours::HoursCommand;
+use crate::model::ids::{OrgCode, ReviewId, RuleId, Tick, UserId};
+use crate::model::memberships::{EditMayAssign, PlaceMembers};
 use crate::model::mutation::{Deferred, Mutation};
 use crate::model::name::abbreviate;
 use crate::model::object::{Meta, Object};
 use crate::model::outcome::{Change, Rejection, RejectionCode};
+use crate::model::place::Place;
 use crate::model::provider_session::ProviderSession;
 use crate::model::reassignment::Reassignment;
 use crate::model::review::ReviewCommand;
@@ -55,6 +59,10 @@ pub(super) enum Wrapped {
     SetAuditRetention { days: Option<u32> },
     PruneAudit { floor: Floor, newest: Tick },
     Reassign(Reassignment),
+    Rule { id: RuleId, request: RuleCommand },
+    Hours { place: Place, request: HoursCommand },
+    PlaceMembers(PlaceMembers),
+    MayAssign(EditMayAssign),
 }
 
 /// Builds the command for a [`Mutation::Compound`] from other commands.
@@ -137,6 +145,10 @@ impl Mutation {
             Self::AssignGroupSets { org, request } => (org, Wrapped::AssignGroupSets(request)),
             Self::Widen { org, request } => (org, Wrapped::Widen(request)),
             Self::Reassign { org, request } => (org, Wrapped::Reassign(request)),
+            Self::Rule { org, id, request } => (org, Wrapped::Rule { id, request }),
+            Self::Hours { org, place, request } => (org, Wrapped::Hours { place, request }),
+            Self::PlaceMembers { org, request } => (org, Wrapped::PlaceMembers(request)),
+            Self::MayAssign { org, request } => (org, Wrapped::MayAssign(request)),
             Self::Schedule { org, scheduled, due, time_zone } => {
                 let new = NewSchedule { due, time_zone, command: scheduled.into_sent() };
                 (org, Wrapped::Schedule(ScheduleCommand::Create(new)))
@@ -262,6 +274,10 @@ impl Decoder {
             Wrapped::AssignGroupSets(request) => Mutation::AssignGroupSets { org, request },
             Wrapped::Widen(request) => Mutation::Widen { org, request },
             Wrapped::Reassign(request) => Mutation::Reassign { org, request },
+            Wrapped::Rule { id, request } => Mutation::Rule { org, id, request },
+            Wrapped::Hours { place, request } => Mutation::Hours { org, place, request },
+            Wrapped::PlaceMembers(request) => Mutation::PlaceMembers { org, request },
+            Wrapped::MayAssign(request) => Mutation::MayAssign { org, request },
             Wrapped::Schedule(ScheduleCommand::Create(NewSchedule { due, time_zone, command })) => {
                 Mutation::Schedule { org, scheduled: self.deferred(*command)?, due, time_zone }
             }

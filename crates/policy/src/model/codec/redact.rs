@@ -7,6 +7,7 @@ use super::commands::{Compound, EXTENDED, Wrapped, unwrap_compound, unwrap_lenie
 use super::objects;
 use crate::model::command::{Command, Field, UserRow};
 use crate::model::erasure::{Redactor, erased_name};
+use crate::model::memberships::PlaceMembers;
 use crate::model::reassignment::Reassignment;
 use crate::model::review::ReviewCommand;
 use crate::model::schedule::ScheduleCommand;
@@ -32,6 +33,7 @@ impl Redactor {
                     self.user_id(user)
                 }
                 Wrapped::SetUsersActive { users, .. }
+                | Wrapped::PlaceMembers(PlaceMembers { users, .. })
                 | Wrapped::Widen(Widening::Members { users, .. })
                 | Wrapped::Reassign(
                     Reassignment::Move { users, .. } | Reassignment::Transfer { users, .. },
@@ -45,6 +47,9 @@ impl Redactor {
                 Wrapped::Review(command) => self.review_command(command),
                 // These name no user, or cannot be proposed.
                 Wrapped::AssignGroupSets(_)
+                | Wrapped::Rule { .. }
+                | Wrapped::Hours { .. }
+                | Wrapped::MayAssign(_)
                 | Wrapped::Provision(_)
                 | Wrapped::RecordReview { .. }
                 | Wrapped::SetAuditRetention { .. }

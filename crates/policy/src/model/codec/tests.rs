@@ -44,6 +44,25 @@ const OBJECTS: &[(&str, &str)] = &[
         "attachment:exclusions:org:acme",
         r#"{"exclusions":{"pay":{"permission-sets":["a"],"user-groups":["b"],"roles":["c"],"overlapping-places-only":true}}}"#,
     ),
+    (
+        "attachment:rule:till-refund",
+        concat!(
+            r#"{"group":"cashiers","allow":"refund/issue","tests":["resource.amount in 0..50","#,
+            r#""resource.soldBy != subject","resource.kind != \"subject\"","store is open","#,
+            r#""resource.paid <= resource.price"],"at":["zone:a"],"except":["store:b"],"#,
+            r#""bounds":{"not_before":null,"not_after":9}}"#
+        ),
+    ),
+    ("attachment:hours:org:weekly", r#"{"weekly":["Mon-Sat 08:00-20:00"]}"#),
+    (
+        "attachment:hours:store:a:2027-12-24",
+        r#"{"dated":{"date":"2027-12-24","windows":["08:00-12:00"]}}"#,
+    ),
+    (
+        "attachment:placed-memberships:user:ann",
+        r#"{"placed_memberships":[{"group":"g","place":"store:a","bounds":{"not_before":1,"not_after":9}}]}"#,
+    ),
+    ("attachment:may-assign:user-group:g", r#"{"may_assign":["h"]}"#),
     ("attachment:modules:org:acme", r#"{"modules":{"Till/Drawer":"VE"}}"#),
     (
         "attachment:action-table:entity:pay",
@@ -149,6 +168,28 @@ const COMMANDS: &[(&str, &str)] = &[
             r#""session":{"id":4,"authenticated_at":5}}}"#
         ),
     ),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"rule":{"id":"r","request":{"set":{"group":"G","allow":"a/b","tests":[],"at":[],"#,
+            r#""except":[],"bounds":{"not_before":null,"not_after":null}}}}}"#
+        ),
+    ),
+    (
+        EXTENDED,
+        concat!(
+            r#"{"rule":{"id":"r","request":{"edit":{"group":null,"allow":null,"tests":null,"#,
+            r#""at":[],"except":null,"from":"unlimited","until":{"at":9}}}}}"#
+        ),
+    ),
+    (EXTENDED, r#"{"rule":{"id":"r","request":"remove"}}"#),
+    (EXTENDED, r#"{"hours":{"place":"org","request":{"set":{"weekly":[]}}}}"#),
+    (EXTENDED, r#"{"hours":{"place":"org","request":{"remove":{"date":"2027-12-25"}}}}"#),
+    (
+        EXTENDED,
+        r#"{"place_members":{"group":"G","users":["ann"],"places":["org"],"change":"remove"}}"#,
+    ),
+    (EXTENDED, r#"{"may_assign":{"group":"G","verb":"add","targets":["H"]}}"#),
     (EXTENDED, r#"{"erase_user":{"id":"ann"}}"#),
     (EXTENDED, r#"{"assign_group_sets":{"group":"g","verb":"add","sets":[]}}"#),
     (
@@ -200,7 +241,7 @@ fn the_stored_form_of_each_attachment_and_record_never_changes() {
     let mut kinds = BTreeSet::new();
     for (key, json) in OBJECTS {
         let stored = Stored::from(object(key, json));
-        assert!(stored.attachment().is_some() || stored.record().is_some(), "{key}");
+        assert!(!matches!(stored, Stored::Tombstone(_)), "{key}");
         assert_eq!(bytes(&stored), bytes(&object(key, json)));
         assert_eq!(stored.id(), object(key, json).id());
         kinds.extend(stored.attachment().map(|attachment| attachment.value.kind()));
@@ -220,6 +261,7 @@ fn an_object_that_would_not_encode_identically_is_not_decoded() {
         ("attachment:external-id:user:ann", r#"{"external_id":""}"#),
         ("attachment:external-id:user:ann", r#"{ "external_id":"7"}"#),
         ("attachment:link:user:ann", r#"{"link":{"directory":"okta","later":true}}"#),
+        ("attachment:hours:org:2027-12-25", r#"{"weekly":[]}"#),
         ("attachment:later:user:ann", r#""later""#),
         ("record:later:7", r#""later""#),
     ] {

@@ -2,7 +2,9 @@
 //! the rights that it needs.
 
 use super::{EntryKind, Mutation, basic};
+use crate::model::access_rule::RuleCommand;
 use crate::model::command::{Command, Verb};
+use crate::model::hours::HoursCommand;
 use crate::model::ids::{ObjectId, OrgCode};
 use crate::model::provider_session::ProviderSession;
 use crate::model::review::{ReviewCommand, Verdict};
@@ -187,6 +189,60 @@ impl Mutation {
                 edit: Edit::Replacing,
                 feature: Some(Feature::v3("moving or copying rights", "assign them one by one")),
             },
+            Self::Rule { org, request, .. } => Operation {
+                name: request.name(),
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: match request {
+                    RuleCommand::Set(_) | RuleCommand::Edit(_) => Urgency::Growth,
+                    RuleCommand::Remove => Urgency::Urgent,
+                },
+                approval: Approval::Required,
+                nesting: Nesting::Compound,
+                edit: match request {
+                    RuleCommand::Set(_) | RuleCommand::Edit(_) => Edit::Replacing,
+                    RuleCommand::Remove => Edit::Exact,
+                },
+                feature: Some(Feature::RULES),
+            },
+            Self::Hours { org, request, .. } => Operation {
+                name: request.name(),
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: match request {
+                    HoursCommand::Set(opening) if opening.is_closed() => Urgency::Urgent,
+                    HoursCommand::Set(_) => Urgency::Growth,
+                    // The hours that the place then inherits may be longer.
+                    HoursCommand::Remove { .. } => Urgency::Ordinary,
+                },
+                approval: Approval::Required,
+                nesting: Nesting::Compound,
+                edit: match request {
+                    HoursCommand::Set(_) => Edit::Replacing,
+                    HoursCommand::Remove { .. } => Edit::Exact,
+                },
+                feature: Some(Feature::HOURS),
+            },
+            Self::PlaceMembers { org, request } => Operation {
+                name: "user-group members",
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: basic::of_assignment(request.change.verb(), Urgency::Growth),
+                approval: Approval::Required,
+                nesting: Nesting::Compound,
+                edit: request.change.verb().into(),
+                feature: Some(AttachmentKind::PlacedMemberships.feature()),
+            },
+            Self::MayAssign { org, request } => Operation {
+                name: "user-group may-assign",
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: basic::of_assignment(request.verb, Urgency::Growth),
+                approval: Approval::Required,
+                nesting: Nesting::Compound,
+                edit: request.verb.into(),
+                feature: Some(AttachmentKind::MayAssign.feature()),
+            },
             Self::Schedule { org, scheduled, .. } => {
                 let Operation { approval, feature, .. } = scheduled.mutation.operation();
                 Operation {
@@ -258,6 +314,10 @@ impl Mutation {
             | Self::AssignGroupSets { .. }
             | Self::Widen { .. }
             | Self::Reassign { .. }
+            | Self::Rule { .. }
+            | Self::Hours { .. }
+            | Self::PlaceMembers { .. }
+            | Self::MayAssign { .. }
             | Self::Schedule { .. }
             | Self::CancelSchedule { .. }
             | Self::RunSchedule { .. }
@@ -282,7 +342,11 @@ impl Mutation {
             Self::SetUsersActive { .. }
             | Self::AssignGroupSets { .. }
             | Self::Widen { .. }
-            | Self::Reassign { .. } => false,
+            | Self::Reassign { .. }
+            | Self::Rule { .. }
+            | Self::Hours { .. }
+            | Self::PlaceMembers { .. }
+            | Self::MayAssign { .. } => false,
             Self::Apply { .. }
             | Self::Revert { .. }
             | Self::Propose { .. }
@@ -384,6 +448,8 @@ fn compound_name(parts: &[Mutation], edits: &[AttachmentEdit]) -> &'static str {
             (AttachmentKind::Exclusions, _) => "exclusion edit",
             (AttachmentKind::Modules, _) => "module edit",
             (AttachmentKind::TemporaryPlaces, _) => "user edit",
+            (AttachmentKind::PlacedMemberships, _) => "user-group members",
+            (AttachmentKind::MayAssign, _) => "user-group may-assign",
             (
                 AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions,
                 _,

@@ -8,11 +8,11 @@ use super::Urgency::{self, Growth, Ordinary, Urgent};
 use crate::model::action_table::Table;
 use crate::model::command::{Command, Verb};
 use crate::model::follower::Follower;
-use crate::model::ids::{ModuleId, ObjectId};
+use crate::model::ids::{ModuleId, ObjectId, RuleId};
 use crate::model::permission::{Actions, ModuleGrant};
 use crate::model::sign_in::SignInCommand;
 use crate::model::state::{OrgState, SET, State};
-use crate::model::stored::{AttachmentEdit, AttachmentValue, Delta};
+use crate::model::stored::{AttachmentEdit, AttachmentValue, Delta, Stored};
 
 impl State {
     /// The urgency of a mutation on this state. A revocation is urgent even if it needs approval.
@@ -50,6 +50,7 @@ fn of_mutation(state: &State, mutation: &Mutation) -> Urgency {
             changes.iter().map(|change| of_change(org, change)).min()
         }
         Mutation::Basic(command) => shrinks_bundle(org, command).then_some(Urgent),
+        Mutation::Rule { id, .. } => Some(of_rule(org, id)),
         Mutation::Propose { .. }
         | Mutation::Expiring { .. }
         | Mutation::Provision { .. }
@@ -59,6 +60,9 @@ fn of_mutation(state: &State, mutation: &Mutation) -> Urgency {
         | Mutation::AssignGroupSets { .. }
         | Mutation::Widen { .. }
         | Mutation::Reassign { .. }
+        | Mutation::Hours { .. }
+        | Mutation::PlaceMembers { .. }
+        | Mutation::MayAssign { .. }
         | Mutation::Schedule { .. }
         | Mutation::CancelSchedule { .. }
         | Mutation::RunSchedule { .. }
@@ -91,11 +95,18 @@ fn is_granted(present: &[ModuleGrant], grant: &ModuleGrant) -> bool {
 
 /// A change of an undo or a policy file counts like the edit that would make it.
 fn of_change(org: &OrgState, change: &Delta) -> Urgency {
-    match (&change.after, change.object().and_then(|object| object.attachment())) {
-        (Some(_), Some(attachment)) => of_value(org, &attachment.target, &attachment.value),
-        (None, Some(_)) => Urgent,
-        (_, None) => Growth,
+    match (&change.before, &change.after) {
+        (_, Some(Stored::Attachment(it))) => of_value(org, &it.target, &it.value),
+        (_, Some(Stored::Rule(rule))) => of_rule(org, &rule.id),
+        (_, Some(Stored::Hours(hours))) => urgent_if(hours.opening.is_closed(), Growth),
+        (Some(Stored::Attachment(_) | Stored::Rule(_)), None) => Urgent,
+        _other => Growth,
     }
+}
+
+/// Replacing a rule adds no object, and is how a limit is lowered.
+fn of_rule(org: &OrgState, id: &RuleId) -> Urgency {
+    urgent_if(org.rules.get(id.as_str()).is_some(), Growth)
 }
 
 /// Removing an attachment or one of its entries is urgent, like removing an object.
@@ -134,6 +145,13 @@ fn of_value(org: &OrgState, target: &ObjectId, new: &AttachmentValue) -> Urgency
         (AttachmentValue::TemporaryPlaces(new), Some(AttachmentValue::TemporaryPlaces(old))) => {
             urgent_if(new.iter().all(|place| old.contains(place)), Growth)
         }
+        (
+            AttachmentValue::PlacedMemberships(new),
+            Some(AttachmentValue::PlacedMemberships(old)),
+        ) => urgent_if(new.is_subset(old), Growth),
+        (AttachmentValue::MayAssign(new), Some(AttachmentValue::MayAssign(old))) => {
+            urgent_if(new.is_subset(old), Growth)
+        }
         (AttachmentValue::Modules(new), _) => {
             urgent_if(new.iter().all(|(id, offered)| is_offered(org, id, *offered)), Growth)
         }
@@ -155,6 +173,8 @@ fn of_value(org: &OrgState, target: &ObjectId, new: &AttachmentValue) -> Urgency
             | AttachmentValue::Follower(_)
             | AttachmentValue::PermissionSets(_)
             | AttachmentValue::TemporaryPlaces(_)
+            | AttachmentValue::PlacedMemberships(_)
+            | AttachmentValue::MayAssign(_)
             | AttachmentValue::SearchRight
             | AttachmentValue::SignIn(_)
             | AttachmentValue::Labels(_)
