@@ -23,13 +23,18 @@ use crate::report::cancel;
 
 mod attachments;
 mod convert;
+mod hours;
 mod issuers;
+mod memberships;
 mod parts;
+mod rules;
 mod temporary_places;
 
 pub use attachments::*;
 use convert::*;
+pub use hours::HoursPart;
 pub use parts::*;
+pub use rules::RulePart;
 
 /// An error in a document: where it is, and what is wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -91,6 +96,8 @@ impl Document {
             user_groups: parts(org.user_groups.values(), |one| {
                 (one.id.clone(), user_group_part(org, one))
             }),
+            rules: rules::rule_parts(org),
+            hours: hours::hours_parts(org),
             permission_sets: parts(org.sets.values(), |one| (one.id.clone(), set_part(one))),
             roles: parts(org.roles.values(), |one| (one.id.clone(), role_part(one))),
             stores: parts(org.stores.values(), |one| (one.code.clone(), store_part(org, one))),
@@ -141,6 +148,9 @@ impl Document {
         // A table that the file doesn't mention is removed with its entity.
         if prune && let Some(Some(entities)) = &file.entities {
             present.action_tables.retain(|entity, _| entities.contains_key(entity));
+        }
+        if prune {
+            hours::forget_pruned_places(&file, &mut present);
         }
         Self::over(Some(file), Some(&present), prune)
     }
@@ -368,6 +378,9 @@ impl Document {
                 },
             )?;
         }
+        // A new rule must not apply under the old hours.
+        self.put_hours(to)?;
+        self.put_rules(to)?;
         // Owners come first, so that the org has a new owner before it loses the old one.
         let owns = |part: &UserPart| part.user_type == UserType::Owner && !part.suspended;
         let (owners, others): (Vec<_>, Vec<_>) =

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::convert::{Difference, assigned_sets};
+use super::memberships::placed_memberships;
 use super::parts::{Document, Part};
 use super::{BadDocument, bad};
 use crate::model::action_table::{Condition, Row, Table};
@@ -153,12 +154,20 @@ impl Document {
 
     fn attachments(&self, to: &Difference<'_>) -> Result<Vec<Described>, BadDocument> {
         let org = || to.code.clone();
+        let present = to.before.orgs.get(&to.code).map(|org| &org.attachments);
         let mut all = Vec::new();
         for (id, part) in &self.users {
             let target = ObjectId::User(org(), id.clone());
             all.push(external_id(target.clone(), &part.external_id, || format!("users.{id}"))?);
             let mark = part.service_account.then_some(AttachmentValue::ServiceAccount);
-            all.push((target, AttachmentKind::ServiceAccount, mark));
+            all.push((target.clone(), AttachmentKind::ServiceAccount, mark));
+
+            let placed = placed_memberships(id, &part.groups_at)?;
+            let value = (!placed.is_empty()).then_some(AttachmentValue::PlacedMemberships(placed));
+            if value.is_some() || present.is_some_and(|all| !all.placed_memberships(id).is_empty())
+            {
+                all.push((target, AttachmentKind::PlacedMemberships, value));
+            }
         }
         for (id, part) in &self.applications {
             let target = ObjectId::Application(org(), id.clone());
@@ -174,13 +183,13 @@ impl Document {
             }
             normalise(&mut sets);
             let value = (!sets.is_empty()).then_some(AttachmentValue::PermissionSets(sets));
-            all.push((
-                ObjectId::UserGroup(org(), id.clone()),
-                AttachmentKind::PermissionSets,
-                value,
-            ));
+            let target = ObjectId::UserGroup(org(), id.clone());
+            all.push((target.clone(), AttachmentKind::PermissionSets, value));
+
+            let groups = part.may_assign.clone();
+            let value = (!groups.is_empty()).then_some(AttachmentValue::MayAssign(groups));
+            all.push((target, AttachmentKind::MayAssign, value));
         }
-        let present = to.before.orgs.get(&to.code).map(|org| &org.attachments);
         for (code, part) in &self.stores {
             let value =
                 (!part.labels.is_empty()).then(|| AttachmentValue::Labels(part.labels.clone()));

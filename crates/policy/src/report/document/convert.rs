@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::memberships::placed_parts;
 use super::parts::*;
 use super::{ActionTablePart, BadDocument, bad};
 use crate::model::access::{Class, Grant, Level, Levels, Narrow};
@@ -16,6 +17,9 @@ use crate::model::scopes::canonical;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
 use crate::plan::{endpoint_id, is_instance};
+
+pub(super) const AT_IS_EMPTY: &str =
+    "`at` is empty: list places, or use `org` for the whole organisation";
 
 /// Collects the differences between an org and a document, object by object.
 pub(super) struct Difference<'a> {
@@ -95,6 +99,19 @@ impl<'a> Difference<'a> {
             }
         }
         table
+    }
+
+    /// Ranks a place in the tree of zones: the organisation is at 0, and stores are below all zones.
+    pub(super) fn depth(&self, place: &Place) -> usize {
+        match (place, self.after.orgs.get(&self.code)) {
+            (Place::Store(_), _) => usize::MAX,
+            (Place::Zone(code), Some(org)) => {
+                let parent = |zone: &&Arc<Zone>| org.zones.get(zone.parent.as_ref()?);
+                // The zones are not validated yet, and may form a cycle.
+                std::iter::successors(org.zones.get(code), parent).take(org.zones.len()).count()
+            }
+            (Place::Org | Place::Zone(_) | Place::Concept(_), _) => 0,
+        }
     }
 
     /// The id of the access group that a document means by an id or a name.
@@ -182,7 +199,7 @@ fn in_order(org: &OrgState, object: &mut Stored) {
     }
 }
 
-fn sorted<T: Ord>(mut all: Vec<T>) -> Vec<T> {
+pub(super) fn sorted<T: Ord>(mut all: Vec<T>) -> Vec<T> {
     all.sort();
     all.dedup();
     all
@@ -384,6 +401,7 @@ pub(super) fn user_group_part(org: &OrgState, group: &UserGroup) -> UserGroupPar
         audience: group.audience,
         controls,
         permission_sets: set_parts(org.attachments.group_sets(&group.id)),
+        may_assign: org.attachments.may_assign(&group.id).clone(),
     }
 }
 
@@ -397,10 +415,7 @@ pub(super) fn controls(
     if let Some(nowhere) =
         part.controls.iter().find(|one| one.at.as_ref().is_some_and(Vec::is_empty))
     {
-        return Err(bad(
-            format!("{at}.{}", nowhere.id),
-            "`at` is empty: list places, or use `org` for the whole organisation",
-        ));
+        return Err(bad(format!("{at}.{}", nowhere.id), AT_IS_EMPTY));
     }
     let is_whole = |places: &[Place]| places.is_empty() || places.contains(&Place::Org);
     let grant = |control: ControlId, one: &AssignedPart| {
@@ -497,6 +512,7 @@ pub(super) fn user_part(org: &OrgState, user: &User) -> UserPart {
             .iter()
             .map(|one| AssignedPart::new(one.group.as_str(), &[], one.bounds))
             .collect(),
+        groups_at: placed_parts(org.attachments.placed_memberships(&user.id)),
         permission_sets: set_parts(&more.sets),
         roles: more
             .roles
@@ -583,7 +599,7 @@ where
         Some(part) => Err(bad(
             format!("{at}.{}", part.id),
             "`at` is not supported here: remove it; an access control's places are set on its \
-             user group",
+             user group, and a membership at a place belongs in `groups-at`",
         )),
         None => assigned(parts, at, one),
     }

@@ -4,14 +4,14 @@
 //! completed from the present object: a missing field stays as it is, `null` empties a field, and a
 //! given list or map replaces the whole one. Parts within a part are completed in the same way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{ActionTablePart, BadDocument, bad};
+use super::{ActionTablePart, BadDocument, HoursPart, RulePart, bad};
 use crate::model::access::{Class, Level};
 use crate::model::exclusion::Exclusion;
 use crate::model::ids::*;
@@ -166,7 +166,7 @@ fn value<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Opti
 }
 
 /// Reads a field that may be `null`, which empties it.
-fn value_or_empty<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(
+pub(super) fn value_or_empty<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(
     from: D,
 ) -> Result<Option<T>, D::Error> {
     Ok(Some(Option::deserialize(from)?.unwrap_or_default()))
@@ -202,6 +202,11 @@ parts! {
         action_tables: BTreeMap<EntityId, ActionTablePart>,
         access_controls: BTreeMap<ControlId, ControlPart>,
         user_groups: BTreeMap<UserGroupId, UserGroupPart>,
+        /// `None` removes a rule.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        rules: BTreeMap<RuleId, Option<RulePart>>,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        hours: BTreeMap<Place, HoursPart>,
         /// The actions of the sub-modules that the org defines.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         modules: BTreeMap<ModuleId, Actions>,
@@ -303,7 +308,9 @@ parts! {
         audience: Audience,
         controls: Vec<AssignedPart>,
         #[serde(skip_serializing_if = "Vec::is_empty")]
-        permission_sets: Vec<AssignedPart>
+        permission_sets: Vec<AssignedPart>,
+        #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+        may_assign: BTreeSet<UserGroupId>
     }
 
     /// A custom permission set. Its grants are letters of `VCEDA`, by sub-module.
@@ -359,6 +366,8 @@ parts! {
         places: Vec<Place>,
         designation: Option<Designation>,
         groups: Vec<AssignedPart>,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        groups_at: Vec<AssignedPart>,
         permission_sets: Vec<AssignedPart>,
         roles: Vec<AssignedPart>
     }
@@ -484,7 +493,7 @@ enum Written {
 }
 
 /// Reads the moment at which an assignment begins.
-fn beginning<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
+pub(super) fn beginning<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
     Option::deserialize(from)?
         .map(|written| read(written, parse_ahead))
         .transpose()
@@ -492,7 +501,7 @@ fn beginning<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Erro
 }
 
 /// Reads the moment at which an assignment ends. A date includes that day.
-fn end<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
+pub(super) fn end<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
     Option::deserialize(from)?
         .map(|written| read(written, parse_until))
         .transpose()

@@ -1,0 +1,125 @@
+//! The opening hours in a document.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use super::convert::Difference;
+use super::parts::{Document, Part, PolicyFile};
+use super::{BadDocument, bad};
+use crate::model::condition::Date;
+use crate::model::hours::{Hours, Opening};
+use crate::model::object::Meta;
+use crate::model::place::Place;
+use crate::model::state::OrgState;
+
+/// The key of the weekly hours. Every other key is a date.
+const WEEKLY: &str = "weekly";
+
+/// The windows of one place, by day. `None` removes an entry, whereas an empty list means closed.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(transparent)]
+#[doc(hidden)]
+pub struct HoursPart(BTreeMap<String, Option<Vec<String>>>);
+
+/// `null` removes all hours of the place.
+impl Part for HoursPart {
+    type InFile = Self;
+
+    fn over(said: Option<Self>, present: Option<&Self>, _prune: bool) -> Result<Self, BadDocument> {
+        let present_days = present.into_iter().flat_map(|part| part.0.keys());
+        Ok(said.unwrap_or_else(|| Self(present_days.map(|day| (day.clone(), None)).collect())))
+    }
+}
+
+/// The hours of one place and day, or their removal.
+struct Entry<'a> {
+    place: &'a Place,
+    date: Option<Date>,
+    opening: Option<Opening>,
+}
+
+impl Document {
+    /// Sets hours in their order of precedence, and removes them in the reverse order. Between two
+    /// batches, each day of a store then has either its old or its new hours.
+    pub(super) fn put_hours(&self, to: &mut Difference<'_>) -> Result<(), BadDocument> {
+        let mut entries = self.hours_entries()?;
+        entries.sort_by_cached_key(|entry| (entry.date.is_none(), Reverse(to.depth(entry.place))));
+
+        let mut removals = Vec::new();
+        for Entry { place, date, opening } in entries {
+            let org = to.code.clone();
+            let Some(opening) = opening else {
+                removals.push(Hours::object_id(&org, place, date));
+                continue;
+            };
+            let hours = Hours { org, place: place.clone(), opening, meta: Meta::default() };
+            to.put_object(hours.into())?;
+        }
+
+        // Pruning removes these in order with those that the file omits.
+        if !to.prunes {
+            removals.into_iter().rev().for_each(|id| to.remove(id));
+        }
+        Ok(())
+    }
+
+    fn hours_entries(&self) -> Result<Vec<Entry<'_>>, BadDocument> {
+        let mut entries = Vec::new();
+        for (place, part) in &self.hours {
+            for (day, windows) in &part.0 {
+                let entry = parse_entry(place, day, windows.as_deref());
+                entries.push(entry.map_err(|error| error.within(format!("hours.{place}.{day}")))?);
+            }
+        }
+        Ok(entries)
+    }
+}
+
+pub(super) fn hours_parts(org: &OrgState) -> BTreeMap<Place, HoursPart> {
+    let mut parts: BTreeMap<Place, HoursPart> = BTreeMap::new();
+    for hours in org.hours.values() {
+        let (day, windows) = match &hours.opening {
+            Opening::Weekly(windows) => (WEEKLY.to_owned(), format_windows(windows)),
+            Opening::Dated { date, windows } => (date.to_string(), format_windows(windows)),
+        };
+        parts.entry(hours.place.clone()).or_default().0.insert(day, Some(windows));
+    }
+    parts
+}
+
+/// Lets pruning remove hours together with their place, even if the file has no section `hours`.
+pub(super) fn forget_pruned_places(file: &PolicyFile, present: &mut Document) {
+    present.hours.retain(|place, _| match place {
+        Place::Store(code) => file.stores.iter().flatten().all(|kept| kept.contains_key(code)),
+        Place::Zone(code) => file.zones.iter().flatten().all(|kept| kept.contains_key(code)),
+        Place::Org | Place::Concept(_) => true,
+    });
+}
+
+fn parse_entry<'a>(
+    place: &'a Place,
+    day: &str,
+    windows: Option<&[String]>,
+) -> Result<Entry<'a>, BadDocument> {
+    let date = (day != WEEKLY).then(|| day.parse::<Date>()).transpose();
+    let date = date.map_err(|cause| bad("", format!("{cause}, or `{WEEKLY}`")))?;
+
+    let opening = match (date, windows) {
+        (_, None) => None,
+        (None, Some(texts)) => Some(Opening::Weekly(parse_windows(texts)?)),
+        (Some(date), Some(texts)) => Some(Opening::Dated { date, windows: parse_windows(texts)? }),
+    };
+    Ok(Entry { place, date, opening })
+}
+
+fn parse_windows<W: FromStr<Err = String>>(texts: &[String]) -> Result<Vec<W>, BadDocument> {
+    let numbered = texts.iter().enumerate();
+    numbered.map(|(index, text)| text.parse().map_err(|why| bad(index.to_string(), why))).collect()
+}
+
+fn format_windows(windows: &[impl ToString]) -> Vec<String> {
+    windows.iter().map(ToString::to_string).collect()
+}
