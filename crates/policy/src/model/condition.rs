@@ -1,17 +1,20 @@
-//! The tests that a row of an action table can require, such as `resource.amount <= 50`.
+//! The tests that a rule or a row of an action table can require, such as `resource.amount <= 50`.
 //!
-//! A test reads one fact of a request, and fails if that fact is missing or has another type. It is
-//! stored as [`Test::stored_text`], which must never change.
+//! A test reads one fact of a request, and fails if that fact is missing or has another type. A row
+//! stores [`Test::stored_text`] and a rule the text of its [`RuleTest`]. Neither may ever change.
 
 mod clause;
+mod date;
 mod decimal;
 mod nested;
 mod parse;
 mod properties;
+mod rule_test;
 mod window;
 mod written;
 
 use core::net::IpAddr;
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
@@ -21,16 +24,18 @@ use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 pub use self::clause::Clause;
+pub use self::date::Date;
 pub use self::decimal::{Decimal, Number};
 pub use self::nested::{is_object, nested_properties, read_scalar};
 pub use self::parse::split_tests;
 pub use self::properties::{Properties, PropertyMap};
-pub use self::window::{MinuteOfWeek, Window, is_time_zone};
+pub use self::rule_test::RuleTest;
+pub use self::window::{DayWindow, MinuteOfWeek, Window, is_time_zone};
 pub use self::written::{WrittenTest, is_misleading, parse_all};
 use crate::limits::PROPERTY_BYTES_MAX;
-use crate::model::name::abbreviate;
+use crate::model::place::Place;
 
-/// One test on a request.
+/// One test on a request. Only rules have the variants after `Time`, which no table can decode.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Test {
     Compare(Property, Comparison, Decimal),
@@ -42,6 +47,16 @@ pub enum Test {
         is_subject: bool,
     },
     Time(Window),
+    /// Whether a property must, or must not, name the subject.
+    Subject {
+        property: Property,
+        is_subject: bool,
+    },
+    /// Compares two numbers of the request.
+    Pair(Property, Comparison, Property),
+    StoreOpen,
+    /// The request must name a store that lies in none of these places.
+    Outside(Vec<Place>),
 }
 
 /// A property of a request, such as `resource.amount`.
@@ -59,7 +74,7 @@ pub enum Source {
     Context,
 }
 
-/// The declared type of a property.
+/// The type of a property, which a table declares and a rule implies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PropertyType {
@@ -67,6 +82,9 @@ pub enum PropertyType {
     Text,
     Boolean,
     Address,
+    /// A name of a subject. No table can declare it.
+    #[serde(skip_deserializing)]
+    Person,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -104,6 +122,21 @@ pub trait Facts {
     fn local_time(&self) -> Option<MinuteOfWeek> {
         None
     }
+
+    /// Whether a property names the subject.
+    fn is_subject(&self, _property: &Property) -> Option<bool> {
+        None
+    }
+
+    /// Whether the request's store is within its opening hours.
+    fn is_store_open(&self) -> Option<bool> {
+        None
+    }
+
+    /// Whether the request's store lies in none of the places.
+    fn is_outside(&self, _places: &[Place]) -> Option<bool> {
+        None
+    }
 }
 
 impl Facts for Properties {
@@ -134,6 +167,17 @@ impl Test {
             }
             Self::Creator { is_subject } => facts.is_creator()? == *is_subject,
             Self::Time(window) => window.contains(facts.local_time()?),
+            Self::Subject { property, is_subject } => facts.is_subject(property)? == *is_subject,
+            Self::Pair(left, comparison, right) => {
+                match (facts.property(left)?, facts.property(right)?) {
+                    (Value::Number(left), Value::Number(right)) => {
+                        left.order(right).is_some_and(|order| comparison.holds(order))
+                    }
+                    _mistyped => false,
+                }
+            }
+            Self::StoreOpen => facts.is_store_open()?,
+            Self::Outside(places) => facts.is_outside(places)?,
         })
     }
 
@@ -142,23 +186,38 @@ impl Test {
         format!("{self:#}")
     }
 
+    /// The property that the test reads. Of a pair, it is the left one.
     pub fn property(&self) -> Option<&Property> {
         match self {
             Self::Compare(property, ..)
             | Self::OneOf(property, _)
-            | Self::NotEqual(property, _) => Some(property),
-            Self::Creator { .. } | Self::Time(_) => None,
+            | Self::NotEqual(property, _)
+            | Self::Subject { property, .. }
+            | Self::Pair(property, ..) => Some(property),
+            Self::Creator { .. } | Self::Time(_) | Self::StoreOpen | Self::Outside(_) => None,
         }
+    }
+
+    /// Every property that the test reads, with the type that it must have.
+    pub fn typed_properties(&self) -> impl Iterator<Item = (&Property, PropertyType)> {
+        let right = if let Self::Pair(_, _, right) = self { Some(right) } else { None };
+        [self.property(), right].into_iter().filter_map(|property| property.zip(self.kind()))
     }
 
     /// The type that the test's property must have.
     pub fn kind(&self) -> Option<PropertyType> {
         match self {
-            Self::Compare(..) => Some(PropertyType::Number),
+            Self::Compare(..) | Self::Pair(..) => Some(PropertyType::Number),
             Self::OneOf(_, operands) => operands.first().map(Operand::kind),
             Self::NotEqual(_, value) => Some(value.kind()),
-            Self::Creator { .. } | Self::Time(_) => None,
+            Self::Subject { .. } => Some(PropertyType::Person),
+            Self::Creator { .. } | Self::Time(_) | Self::StoreOpen | Self::Outside(_) => None,
         }
+    }
+
+    /// Whether the result depends on the time, and so on the store's time zone.
+    pub fn reads_time(&self) -> bool {
+        matches!(self, Self::Time(_) | Self::StoreOpen)
     }
 
     /// Whether the test can be applied to a property of this type.
@@ -176,7 +235,7 @@ impl Test {
         match self.kind() {
             Some(PropertyType::Number | PropertyType::Text) => true,
             Some(PropertyType::Boolean) => property.of != Source::Context,
-            Some(PropertyType::Address) | None => false,
+            Some(PropertyType::Address | PropertyType::Person) | None => false,
         }
     }
 
@@ -187,42 +246,6 @@ impl Test {
             _other => 0,
         }
     }
-
-    /// Says what a request has instead of what the test requires.
-    pub fn describe_failure(&self, facts: &impl Facts) -> String {
-        let found = match (self.property().zip(self.kind()), self) {
-            (Some((property, expected)), _) => {
-                format!("{property} is {}", describe_value(facts.property(property), expected))
-            }
-            (None, Self::Time(_)) => match facts.local_time() {
-                Some(time) => format!("it is {time} at the store"),
-                None => "the request names no store that has a time zone".to_owned(),
-            },
-            (None, _) => match facts.is_creator() {
-                Some(true) => "the subject is the creator".to_owned(),
-                Some(false) => "the subject is not the creator".to_owned(),
-                None => "the request does not identify the creator".to_owned(),
-            },
-        };
-        format!("requires {self}, but {found}")
-    }
-}
-
-/// Describes what a request has for a property, and names its type if that is wrong.
-fn describe_value(value: Option<&Value>, expected: PropertyType) -> String {
-    let noun = match expected {
-        PropertyType::Number => "a number",
-        PropertyType::Text => "text",
-        PropertyType::Boolean => "a boolean",
-        PropertyType::Address => "an address",
-    };
-    let Some(value) = value else { return format!("missing or cannot be read as {noun}") };
-
-    let shown = abbreviate(&value.to_string());
-    if expected.admits(value) {
-        return shown;
-    }
-    format!("the {} {shown}, not {noun}", value.kind())
 }
 
 impl PropertyType {
@@ -230,6 +253,7 @@ impl PropertyType {
     pub fn admits(self, value: &Value) -> bool {
         match (self, value) {
             (Self::Address, Value::Text(text)) => text.parse::<IpAddr>().is_ok(),
+            (Self::Person, _) => value.as_name().is_some(),
             _other => value.kind() == self,
         }
     }
@@ -243,6 +267,16 @@ impl Comparison {
             Self::AtMost => order.is_le(),
             Self::Above => order.is_gt(),
             Self::AtLeast => order.is_ge(),
+        }
+    }
+
+    /// The comparison that means the same once its two sides are swapped.
+    pub(crate) fn mirrored(self) -> Self {
+        match self {
+            Self::Below => Self::Above,
+            Self::AtMost => Self::AtLeast,
+            Self::Above => Self::Below,
+            Self::AtLeast => Self::AtMost,
         }
     }
 
@@ -270,6 +304,15 @@ impl Value {
             Self::Boolean(_) => true,
             Self::Number(number) => number.text_bytes() <= PROPERTY_BYTES_MAX,
             Self::Text(text) => text.len() <= PROPERTY_BYTES_MAX,
+        }
+    }
+
+    /// The value as the name of a subject: text, or an integer in decimal notation.
+    pub(crate) fn as_name(&self) -> Option<Cow<'_, str>> {
+        match self {
+            Self::Text(text) => Some(Cow::Borrowed(text)),
+            Self::Number(number) => Some(number.to_integer()?.to_string().into()),
+            Self::Boolean(_) => None,
         }
     }
 
@@ -322,6 +365,14 @@ impl fmt::Display for Test {
             Self::Creator { is_subject: true } => f.write_str("creator = subject"),
             Self::Creator { is_subject: false } => f.write_str("creator != subject"),
             Self::Time(window) => write!(f, "time in {window}"),
+            Self::Subject { property, is_subject: true } => write!(f, "{property} = subject"),
+            Self::Subject { property, is_subject: false } => write!(f, "{property} != subject"),
+            Self::Pair(left, comparison, right) => {
+                write!(f, "{left} {} {right}", comparison.as_str())
+            }
+            Self::StoreOpen => f.write_str("store is open"),
+            Self::Outside(places) if places.is_empty() => f.write_str("store is given"),
+            Self::Outside(places) => write!(f, "store not in {}", places.iter().format("|")),
         }
     }
 }
@@ -344,6 +395,7 @@ impl fmt::Display for PropertyType {
             Self::Text => "text",
             Self::Boolean => "boolean",
             Self::Address => "address",
+            Self::Person => "person",
         })
     }
 }

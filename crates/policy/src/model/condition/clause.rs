@@ -1,18 +1,23 @@
-//! Clauses: the sets of requests that rows admit, and their exact comparison.
+//! Clauses: the sets of requests that rows and rules admit, and their exact comparison.
 //!
 //! Each test reads one fact, and its constants divide that fact's values into a few classes that no
 //! test can tell apart. One sample of each class therefore stands for all requests.
+//!
+//! Facts count as independent. Where they are not, such as the time and whether the store is open,
+//! the comparison also tries impossible requests, and so errs only towards "not covered".
 
 use core::net::IpAddr;
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::fmt;
 
 use ipnet::IpNet;
 
 use super::{Decimal, Facts, MinuteOfWeek, Operand, Property, Test, Value};
+use crate::model::place::Place;
 
 /// The work after which a comparison gives up. No table with conditions reaches it within its
-/// limits, unless its rows also have own scopes.
+/// limits, unless its rows also have own scopes. The rules of an action can reach it.
 const CASES_MAX: usize = 1_024;
 const DIMENSIONS_MAX: usize = 64;
 
@@ -32,15 +37,24 @@ enum Dimension<'a> {
     Property(&'a Property),
     Creator,
     Time,
+    Person(&'a Property),
+    /// The order of two numbers.
+    Pair(&'a Property, &'a Property),
+    StoreOpen,
+    Store,
 }
 
 /// A value of one dimension. The default is a missing one.
 #[derive(Default, PartialEq)]
 struct Sample {
     value: Option<Value>,
-    is_creator: Option<bool>,
+    /// The answer to a question about a person, or about whether the store is open.
+    answer: Option<bool>,
     is_assignee: bool,
     time: Option<MinuteOfWeek>,
+    order: Option<Ordering>,
+    /// The only places in which the store does not lie.
+    outside: Option<Vec<Place>>,
 }
 
 impl Clause {
@@ -65,14 +79,19 @@ impl Clause {
     /// Whether every request of this clause also meets one of the others. The answer is `false` if
     /// it would take too long to find.
     pub fn is_covered_by(&self, others: &[&Self]) -> bool {
+        self.coverage(others) == Some(true)
+    }
+
+    /// Like [`Self::is_covered_by`], but `None` if the comparison gives up.
+    pub fn coverage(&self, others: &[&Self]) -> Option<bool> {
         if others.contains(&self) {
-            return true;
+            return Some(true);
         }
 
         let all = others.iter().copied().chain([self]);
         let dimensions: BTreeSet<Dimension<'_>> = all.flat_map(Self::dimensions).collect();
         if dimensions.len() > DIMENSIONS_MAX {
-            return false;
+            return None;
         }
 
         // Each case is the others that some request of this clause meets in the dimensions so far.
@@ -85,10 +104,18 @@ impl Clause {
             let classes = self.classes(dimension, &remaining);
             cases = minimal(cases.iter().flat_map(|case| classes.iter().map(move |it| case & it)));
             if cases.len() > CASES_MAX {
-                return false;
+                return None;
             }
         }
-        cases.iter().all(|case| !case.is_empty())
+        Some(cases.iter().all(|case| !case.is_empty()))
+    }
+
+    /// Whether one other clause covers this satisfiable one. It stops at the first difference, and
+    /// so is much quicker than [`Self::is_covered_by`].
+    pub(crate) fn implies(&self, other: &Self) -> bool {
+        other.dimensions().all(|dimension| {
+            self.classes(dimension, &[(0, other)]).iter().all(|met| !met.is_empty())
+        })
     }
 
     /// For each value that this clause admits in a dimension, the positions of the others that also
@@ -120,7 +147,7 @@ impl Clause {
         others: &[(usize, &'a Self)],
     ) -> Vec<&'a Test> {
         // If the clause lists its values, nothing divides them any further.
-        let mut own = self.tests.iter().filter(|test| dimension_of(test) == dimension);
+        let mut own = self.tests.iter().filter(|test| reads(test, dimension));
         if let Some(list) = own.find(|test| lists_texts(test)) {
             return vec![list];
         }
@@ -128,7 +155,7 @@ impl Clause {
         let mut tests = Vec::new();
         for clause in others.iter().map(|(_, other)| *other).chain([self]) {
             for test in clause.tests.iter().chain(&clause.unless) {
-                if dimension_of(test) == dimension && !tests.contains(&test) {
+                if reads(test, dimension) && !tests.contains(&test) {
                     tests.push(test);
                 }
             }
@@ -137,15 +164,15 @@ impl Clause {
     }
 
     fn dimensions(&self) -> impl Iterator<Item = Dimension<'_>> {
-        let tested = self.tests.iter().chain(&self.unless).map(dimension_of);
+        let tested = self.tests.iter().chain(&self.unless).flat_map(dimensions_of);
         tested.chain(self.is_own.then_some(Dimension::Creator))
     }
 
     fn admits(&self, dimension: Dimension<'_>, sample: &Sample) -> bool {
-        let reads = |test: &&Test| dimension_of(test) == dimension;
-        let is_own = sample.is_creator == Some(true) || sample.is_assignee;
-        self.tests.iter().filter(reads).all(|test| test.holds(sample))
-            && !self.unless.iter().filter(reads).any(|test| test.holds(sample))
+        let is_relevant = |test: &&Test| reads(test, dimension);
+        let is_own = sample.answer == Some(true) || sample.is_assignee;
+        self.tests.iter().filter(is_relevant).all(|test| sample.meets(test))
+            && !self.unless.iter().filter(is_relevant).any(|test| sample.meets(test))
             && (is_own || !self.is_own || dimension != Dimension::Creator)
     }
 }
@@ -169,40 +196,66 @@ fn lists_texts(test: &Test) -> bool {
     operands.iter().all(|operand| matches!(operand, Operand::Value(Value::Text(_))))
 }
 
-fn dimension_of(test: &Test) -> Dimension<'_> {
-    match test {
+fn reads(test: &Test, dimension: Dimension<'_>) -> bool {
+    dimensions_of(test).any(|own| own == dimension)
+}
+
+/// A pair reads two dimensions, because it also requires its left property to be a number.
+fn dimensions_of(test: &Test) -> impl Iterator<Item = Dimension<'_>> {
+    let (first, second) = match test {
         Test::Compare(property, ..) | Test::OneOf(property, _) | Test::NotEqual(property, _) => {
-            Dimension::Property(property)
+            (Dimension::Property(property), None)
         }
-        Test::Creator { .. } => Dimension::Creator,
-        Test::Time(_) => Dimension::Time,
-    }
+        Test::Pair(left, _, right) => {
+            (Dimension::Property(left), Some(Dimension::Pair(left, right)))
+        }
+        Test::Creator { .. } => (Dimension::Creator, None),
+        Test::Time(_) => (Dimension::Time, None),
+        Test::Subject { property, .. } => (Dimension::Person(property), None),
+        Test::StoreOpen => (Dimension::StoreOpen, None),
+        Test::Outside(_) => (Dimension::Store, None),
+    };
+    std::iter::once(first).chain(second)
 }
 
 fn samples<'a>(tests: impl Iterator<Item = &'a Test>, dimension: Dimension<'_>) -> Vec<Sample> {
     let mut samples = vec![Sample::default()];
-    if dimension == Dimension::Creator {
-        for is_creator in [None, Some(false), Some(true)] {
-            let sample = |is_assignee| Sample { is_creator, is_assignee, ..Sample::default() };
-            samples.extend([false, true].map(sample));
+    match dimension {
+        Dimension::Creator | Dimension::Person(_) | Dimension::StoreOpen => {
+            for answer in [None, Some(false), Some(true)] {
+                let sample = |is_assignee| Sample { answer, is_assignee, ..Sample::default() };
+                samples.extend([false, true].map(sample));
+            }
+        }
+        Dimension::Pair(..) => {
+            let sample = |order| Sample { order: Some(order), ..Sample::default() };
+            samples.extend([Ordering::Less, Ordering::Equal, Ordering::Greater].map(sample));
+        }
+        Dimension::Property(_) | Dimension::Time | Dimension::Store => {
+            samples.extend(tests.flat_map(samples_at_constants));
         }
     }
-    for test in tests {
-        let values = match test {
-            Test::Compare(_, _, bound) => bound.with_neighbours().map(Value::Number).into(),
-            Test::OneOf(_, operands) => operands.iter().flat_map(around).collect(),
-            Test::NotEqual(_, value) => around(&Operand::Value(value.clone())),
-            Test::Time(window) => {
-                let sample = |time| Sample { time: Some(time), ..Sample::default() };
-                samples.extend(window.boundaries().map(sample));
-                Vec::new()
-            }
-            Test::Creator { .. } => Vec::new(),
-        };
-        samples
-            .extend(values.into_iter().map(|it| Sample { value: Some(it), ..Sample::default() }));
-    }
     samples
+}
+
+fn samples_at_constants(test: &Test) -> Vec<Sample> {
+    let values = match test {
+        Test::Compare(_, _, bound) => bound.with_neighbours().map(Value::Number).into(),
+        Test::OneOf(_, operands) => operands.iter().flat_map(around).collect(),
+        Test::NotEqual(_, value) => around(&Operand::Value(value.clone())),
+        Test::Pair(..) => vec![Value::Number(0_i64.into())],
+        Test::Time(window) => {
+            let sample = |time| Sample { time: Some(time), ..Sample::default() };
+            return window.boundaries().map(sample).collect();
+        }
+        // A clause has at most one such test. Of the stores that meet it, this one meets the fewest
+        // other tests.
+        Test::Outside(places) => {
+            return vec![Sample { outside: Some(places.clone()), ..Sample::default() }];
+        }
+        Test::Creator { .. } | Test::Subject { .. } | Test::StoreOpen => Vec::new(),
+    };
+    values.into_iter().map(|value| Sample { value: Some(value), ..Sample::default() }).collect()
 }
 
 /// Values that meet an operand, and the nearest that do not.
@@ -231,17 +284,41 @@ fn around(operand: &Operand) -> Vec<Value> {
     }
 }
 
+impl Sample {
+    /// Whether the sample meets what a test requires in the sample's dimension.
+    fn meets(&self, test: &Test) -> bool {
+        match (test, self.order) {
+            (Test::Pair(_, comparison, _), Some(order)) => comparison.holds(order),
+            (Test::Pair(..), None) => matches!(self.value, Some(Value::Number(_))),
+            _other => test.holds(self),
+        }
+    }
+}
+
 impl Facts for Sample {
     fn property(&self, _: &Property) -> Option<&Value> {
         self.value.as_ref()
     }
 
     fn is_creator(&self) -> Option<bool> {
-        self.is_creator
+        self.answer
     }
 
     fn local_time(&self) -> Option<MinuteOfWeek> {
         self.time
+    }
+
+    fn is_subject(&self, _: &Property) -> Option<bool> {
+        self.answer
+    }
+
+    fn is_store_open(&self) -> Option<bool> {
+        self.answer
+    }
+
+    fn is_outside(&self, places: &[Place]) -> Option<bool> {
+        let outside = self.outside.as_ref()?;
+        Some(places.iter().all(|place| outside.contains(place)))
     }
 }
 

@@ -1,5 +1,5 @@
 //! Decimal numbers. The constants of tests have a fixed precision, and the numbers in requests have
-//! any. They are only ever compared with each other, which is exact.
+//! any. Comparing a number with a constant is exact.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -47,6 +47,15 @@ impl Number {
     pub(super) fn compare(&self, constant: Decimal) -> Ordering {
         let remainder = if self.unrounded.is_some() { Ordering::Greater } else { Ordering::Equal };
         self.floor.cmp(&constant).then(remainder)
+    }
+
+    /// The order of two numbers. `None` if it depends on digits that no constant can have.
+    pub(super) fn order(&self, other: &Self) -> Option<Ordering> {
+        let is_exact = self.unrounded.is_none() || other.unrounded.is_none();
+        let key = |number: &Self| (number.floor, number.unrounded.is_some());
+        let order = key(self).cmp(&key(other));
+
+        (order.is_ne() || is_exact || self == other).then_some(order)
     }
 
     pub(super) fn distance(&self, constant: Decimal) -> u128 {

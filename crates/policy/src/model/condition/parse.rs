@@ -15,7 +15,7 @@ const WINDOW_FORM: &str =
     "expected `time in DAYS FROM-TO`, such as `time in Mon-Fri|Sun 22:00-06:00`";
 
 /// Longer operators come before their prefixes.
-const COMPARISONS: [Comparison; 4] =
+pub(super) const COMPARISONS: [Comparison; 4] =
     [Comparison::AtMost, Comparison::AtLeast, Comparison::Below, Comparison::Above];
 
 /// Splits tests that are joined with `and`. An empty text has none.
@@ -35,10 +35,9 @@ fn parse_stored(text: &str) -> Result<Test, String> {
     parse_with_bare_words(text).map(|(test, _)| test)
 }
 
-fn parse_test<'a>(text: &'a str, bare_words: &mut Vec<&'a str>) -> Result<Test, String> {
-    let end = text.find([' ', '<', '>', '=', '!']).ok_or(TEST_FORMS)?;
-    let (left, rest) = text.split_at(end);
-    let after = |operator: &str| rest.trim_start().strip_prefix(operator).map(str::trim_start);
+pub(super) fn parse_test<'a>(text: &'a str, bare_words: &mut Vec<&'a str>) -> Result<Test, String> {
+    let (left, rest) = split_at_operator(text).ok_or(TEST_FORMS)?;
+    let after = |operator: &str| rest.strip_prefix(operator).map(str::trim_start);
     match left {
         "time" => {
             let window = after("in ").and_then(|window| window.parse().ok());
@@ -77,6 +76,12 @@ fn parse_test<'a>(text: &'a str, bare_words: &mut Vec<&'a str>) -> Result<Test, 
     }
     let operands = operands.into_iter().map(|operand| parse_operand(operand.trim(), bare_words));
     Ok(Test::OneOf(property, operands.collect::<Result<_, _>>()?))
+}
+
+/// Splits a test into what it reads, and the rest from its operator on.
+pub(super) fn split_at_operator(text: &str) -> Option<(&str, &str)> {
+    let (left, rest) = text.split_at(text.find([' ', '<', '>', '=', '!'])?);
+    Some((left, rest.trim_start()))
 }
 
 fn parse_operand<'a>(text: &'a str, bare_words: &mut Vec<&'a str>) -> Result<Operand, String> {

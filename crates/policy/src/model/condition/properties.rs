@@ -68,11 +68,7 @@ impl PropertyMap {
 
     /// A property that can name a subject: text, or an integer in decimal notation.
     pub fn name(&self, property: &str) -> Option<Cow<'_, str>> {
-        match self.get(property)? {
-            Value::Text(text) => Some(Cow::Borrowed(text)),
-            Value::Number(number) => Some(number.to_integer()?.to_string().into()),
-            Value::Boolean(_) => None,
-        }
+        self.get(property)?.as_name()
     }
 }
 

@@ -1,12 +1,15 @@
-//! Weekly windows of local time, such as `Mon-Sat 08:00-20:00`.
+//! Windows of local time, such as `08:00-12:00` and `Mon-Sat 08:00-20:00`.
 
 use std::fmt;
+use std::ops::Range;
 use std::str::FromStr;
 
-use jiff::Timestamp;
 use jiff::tz::TimeZoneDatabase;
 
+use super::Date;
+use super::parse::as_text;
 use crate::model::ids::Tick;
+use crate::model::name::abbreviate;
 
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 const DAY_MINUTES: u16 = 24 * 60;
@@ -21,6 +24,12 @@ pub struct MinuteOfWeek(u16);
 pub struct Window {
     /// The first and last day of each range, from 0 for Monday. A range may wrap around.
     days: Vec<(u16, u16)>,
+    hours: DayWindow,
+}
+
+/// The hours that start on one day. They may cross midnight.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct DayWindow {
     from: u16,
     /// The first minute after the window.
     to: u16,
@@ -34,62 +43,115 @@ pub fn is_time_zone(name: &str) -> bool {
 impl MinuteOfWeek {
     /// `None` if the time zone is unknown.
     pub fn in_zone(time: Tick, zone: &str) -> Option<Self> {
-        let time = Timestamp::from_millisecond(i64::try_from(time.0).ok()?).ok()?;
-        let local = TimeZoneDatabase::bundled().get(zone).ok()?.to_datetime(time);
-        let [day, hour, minute] =
-            [local.weekday().to_monday_zero_offset(), local.hour(), local.minute()]
-                .map(|number| u16::from(number.unsigned_abs()));
-        Some(Self(day * DAY_MINUTES + hour * 60 + minute))
+        let (date, minute) = Date::with_minute(time, zone)?;
+        Some(Self(date.weekday() * DAY_MINUTES + minute))
     }
 }
 
 impl Window {
     pub fn contains(&self, MinuteOfWeek(now): MinuteOfWeek) -> bool {
-        self.starts().any(|start| (now + WEEK_MINUTES - start) % WEEK_MINUTES < self.length())
+        self.starts().any(|start| (now + WEEK_MINUTES - start) % WEEK_MINUTES < self.hours.length())
+    }
+
+    /// The hours that start on a date.
+    pub(crate) fn on(&self, date: Date) -> Option<DayWindow> {
+        self.weekdays().any(|day| day == date.weekday()).then_some(self.hours)
     }
 
     /// The minutes at which the window opens or closes.
     pub(super) fn boundaries(&self) -> impl Iterator<Item = MinuteOfWeek> {
-        let both = |start| [start, (start + self.length()) % WEEK_MINUTES];
+        let both = |start| [start, (start + self.hours.length()) % WEEK_MINUTES];
         self.starts().flat_map(both).map(MinuteOfWeek)
     }
 
     fn starts(&self) -> impl Iterator<Item = u16> {
-        let each = |&(first, last): &(u16, u16)| first..=first + (last + 7 - first) % 7;
-        self.days.iter().flat_map(each).map(|day| day % 7 * DAY_MINUTES + self.from)
+        self.weekdays().map(|day| day * DAY_MINUTES + self.hours.from)
     }
 
-    fn length(&self) -> u16 {
+    fn weekdays(&self) -> impl Iterator<Item = u16> {
+        let each = |&(first, last): &(u16, u16)| first..=first + (last + 7 - first) % 7;
+        self.days.iter().flat_map(each).map(|day| day % 7)
+    }
+}
+
+impl DayWindow {
+    /// The window's minutes of the day on which it starts.
+    pub(crate) fn before_midnight(self) -> Range<u16> {
+        self.from..DAY_MINUTES.min(self.from + self.length())
+    }
+
+    /// The window's minutes of the following day.
+    pub(crate) fn after_midnight(self) -> Range<u16> {
+        0..(self.from + self.length()).saturating_sub(DAY_MINUTES)
+    }
+
+    fn length(self) -> u16 {
         if self.to > self.from { self.to - self.from } else { self.to + DAY_MINUTES - self.from }
     }
 }
 
 impl FromStr for Window {
-    type Err = ();
+    type Err = String;
 
-    fn from_str(text: &str) -> Result<Self, ()> {
-        let (days, hours) = text.split_once(' ').ok_or(())?;
-        let range = |text: &str| {
-            let (first, last) = text.split_once('-').unwrap_or((text, text));
-            Ok((parse_day(first)?, parse_day(last)?))
-        };
-        let days = days.split('|').map(range).collect::<Result<Vec<_>, ()>>()?;
-        let (from, to) = hours.trim_start().split_once('-').ok_or(())?;
-        let (from, to) = (parse_time(from)?, parse_time(to)?);
-        let is_valid = from != to && from < DAY_MINUTES && days.len() <= DAYS.len();
-        is_valid.then_some(Self { days, from, to }).ok_or(())
+    fn from_str(text: &str) -> Result<Self, String> {
+        parse_window(text).ok_or_else(|| {
+            format!(
+                "invalid weekly hours `{}`: expected DAYS FROM-TO, such as `Mon-Sat 08:00-20:00`, \
+                 `Fri|Sun 22:00-06:00` or `Mon-Sun 00:00-24:00`",
+                abbreviate(text)
+            )
+        })
     }
 }
 
-fn parse_day(text: &str) -> Result<u16, ()> {
-    (0..).zip(DAYS).find(|(_, name)| name.eq_ignore_ascii_case(text)).map(|(day, _)| day).ok_or(())
+impl FromStr for DayWindow {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        parse_hours(text).ok_or_else(|| {
+            format!(
+                "invalid hours `{}` for a date: expected FROM-TO without days, such as \
+                 `08:00-12:00` or `00:00-24:00`",
+                abbreviate(text)
+            )
+        })
+    }
 }
 
-fn parse_time(text: &str) -> Result<u16, ()> {
-    let (hour, minute) = text.split_once(':').filter(|(_, minute)| minute.len() == 2).ok_or(())?;
-    let (hour, minute): (u8, u8) = (hour.parse().map_err(drop)?, minute.parse().map_err(drop)?);
+as_text!(Window, "weekly hours such as `Mon-Sat 08:00-20:00`", to_string, str::parse);
+as_text!(DayWindow, "hours such as `08:00-12:00`", to_string, str::parse);
+
+fn parse_window(text: &str) -> Option<Window> {
+    let (days, hours) = text.trim().split_once(' ')?;
+    let days: Vec<_> = days.split('|').map(parse_days).collect::<Option<_>>()?;
+    let hours = parse_hours(hours)?;
+
+    (days.len() <= DAYS.len()).then_some(Window { days, hours })
+}
+
+fn parse_days(text: &str) -> Option<(u16, u16)> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    parse_day(first).zip(parse_day(last))
+}
+
+fn parse_day(text: &str) -> Option<u16> {
+    (0..).zip(DAYS).find(|(_, name)| name.eq_ignore_ascii_case(text)).map(|(day, _)| day)
+}
+
+fn parse_hours(text: &str) -> Option<DayWindow> {
+    let (from, to) = text.trim().split_once('-')?;
+    let hours = DayWindow { from: parse_time(from)?, to: parse_time(to)? };
+
+    (hours.from != hours.to && hours.from < DAY_MINUTES).then_some(hours)
+}
+
+fn parse_time(text: &str) -> Option<u16> {
+    let (hour, minute) = text.split_once(':').filter(|(_, minute)| minute.len() == 2)?;
+    let hour: u8 = hour.parse().ok()?;
+    let minute: u8 = minute.parse().ok()?;
+
     let time = u16::from(hour) * 60 + u16::from(minute);
-    (minute < 60 && time <= DAY_MINUTES).then_some(time).ok_or(())
+    (minute < 60 && time <= DAY_MINUTES).then_some(time)
 }
 
 fn day_name(day: u16) -> &'static str {
@@ -110,7 +172,13 @@ impl fmt::Display for Window {
             }
         };
         let days: Vec<String> = self.days.iter().map(range).collect();
-        write!(f, "{} {}-{}", days.join("|"), clock(self.from), clock(self.to))
+        write!(f, "{} {}", days.join("|"), self.hours)
+    }
+}
+
+impl fmt::Display for DayWindow {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", clock(self.from), clock(self.to))
     }
 }
 

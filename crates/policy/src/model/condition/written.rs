@@ -109,7 +109,13 @@ impl Test {
                 Operand::Value(value) => misleading_text(value),
                 Operand::Network(_) => None,
             }),
-            Self::Compare(..) | Self::Creator { .. } | Self::Time(_) => None,
+            Self::Compare(..)
+            | Self::Creator { .. }
+            | Self::Time(_)
+            | Self::Subject { .. }
+            | Self::Pair(..)
+            | Self::StoreOpen
+            | Self::Outside(_) => None,
         }
     }
 }
@@ -122,6 +128,7 @@ fn misleading_text(value: &Value) -> Option<&str> {
 }
 
 /// Whether a word is a keyword, or looks like a property: `subject`, `creatorId` or `sold_by`.
+/// The stored text of rules quotes exactly these words, so the set must not change.
 pub fn is_misleading(word: &str) -> bool {
     let letters = word.to_ascii_lowercase().replace(['_', '-'], "");
     let mut endings = KEYWORDS.iter().filter_map(|keyword| letters.strip_prefix(keyword));
