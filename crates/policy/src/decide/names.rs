@@ -43,7 +43,7 @@ pub(crate) fn owners<'a>(org: &'a OrgState, name: &str) -> Vec<Subject<'a>> {
     users(org, name).into_iter().chain(typed).flatten().collect()
 }
 
-/// The creator or the assignee of an instance, as a request names them.
+/// Someone whom a request names, such as the creator or the assignee of an instance.
 pub(super) struct Owner<'a> {
     /// The name for a request's context. It is empty unless exactly one subject is meant.
     pub name: Cow<'a, str>,

@@ -9,7 +9,7 @@ pub enum DecisionReason {
     Access(Reason),
     /// The resource does not have the action, or no row matches.
     ActionUnknown,
-    /// The subject has a row's scope, but a test of that row fails.
+    /// The subject holds a rule or a row's scope, but a test of that rule or row fails.
     ConditionFailed,
 }
 

@@ -1,40 +1,30 @@
 //! Translates an action on an entity into ordinary requests, and selects the one that decides.
 //! Every check API and report goes through [`Target`], so they agree.
 
+mod facts;
+mod failure;
+
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+pub(crate) use self::facts::StoreFacts;
+use self::facts::{RequestFacts, SubjectFacts};
+use self::failure::Failure;
 use super::evaluate::{self, nearness, people};
 use super::names::Owner;
 use super::reason::DecisionReason;
-use super::request::{
-    Ask, Context, Decision, EntityAction, Obligations, Reason, Request, Subject, Verdict,
-};
+use super::request::{Ask, Context, Decision, Obligations, Reason, Request, Subject, Verdict};
 use crate::model::action_resource::{self, ActionResource};
-use crate::model::action_table::{Row, Table};
-use crate::model::condition::{Clause, Facts, MinuteOfWeek, Properties, Property, Test, Value};
+use crate::model::action_table::Table;
+use crate::model::alternatives::{Definition, Origin};
+use crate::model::condition::{Clause, Facts, Properties};
 use crate::model::ids::Tick;
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
 
-/// The actions on an entity whose action table has no rows: the name, the action of the check, and
-/// whether it is about a single instance. `view` must not become the check's `view`, which opens a
-/// navigation node even without a scope (AC-14).
-pub const STANDARD_ACTIONS: [(&str, EntityAction, bool); 9] = [
-    ("read", EntityAction::Read, true),
-    ("view", EntityAction::Read, true),
-    ("list", EntityAction::Read, false),
-    ("create", EntityAction::Create, false),
-    ("write", EntityAction::Manage, true),
-    ("update", EntityAction::Manage, true),
-    ("edit", EntityAction::Manage, true),
-    ("delete", EntityAction::Manage, true),
-    ("manage", EntityAction::Manage, true),
-];
-
-/// Stands in for a request that no row permits. Nobody has this scope, so the request is denied, and
-/// it is still checked for an unknown or suspended subject or place.
+/// Stands in for a request that no alternative permits. Nobody has this scope, so the request is
+/// denied, and it is still checked for an unknown or suspended subject or place.
 const NO_SCOPE: Ask<'static> = Ask::Scope { scope: "" };
 
 /// The action and the resource of a request, parsed.
@@ -56,43 +46,49 @@ pub struct Target<'a> {
 enum Asks<'a> {
     Unknown,
     One(Ask<'a>),
-    Rows(Rows<'a>),
+    Action(Action<'a>),
 }
 
-struct Rows<'a> {
-    table: &'a Table,
+/// An action that has rules, or whose entity has rows.
+struct Action<'a> {
     entity: &'a str,
-    action: &'a str,
-    properties: &'a Properties,
-    local_time: Option<MinuteOfWeek>,
+    name: &'a str,
+    definition: Definition<'a>,
+    facts: RequestFacts<'a>,
+}
+
+/// A request for an alternative, and the decision on it, which ignores the alternative's tests.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    origin: Origin<'a>,
+    request: Request<'a>,
+    decision: Decision,
 }
 
 /// The request that decides for one subject.
 #[derive(Clone, Copy)]
 pub struct Selected<'a> {
     pub request: Request<'a>,
-    /// The row that permits the request, or that came nearest, with its number.
-    pub row: Option<(usize, &'a Row)>,
-    /// That row's request, which differs from `request` if the row's tests fail.
+    /// The alternative that permits the request, or that came nearest.
+    pub origin: Option<Origin<'a>>,
+    /// That alternative's request, which differs from `request` if its tests fail.
     pub nearest: Request<'a>,
     /// A denied request whose permit would be sufficient.
     pub lacking: Option<Request<'a>>,
     target: &'a Target<'a>,
 }
 
-/// How far a request is from meeting a row. The fields are compared in order, so the row for the
-/// request's currency is nearer than any other, however far its limit is exceeded.
+/// How far a request is from meeting an alternative. The fields are compared in order, so the one for
+/// the request's currency and store is nearer than any other, however far its limit is exceeded.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Default)]
 struct Gap {
     failed_selectors: usize,
+    is_excepted: bool,
     met_selectors: Reverse<usize>,
     failed_tests: usize,
     /// The largest distance of a number from its bound.
     distance: u128,
 }
-
-/// The facts of a target for one subject.
-struct SubjectFacts<'a>(&'a Target<'a>, Subject<'a>);
 
 impl<'a> Asked<'a> {
     pub fn parse(action: &'a str, resource: &'a str) -> Result<Self, String> {
@@ -102,7 +98,7 @@ impl<'a> Asked<'a> {
         })
     }
 
-    /// `now` is called only if an action table tests the time, and the request names none.
+    /// `now` is called only if a rule or a table tests the time, and the request names none.
     pub fn target(
         &'a self,
         state: &'a State,
@@ -122,7 +118,7 @@ impl<'a> Asked<'a> {
 }
 
 impl<'a> Target<'a> {
-    /// A request that no action table affects. `None` is an unknown action.
+    /// A request that no rule or action table affects. `None` is an unknown action.
     pub fn plain(ask: Option<Ask<'a>>, context: Context<'a>) -> Self {
         Self { asks: ask.map_or(Asks::Unknown, Asks::One), context, creator: None, assignee: None }
     }
@@ -135,23 +131,17 @@ impl<'a> Target<'a> {
         context: Context<'a>,
         now: impl FnOnce() -> Option<Tick>,
     ) -> Self {
-        let table = org.and_then(|org| org.table_for(entity));
-        let creator = table.and_then(|table| table.creator_property.as_deref());
+        let definition = Definition::find(org, entity, action);
+        let creator = definition.table.and_then(|table| table.creator_property.as_deref());
         let mut target = Self::plain(None, context).with_properties(org, properties, creator);
-        if let Some((org, table)) = org.zip(table).filter(|(_, table)| !table.rows.is_empty()) {
-            let store = target
-                .context
-                .place
-                .filter(|_| table.reads_time())
-                .and_then(people::store_or_till)
-                .and_then(evaluate::codes);
-            let local_time = store.and_then(|(store, _)| org.local_time(store, now()?));
-            target.asks = Asks::Rows(Rows { table, entity, action, properties, local_time });
-        } else if let Some(&(_, action, is_instance)) =
-            STANDARD_ACTIONS.iter().find(|(name, ..)| name.eq_ignore_ascii_case(action))
-        {
+
+        if let Some((action, is_instance)) = definition.standard {
             target.asks = Asks::One(Ask::Entity { entity, action });
             target.context.instance |= is_instance;
+        }
+        if let Some(org) = org.filter(|_| definition.has_rows() || !definition.rules.is_empty()) {
+            let facts = RequestFacts::new(org, &definition, properties, target.context.place, now);
+            target.asks = Asks::Action(Action { entity, name: action, definition, facts });
         }
         target
     }
@@ -185,7 +175,11 @@ impl<'a> Target<'a> {
     }
 
     pub fn facts(&'a self, subject: Subject<'a>) -> impl Facts {
-        SubjectFacts(self, subject)
+        SubjectFacts::new(self, subject)
+    }
+
+    pub fn has_rules(&self) -> bool {
+        self.action().is_some_and(|action| !action.definition.rules.is_empty())
     }
 
     /// Every way to be permitted, with the tests that it requires.
@@ -193,16 +187,18 @@ impl<'a> Target<'a> {
         match &self.asks {
             Asks::Unknown => Vec::new(),
             Asks::One(ask) => vec![(*ask, Clause::default())],
-            Asks::Rows(Rows { table, action, .. }) => {
-                let rows = table.clauses().filter(|(row, _)| *row.action == **action);
-                rows.flat_map(|(row, clause)| asks(row).map(move |ask| (ask, clause.clone())))
-                    .collect()
+            Asks::Action(action) => {
+                let mut all = Vec::new();
+                for (origin, clause) in action.definition.alternatives(action.name) {
+                    all.extend(asks(origin, action.entity).map(|ask| (ask, clause.clone())));
+                }
+                all
             }
         }
     }
 
-    /// Selects the permit with the fewest obligations. Without one, it selects the nearest row whose
-    /// scope the subject has, or else the denial that came nearest to a permit.
+    /// Selects the permit with the fewest obligations. Without one, it selects the nearest
+    /// alternative that the subject holds, or else the denial that came nearest to a permit.
     pub fn select(
         &'a self,
         org: &'a str,
@@ -211,52 +207,74 @@ impl<'a> Target<'a> {
     ) -> Selected<'a> {
         let ask = if let Asks::One(ask) = self.asks { ask } else { NO_SCOPE };
         let request = Request { org, subject, ask, context: self.context() };
-        let without_row =
-            Selected { request, row: None, nearest: request, lacking: None, target: self };
-        let Asks::Rows(rows) = &self.asks else { return without_row };
+        let plain =
+            Selected { request, origin: None, nearest: request, lacking: None, target: self };
+        let Some(action) = self.action() else { return plain };
+
         let facts = self.facts(subject);
         let best = |is_met: bool| {
-            let all = rows.candidates(&facts, is_met).map(|(row, ask)| {
+            let all = action.asks(&facts, is_met).map(|(origin, ask)| {
                 let request = Request { ask, ..request };
-                (row, request, decide(&request))
+                Candidate { origin, request, decision: decide(&request) }
             });
-            all.min_by_key(|&((_, row), _, Decision { reason, obligations, .. })| {
-                let gap = (!is_met).then(|| Gap::new(row, &facts));
-                (reason.verdict(), gap, obligations, Reverse(nearness(reason)), reason)
-            })
+            all.min_by_key(|it| it.rank((!is_met).then(|| Gap::new(it.origin, &facts))))
         };
-        let permits = |(_, _, decision): &(_, _, Decision)| decision.verdict() == Verdict::Permit;
         let met = best(true);
-        let lacking = met.filter(|met| !permits(met)).map(|(_, request, _)| request);
-        let unmet = if met.as_ref().is_some_and(permits) { None } else { best(false) };
-        match (unmet.filter(permits), met.or(unmet)) {
-            (Some((row, nearest, _)), _) => {
-                Selected { row: Some(row), nearest, lacking, ..without_row }
+        let unmet = if met.as_ref().is_some_and(Candidate::is_held) { None } else { best(false) };
+
+        let lacking = met.filter(|met| !met.is_held()).map(|met| met.request);
+        match (unmet.filter(Candidate::is_held), met.or(unmet)) {
+            (Some(Candidate { origin, request: nearest, .. }), _) => {
+                Selected { origin: Some(origin), nearest, lacking, ..plain }
             }
-            (None, Some((row, request, _))) => {
-                Selected { request, row: Some(row), nearest: request, lacking, target: self }
+            (None, Some(Candidate { origin, request, .. })) => {
+                Selected { request, origin: Some(origin), nearest: request, lacking, target: self }
             }
-            (None, None) => without_row,
+            (None, None) => plain,
         }
+    }
+
+    fn action(&self) -> Option<&Action<'a>> {
+        if let Asks::Action(action) = &self.asks { Some(action) } else { None }
     }
 }
 
-impl<'a> Rows<'a> {
-    /// The scopes of the rows whose tests hold, or of those whose tests fail.
-    fn candidates(
+impl<'a> Action<'a> {
+    /// What the alternatives ask for whose tests hold, or those whose tests fail.
+    fn asks(
         &self,
         facts: &impl Facts,
         is_met: bool,
-    ) -> impl Iterator<Item = ((usize, &'a Row), Ask<'a>)> {
-        (self.table.rows_for(self.action, self.properties))
-            .filter(move |(_, row)| row.require.iter().all(|test| test.holds(facts)) == is_met)
-            .flat_map(|(number, row)| asks(row).map(move |ask| ((number, row), ask)))
+    ) -> impl Iterator<Item = (Origin<'a>, Ask<'a>)> {
+        let entity = self.entity;
+        let all = self.definition.candidates(self.name, self.facts.properties);
+        all.filter(move |origin| origin.admits(facts) == is_met)
+            .flat_map(move |origin| asks(origin, entity).map(move |ask| (origin, ask)))
+    }
+
+    /// Whether several alternatives can apply to one request.
+    fn is_additive(&self) -> bool {
+        !self.definition.rules.is_empty() || self.definition.table.is_some_and(Table::is_additive)
+    }
+}
+
+impl Candidate<'_> {
+    fn is_held(&self) -> bool {
+        self.decision.verdict() == Verdict::Permit
+    }
+
+    /// The best candidate has the lowest rank. A rule wins a tie, if the subject can hold rules.
+    fn rank(&self, gap: Option<Gap>) -> impl Ord + use<> {
+        let Decision { reason, obligations, .. } = self.decision;
+        let wins_tie =
+            matches!((self.origin, self.request.subject), (Origin::Rule(_), Subject::User(_)));
+        (reason.verdict(), gap, obligations, Reverse(nearness(reason)), reason, !wins_tie)
     }
 }
 
 impl<'a> Selected<'a> {
     pub fn is_unknown(&self) -> bool {
-        self.row.is_none() && !matches!(self.target.asks, Asks::One(_))
+        self.origin.is_none() && !matches!(self.target.asks, Asks::One(_))
     }
 
     /// The reason for the decision on `request`. A denial of the subject or of the place keeps its
@@ -264,7 +282,9 @@ impl<'a> Selected<'a> {
     pub fn reason(&self, decision: Decision) -> DecisionReason {
         match decision.reason {
             Reason::ScopeMissing if self.is_unknown() => DecisionReason::ActionUnknown,
-            Reason::ScopeMissing if self.has_unmet_row() => DecisionReason::ConditionFailed,
+            Reason::ScopeMissing if self.holds_unmet_alternative() => {
+                DecisionReason::ConditionFailed
+            }
             reason => DecisionReason::Access(reason),
         }
     }
@@ -279,18 +299,19 @@ impl<'a> Selected<'a> {
 
     /// Says which test has failed, and on which value.
     pub fn detail(&self, decision: Decision) -> Option<String> {
-        let test = self.failed_test(decision)?;
-        let failure = test.describe_failure(&self.target.facts(self.request.subject));
-        Some(format!("row {} {failure}", self.row?.0))
+        self.failure(decision).map(|failure| failure.to_string())
     }
 
     /// The resource for logs, without the values of properties. `None` for an endpoint or a module.
     pub fn label(&self, decision: Decision) -> Option<String> {
         match (&self.target.asks, self.request.ask) {
-            (Asks::Rows(rows), _) if rows.table.is_additive() || self.row.is_none() => {
-                Some(action_resource::label(rows.entity, rows.action, self.failed_test(decision)))
+            (Asks::Action(action), _) if action.is_additive() || self.origin.is_none() => {
+                let mut label = action_resource::label(action.entity, action.name);
+                label.extend(self.failure(decision).map(|failure| failure.fragment()));
+                Some(label)
             }
-            (Asks::Unknown, _) | (_, Ask::Endpoint { .. } | Ask::Module { .. }) => None,
+            (Asks::Unknown, _)
+            | (_, Ask::Endpoint { .. } | Ask::Module { .. } | Ask::Rule { .. }) => None,
             (_, Ask::Scope { scope }) => Some(format!("scope:{scope}")),
             (_, Ask::Entity { entity, .. }) => Some(format!("entity:{entity}")),
         }
@@ -301,38 +322,42 @@ impl<'a> Selected<'a> {
         if !decision.obligations.contains(Obligations::PLACES) {
             return Vec::new();
         }
-        let Asks::Rows(rows) = &self.target.asks else {
+        if self.target.action().is_none() {
             return people::places(state, &self.request);
-        };
-        let places: BTreeSet<Place> = (rows
-            .candidates(&self.target.facts(self.request.subject), true))
-        .map(|(_, ask)| Request { ask, ..self.request })
-        .filter(|other| evaluate::decide(state, other).obligations == decision.obligations)
-        .flat_map(|other| people::places(state, &other))
-        .collect();
+        }
+
+        let places: BTreeSet<Place> = self
+            .sufficient()
+            .into_iter()
+            .filter(|other| evaluate::decide(state, other).obligations == decision.obligations)
+            .flat_map(|other| people::places(state, &other))
+            .collect();
         places.into_iter().collect()
     }
 
-    /// Whether the subject has the scope of a row whose tests fail.
-    fn has_unmet_row(&self) -> bool {
+    /// The requests of the alternatives whose tests hold. A permit of any one would be sufficient.
+    pub(crate) fn sufficient(&self) -> Vec<Request<'a>> {
+        let Some(action) = self.target.action() else { return Vec::new() };
+        let facts = self.target.facts(self.request.subject);
+        action.asks(&facts, true).map(|(_, ask)| Request { ask, ..self.request }).collect()
+    }
+
+    /// Whether the subject holds an alternative whose tests fail.
+    fn holds_unmet_alternative(&self) -> bool {
         self.request.ask != self.nearest.ask
     }
 
-    /// The test that has caused a denial. A selector comes first, because the other tests of its
-    /// row are not meant for the request.
-    fn failed_test(&self, decision: Decision) -> Option<&'a Test> {
-        let (_, row) =
-            self.row.filter(|_| self.reason(decision) == DecisionReason::ConditionFailed)?;
-        let facts = self.target.facts(self.request.subject);
-        let failed = row.require.iter().filter(|test| !test.holds(&facts));
-        failed.min_by_key(|test| !test.is_selector())
+    fn failure(&self, decision: Decision) -> Option<Failure<'a>> {
+        let origin =
+            self.origin.filter(|_| self.reason(decision) == DecisionReason::ConditionFailed)?;
+        Failure::find(origin, SubjectFacts::new(self.target, self.request.subject))
     }
 }
 
 impl Gap {
-    fn new(row: &Row, facts: &impl Facts) -> Self {
-        let mut gap = Self::default();
-        for test in &row.require {
+    fn new(origin: Origin<'_>, facts: &impl Facts) -> Self {
+        let mut gap = Self { is_excepted: origin.excepts(facts), ..Self::default() };
+        for test in origin.tests() {
             let selectors = usize::from(test.is_selector());
             if test.holds(facts) {
                 gap.met_selectors.0 += selectors;
@@ -346,22 +371,12 @@ impl Gap {
     }
 }
 
-impl Facts for SubjectFacts<'_> {
-    fn property(&self, property: &Property) -> Option<&Value> {
-        let Asks::Rows(rows) = &self.0.asks else { return None };
-        rows.properties.get(property)
-    }
-
-    fn is_creator(&self) -> Option<bool> {
-        self.0.creator.as_ref()?.is(self.1)
-    }
-
-    fn local_time(&self) -> Option<MinuteOfWeek> {
-        let Asks::Rows(rows) = &self.0.asks else { return None };
-        rows.local_time
-    }
-}
-
-fn asks(row: &Row) -> impl Iterator<Item = Ask<'_>> {
-    row.scopes.iter().map(|scope| Ask::Scope { scope: scope.as_str() })
+/// The requests of which a subject must be permitted any one to hold an alternative.
+fn asks<'a>(origin: Origin<'a>, entity: &'a str) -> impl Iterator<Item = Ask<'a>> {
+    let (scopes, other) = match origin {
+        Origin::Row(_, row) => (Some(&row.scopes), None),
+        Origin::Standard(action) => (None, Some(Ask::Entity { entity, action })),
+        Origin::Rule(rule) => (None, Some(Ask::Rule { rule: rule.id.as_str() })),
+    };
+    scopes.into_iter().flatten().map(|scope| Ask::Scope { scope: scope.as_str() }).chain(other)
 }

@@ -1,4 +1,4 @@
-//! The resource by which a check or a report names an action of an action table:
+//! The resource by which a check or a report names an action of a table or of a rule:
 //! `action:ENTITY/ACTION?PROPERTY=VALUE&time=TIMESTAMP`, with each part percent-encoded.
 //!
 //! The released requests have no field for properties, so this string carries them to the node
@@ -11,11 +11,13 @@ use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_enco
 use serde_json::value::RawValue;
 
 use crate::limits::{ACTION_RESOURCE_BYTES_MAX, PROPERTY_BYTES_MAX};
-use crate::model::condition::{Properties, Property, Test, Value, is_object, nested_properties};
-use crate::model::ids::Tick;
+use crate::model::condition::{Properties, Property, Value, is_object, nested_properties};
+use crate::model::ids::{RuleId, Tick};
 use crate::model::name::abbreviate;
 
 const PREFIX: &str = "action:";
+/// Starts the fragment `rule ID: TEST`. No test starts like this.
+const RULE: &str = "rule ";
 const TIME: &str = "time";
 const ESCAPED: &AsciiSet =
     &CONTROLS.add(b'%').add(b'/').add(b'?').add(b'#').add(b'&').add(b'=').add(b' ');
@@ -102,19 +104,35 @@ impl ActionResource {
     }
 }
 
-/// The resource of an action for logs: without properties, but with the test that has failed.
-pub(crate) fn label(entity: &str, action: &str, failed_test: Option<&Test>) -> String {
-    let name = format!("{PREFIX}{}/{}", encode(entity), encode(action));
-    match failed_test {
-        Some(test) => format!("{name}#{test}"),
-        None => name,
+/// The resource of an action for logs, without properties.
+pub(crate) fn label(entity: &str, action: &str) -> String {
+    format!("{PREFIX}{}/{}", encode(entity), encode(action))
+}
+
+/// The fragment that follows a label if a test of a rule or of a row has failed.
+pub(crate) fn failure_fragment(rule: Option<&RuleId>, test: &str) -> String {
+    match rule {
+        Some(rule) => format!("#{RULE}{rule}: {test}"),
+        None => format!("#{test}"),
     }
 }
 
 /// The failed test that a logged resource names.
 pub fn failed_test(label: &str) -> Option<&str> {
-    let (_, test) = label.strip_prefix(PREFIX)?.split_once('#')?;
-    Some(test).filter(|test| !test.is_empty())
+    parse_failure(label).map(|(_, test)| test).filter(|test| !test.is_empty())
+}
+
+/// The rule whose test a logged resource names. `None` for the test of a row.
+pub fn failed_rule(label: &str) -> Option<&str> {
+    parse_failure(label)?.0
+}
+
+fn parse_failure(label: &str) -> Option<(Option<&str>, &str)> {
+    let (_, fragment) = label.strip_prefix(PREFIX)?.split_once('#')?;
+    Some(match fragment.strip_prefix(RULE).and_then(|rest| rest.split_once(": ")) {
+        Some((rule, test)) => (Some(rule), test),
+        None => (None, fragment),
+    })
 }
 
 fn encode(text: &str) -> impl fmt::Display {
@@ -134,7 +152,7 @@ pub fn parse_time(text: &str) -> Result<Tick, String> {
 
 impl fmt::Display for ActionResource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&label(&self.entity, &self.action, None))?;
+        f.write_str(&label(&self.entity, &self.action))?;
         let properties =
             self.properties.iter().map(|(name, value)| (name.to_string(), value.to_string()));
         let time = self.time.map(|time| (TIME.to_owned(), crate::model::moment::moment(time)));

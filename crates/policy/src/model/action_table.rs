@@ -82,7 +82,7 @@ impl Table {
     }
 
     pub fn reads_time(&self) -> bool {
-        self.rows.iter().flat_map(|row| &row.require).any(|test| matches!(test, Test::Time(_)))
+        self.rows.iter().flat_map(|row| &row.require).any(Test::reads_time)
     }
 
     /// The rows that can decide a request if they meet what they require, with their numbers.

@@ -1,17 +1,21 @@
 //! Finds the properties of a request that a decision ignores, or cannot use.
 
 use crate::decide::request::Context;
-use crate::model::action_table::Table;
+use crate::model::action_resource::ActionResource;
 use crate::model::condition::{Properties, Property, PropertyType, Source, Value};
+use crate::model::state::OrgState;
 
 /// Returns each property that no decision reads or that has the wrong type, with a sentence that
-/// says so. `table` is that of the request's entity.
+/// says so.
 pub fn property_faults(
-    table: Option<&Table>,
-    properties: &Properties,
+    org: Option<&OrgState>,
+    resource: &ActionResource,
     context: &Context<'_>,
 ) -> Vec<(Property, String)> {
-    let tested = table.map(tested_properties).unwrap_or_default();
+    let ActionResource { entity, action, properties, .. } = resource;
+    let tested = org.map(|org| tested_properties(org, entity, action)).unwrap_or_default();
+    let has_rules = org.is_some_and(|org| org.rules.actions_of(entity).next().is_some());
+    let table = org.and_then(|org| org.table_for(entity));
     let creator = table.and_then(|table| table.creator_property.as_deref());
     let standard = [
         (Properties::PLACE, "place", context.place),
@@ -34,20 +38,22 @@ pub fn property_faults(
             // An integer can name a subject.
             Some((name, ..)) if names_a_subject(properties, name) => None,
             Some(_) => wrong_type(&property, value, &[PropertyType::Text]),
-            None => Some(unread(&property, &tested, creator)),
+            None => Some(unread(&property, &tested, creator, has_rules)),
         };
         faults.extend(fault.map(|fault| (property, fault)));
     }
     faults
 }
 
-/// The properties that any row tests, each with the type that the test expects.
-fn tested_properties(table: &Table) -> Vec<(Property, PropertyType)> {
-    let mut tested = Vec::new();
-    for test in table.clauses().flat_map(|(_, clause)| clause.tests) {
-        if let Some(entry) = test.property().cloned().zip(test.kind())
-            && !tested.contains(&entry)
-        {
+/// The properties that any row or rule of an entity tests, each with the type that the test expects.
+/// Rules infer a type for each action, so the types in the requested action take precedence.
+fn tested_properties(org: &OrgState, entity: &str, action: &str) -> Vec<(Property, PropertyType)> {
+    let has_rules = org.rules.of_action(entity, action).next().is_some();
+    let binding = if has_rules { org.property_types(entity, action) } else { Vec::new() };
+
+    let mut tested = binding.clone();
+    for entry in org.actions_of(entity).into_iter().flat_map(|it| org.property_types(entity, it)) {
+        if !tested.contains(&entry) && binding.iter().all(|(property, _)| *property != entry.0) {
             tested.push(entry);
         }
     }
@@ -74,6 +80,7 @@ fn unread(
     property: &Property,
     tested: &[(Property, PropertyType)],
     creator: Option<&str>,
+    has_rules: bool,
 ) -> String {
     let mut read: Vec<String> = tested.iter().map(|(name, _)| name.to_string()).collect();
     read.extend(creator.map(|name| format!("resource.{name}")));
@@ -83,5 +90,6 @@ fn unread(
     if read.is_empty() {
         return format!("no decision reads `{property}`: the entity has no conditions");
     }
-    format!("no decision reads `{property}`: the action table reads {}", read.join(", "))
+    let readers = if has_rules { "the conditions read" } else { "the action table reads" };
+    format!("no decision reads `{property}`: {readers} {}", read.join(", "))
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::decide::evaluate::codes;
 use crate::decide::request::Subject;
+use crate::model::access_rule::AccessRule;
 use crate::model::ids::{ObjectId, Tick};
 use crate::model::object::Store;
 use crate::model::place::Bounds;
@@ -55,7 +56,10 @@ fn sources_of_rights(state: &State, org: &OrgState, subject: Subject<'_>) -> Vec
         Subject::User(id) => {
             let Some(user) = org.users.get(id) else { return sources };
             sources.push(attachment_id(code, &user.id));
-            for membership in user.more().groups.iter() {
+            sources.push(AttachmentKind::PlacedMemberships.id(code, &holder));
+            sources
+                .extend(org.rules_of(user).map(|held| AccessRule::object_id(code, &held.rule.id)));
+            for membership in org.memberships_of(user) {
                 let group = ObjectId::UserGroup(code.clone(), membership.group.clone());
                 sources.push(AttachmentKind::PermissionSets.id(code, &group));
                 sources.push(group);

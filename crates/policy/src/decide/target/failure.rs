@@ -1,0 +1,109 @@
+//! Says why a request does not meet a rule or a row that its subject holds.
+
+use std::fmt;
+
+use itertools::Itertools;
+
+use super::facts::{StoreFacts, SubjectFacts};
+use crate::model::action_resource::failure_fragment;
+use crate::model::alternatives::Origin;
+use crate::model::condition::{Facts, PropertyType, Test, Value};
+use crate::model::name::abbreviate;
+
+const NO_TIME_ZONE: &str = "the request names no store that has a time zone";
+
+/// The test that has caused a denial. It displays as a sentence that includes the request's values.
+pub(super) struct Failure<'a> {
+    origin: Origin<'a>,
+    test: Test,
+    facts: SubjectFacts<'a>,
+}
+
+impl<'a> Failure<'a> {
+    /// An exception or a selector comes first, because the other tests are then not meant for the
+    /// request. Only the exception that applies is named, since the caller may not see the others.
+    pub fn find(origin: Origin<'a>, facts: SubjectFacts<'a>) -> Option<Self> {
+        let test = if origin.excepts(&facts) {
+            let mut places = origin.exceptions().chunks(1);
+            let applying = places.find(|place| facts.is_outside(place) == Some(false));
+            Test::Outside(applying.unwrap_or_default().to_vec())
+        } else {
+            let failed = origin.tests().filter(|test| !test.holds(&facts));
+            failed.min_by_key(|test| !test.is_selector())?.clone()
+        };
+        Some(Self { origin, test, facts })
+    }
+
+    /// The rule and the test for logs, without the request's values.
+    pub fn fragment(&self) -> String {
+        let rule = self.origin.rule().map(|rule| &rule.id);
+        failure_fragment(rule, &self.origin.as_written(&self.test))
+    }
+
+    /// What the request has instead of what the test requires.
+    fn describe_request(&self) -> String {
+        let facts = &self.facts;
+        match &self.test {
+            Test::Compare(..) | Test::OneOf(..) | Test::NotEqual(..) | Test::Pair(..) => {
+                let mut values = self.test.typed_properties().map(|(property, expected)| {
+                    format!("{property} is {}", describe_value(facts.property(property), expected))
+                });
+                values.join(" and ")
+            }
+            Test::Creator { .. } => match facts.is_creator() {
+                Some(true) => "the subject is the creator".to_owned(),
+                Some(false) => "the subject is not the creator".to_owned(),
+                None => "the request does not identify the creator".to_owned(),
+            },
+            Test::Subject { property, .. } => match facts.is_subject(property) {
+                Some(true) => format!("{property} is the subject"),
+                Some(false) => format!("{property} is not the subject"),
+                None => format!("{property} is missing or does not identify one person"),
+            },
+            Test::Time(_) => match facts.local_time() {
+                Some(time) => format!("it is {time} at the store"),
+                None => NO_TIME_ZONE.to_owned(),
+            },
+            Test::StoreOpen => {
+                match (facts.local_time(), facts.store().and_then(StoreFacts::opening)) {
+                    (Some(time), Some(_)) => format!("the store is closed: it is {time} there"),
+                    (Some(_), None) => "the store has no opening hours".to_owned(),
+                    (None, _) => NO_TIME_ZONE.to_owned(),
+                }
+            }
+            Test::Outside(places) => match places.first() {
+                Some(place) => format!("{place} is one of them"),
+                None => "the request names no store".to_owned(),
+            },
+        }
+    }
+}
+
+impl fmt::Display for Failure<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let required = match (&self.test, self.origin) {
+            (Test::Outside(_), _) => "a store outside its exceptions".to_owned(),
+            (test, Origin::Rule(_)) => format!("`{}`", self.origin.as_written(test)),
+            (test, Origin::Row(..) | Origin::Standard(_)) => test.to_string(),
+        };
+        write!(f, "{} requires {required}, but {}", self.origin, self.describe_request())
+    }
+}
+
+/// Describes what a request has for a property, and names its type if that is wrong.
+fn describe_value(value: Option<&Value>, expected: PropertyType) -> String {
+    let noun = match expected {
+        PropertyType::Number => "a number",
+        PropertyType::Text => "text",
+        PropertyType::Boolean => "a boolean",
+        PropertyType::Address => "an address",
+        PropertyType::Person => "a person",
+    };
+    let Some(value) = value else { return format!("missing or cannot be read as {noun}") };
+
+    let shown = abbreviate(&value.to_string());
+    if expected.admits(value) {
+        return shown;
+    }
+    format!("the {} {shown}, not {noun}", value.kind())
+}
