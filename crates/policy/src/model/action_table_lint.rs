@@ -22,26 +22,36 @@ impl Row {
         let misleading = tests.filter(|test| test.misleading_value().is_some());
         let mut flaws: Vec<_> = misleading.map(RowFlaw::MisleadingValue).collect();
 
-        for test in &self.require {
-            if let Test::Compare(property, Comparison::Below | Comparison::AtMost, _) = test
-                && !self.has_lower_limit(property)
-            {
-                flaws.push(RowFlaw::LowerLimitMissing(property));
-            }
-        }
+        let unbounded = lacking_lower_limit(&Vec::from_iter(&self.require));
+        flaws.extend(unbounded.into_iter().map(RowFlaw::LowerLimitMissing));
         flaws
     }
+}
 
-    fn has_lower_limit(&self, property: &Property) -> bool {
-        self.require.iter().any(|test| match test {
-            Test::Compare(tested, Comparison::Above | Comparison::AtLeast, _)
-            | Test::OneOf(tested, _) => tested == property,
-            Test::Compare(_, Comparison::Below | Comparison::AtMost, _)
-            | Test::NotEqual(..)
+/// The numbers to which some tests give an upper limit, and no lower one.
+pub(super) fn lacking_lower_limit<'a>(tests: &[&'a Test]) -> Vec<&'a Property> {
+    let mut limited_above = Vec::new();
+    let mut limited_below = Vec::new();
+    for test in tests.iter().copied() {
+        match test {
+            Test::Compare(property, comparison, _) | Test::Pair(property, comparison, _) => {
+                match comparison {
+                    Comparison::Below | Comparison::AtMost => limited_above.push(property),
+                    Comparison::Above | Comparison::AtLeast => limited_below.push(property),
+                }
+            }
+            Test::OneOf(property, _) => limited_below.push(property),
+            Test::NotEqual(..)
             | Test::Creator { .. }
-            | Test::Time(_) => false,
-        })
+            | Test::Time(_)
+            | Test::Subject { .. }
+            | Test::StoreOpen
+            | Test::Outside(_) => {}
+        }
     }
+
+    limited_above.retain(|property| !limited_below.contains(property));
+    limited_above
 }
 
 impl State {

@@ -1,0 +1,214 @@
+//! Finds the rules whose limits are weaker than they appear. Previews and `lint` report them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
+
+use crate::model::access_rule::{AccessRule, RuleAction};
+use crate::model::action_table::STAND_IN_PREFIX;
+use crate::model::action_table_lint::{RowFlaw, lacking_lower_limit};
+use crate::model::alternatives::Origin;
+use crate::model::condition::{Clause, Property, Test};
+use crate::model::ids::{ObjectId, OrgCode, RuleId, ScopeId};
+use crate::model::place::{Bounds, Place};
+use crate::model::place_set::PlaceSet;
+use crate::model::scopes;
+use crate::model::state::{OrgState, State};
+use crate::model::stored::{Delta, Stored};
+use crate::model::temporary_places::{has_time_left, lasts_for};
+
+/// A valid rule that is probably a mistake.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum RuleFlaw<'a> {
+    /// A number has an upper limit, and no lower one.
+    LowerLimitMissing(&'a Property),
+    /// At one of the rule's places, its group has an alternative that permits all that the rule
+    /// does, and more.
+    Ineffective { wider: Origin<'a>, place: Place },
+}
+
+pub(crate) fn flaws<'a>(
+    state: &State,
+    org: &'a OrgState,
+    rule: &'a AccessRule,
+) -> Vec<RuleFlaw<'a>> {
+    let alternatives = without_exceptions(org, &rule.terms.allow);
+    let ineffective = Limit { state, org, rule }.find_wider(&alternatives);
+
+    missing_lower_limits(rule).chain(ineffective).collect()
+}
+
+/// Warns of the flaws of changed rules, and of the limits that a changed rule or table makes
+/// ineffective.
+pub(crate) fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
+    let mut warnings = Vec::new();
+    for ((code, action), changed) in changed_actions(after, changes) {
+        let Some(org) = after.orgs.get(code) else { continue };
+        let all = without_exceptions(org, &action);
+        let new = Vec::from_iter(all.iter().filter(|(it, _)| changed.includes(*it)).cloned());
+
+        for rule in org.rules.of_action(&action.entity, &action.action) {
+            let limit = Limit { state: after, org, rule };
+            let flaws = if changed.rules.contains(&rule.id) {
+                Vec::from_iter(missing_lower_limits(rule).chain(limit.find_wider(&all)))
+            } else {
+                Vec::from_iter(limit.find_wider(&new))
+            };
+            for flaw in flaws {
+                warnings.push(format!("rule `{}` {flaw}", rule.id).into());
+            }
+        }
+    }
+    warnings
+}
+
+/// The alternatives of one action that a change writes.
+#[derive(Default)]
+struct Changed<'a> {
+    rules: BTreeSet<&'a RuleId>,
+    has_table: bool,
+}
+
+impl Changed<'_> {
+    fn includes(&self, origin: Origin<'_>) -> bool {
+        origin.rule().map_or(self.has_table, |rule| self.rules.contains(&rule.id))
+    }
+}
+
+fn changed_actions<'a>(
+    after: &State,
+    changes: &'a [Delta],
+) -> BTreeMap<(&'a OrgCode, RuleAction), Changed<'a>> {
+    let mut actions: BTreeMap<_, Changed<'a>> = BTreeMap::new();
+    for change in changes {
+        if let Some(Stored::Rule(rule)) = &change.after {
+            actions
+                .entry((&rule.org, rule.terms.allow.clone()))
+                .or_default()
+                .rules
+                .insert(&rule.id);
+        }
+
+        // Clearing a table brings back the standard actions.
+        if let Some(object) = change.after.as_ref().or(change.before.as_ref())
+            && let Some(attachment) = object.attachment()
+            && let ObjectId::Entity(code, id) = &attachment.target
+            && let Some(org) = after.orgs.get(code)
+        {
+            let entity = id.as_str().strip_prefix(STAND_IN_PREFIX).unwrap_or(id.as_str());
+            for action in org.rules.actions_of(entity) {
+                let action = RuleAction { entity: entity.into(), action: action.clone() };
+                actions.entry((code, action)).or_default().has_table = true;
+            }
+        }
+    }
+    actions
+}
+
+fn missing_lower_limits(rule: &AccessRule) -> impl Iterator<Item = RuleFlaw<'_>> {
+    let properties = lacking_lower_limit(&Vec::from_iter(rule.terms.lowered()));
+    BTreeSet::from_iter(properties).into_iter().map(RuleFlaw::LowerLimitMissing)
+}
+
+/// The alternatives of an action. Exceptions are compared as places, and not as tests.
+fn without_exceptions<'a>(org: &'a OrgState, action: &RuleAction) -> Vec<(Origin<'a>, Clause)> {
+    let mut alternatives = org.alternatives(&action.entity, &action.action);
+    for (_, clause) in &mut alternatives {
+        clause.tests.retain(|test| !matches!(test, Test::Outside(_)));
+    }
+    alternatives
+}
+
+/// A rule, seen as a limit on its group.
+struct Limit<'a> {
+    state: &'a State,
+    org: &'a OrgState,
+    rule: &'a AccessRule,
+}
+
+impl Limit<'_> {
+    fn find_wider<'o>(&self, alternatives: &[(Origin<'o>, Clause)]) -> Option<RuleFlaw<'o>> {
+        let terms = &self.rule.terms;
+        if !has_time_left(terms.bounds, self.state.clock) {
+            return None;
+        }
+
+        let own = terms.conditions();
+        alternatives.iter().find_map(|(origin, other)| {
+            let place = self.shared_place(*origin)?;
+            let is_wider = own.implies(other) && !other.implies(&own);
+            is_wider.then_some(RuleFlaw::Ineffective { wider: *origin, place })
+        })
+    }
+
+    /// One of the rule's places at which its group also has another alternative.
+    fn shared_place(&self, origin: Origin<'_>) -> Option<Place> {
+        let terms = &self.rule.terms;
+        if let Some(AccessRule { terms: other, .. }) = origin.rule() {
+            if other.group != terms.group {
+                return None;
+            }
+            return self.covered_place(&other.at, &other.except, other.bounds);
+        }
+
+        let platform = &self.state.platform;
+        let wanted = self.scopes_for_all_instances(origin);
+        self.org.user_groups.get(&terms.group)?.controls.iter().find_map(|grant| {
+            let place = self.covered_place(&grant.places, &[], grant.bounds)?;
+            let listed = scopes::of_control(platform, self.org, &grant.control)?;
+            let held = scopes::closure(platform, self.org, listed.iter());
+            wanted.iter().any(|scope| held.contains_key(scope)).then_some(place)
+        })
+    }
+
+    /// One of the rule's places that a grant covers until the rule expires. A grant for a part of
+    /// the place or of the period raises the limit on purpose.
+    fn covered_place(&self, at: &[Place], except: &[Place], bounds: Bounds) -> Option<Place> {
+        let own = &self.rule.terms;
+        if !lasts_for(bounds, own.bounds, self.state.clock) {
+            return None;
+        }
+
+        let granted = PlaceSet::new(self.org, at);
+        let excepted = PlaceSet::new(self.org, except);
+        let is_covered =
+            |place: &Place| (at.is_empty() || granted.covers(place)) && !excepted.covers(place);
+        own.at.iter().cloned().chain(own.at.is_empty().then_some(Place::Org)).find(is_covered)
+    }
+
+    fn scopes_for_all_instances(&self, origin: Origin<'_>) -> Vec<ScopeId> {
+        let platform = &self.state.platform;
+        let mut all = Vec::new();
+        for scope in origin.scopes(self.state, self.org, &self.rule.terms.allow.entity) {
+            all.extend(scopes::wider(platform, self.org, &scope));
+            if scopes::find(platform, self.org, &scope).is_some_and(|info| !info.own) {
+                all.push(scope);
+            }
+        }
+        all
+    }
+}
+
+/// Completes a sentence that starts with the rule.
+impl fmt::Display for RuleFlaw<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (wider, place) = match self {
+            Self::LowerLimitMissing(property) => {
+                return RowFlaw::LowerLimitMissing(property).fmt(f);
+            }
+            Self::Ineffective { wider, place } => (wider, place),
+        };
+
+        write!(f, "limits nothing at {place}, because {wider} permits more to the same group: ")?;
+        match wider {
+            Origin::Rule(rule) if *place == Place::Org || rule.terms.at.contains(place) => {
+                f.write_str("narrow or remove that rule")
+            }
+            Origin::Rule(_) => write!(f, "add {place} to that rule's exceptions"),
+            Origin::Row(..) => {
+                f.write_str("narrow that row of the action table, or take its scope from the group")
+            }
+            Origin::Standard(_) => f.write_str("take the entity's scope from the group"),
+        }
+    }
+}
