@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use bailiwick_policy::condition::Properties;
 use bailiwick_policy::decide::evaluate::endpoints;
 use bailiwick_policy::decide::request::{Ask, Context};
-use bailiwick_policy::decide::target::{STANDARD_ACTIONS, Target};
+use bailiwick_policy::decide::target::Target;
 use bailiwick_policy::ids::{EndpointId, Tick};
 use bailiwick_policy::limits::PATH_SEGMENTS_MAX;
 use bailiwick_policy::path::{Part, template, unheard_of};
@@ -55,12 +55,7 @@ impl<'a> ResourceType<'a> {
             }
             Self::Module => MODULE_ACTIONS.map(str::to_owned).into(),
             Self::Scope => [SCOPE_ACTION.to_owned()].into(),
-            Self::Entity(entity) => {
-                match org.table_for(entity).filter(|table| !table.rows.is_empty()) {
-                    Some(table) => table.rows.iter().map(|row| row.action.to_string()).collect(),
-                    None => STANDARD_ACTIONS.map(|(name, ..)| name.to_owned()).into(),
-                }
-            }
+            Self::Entity(entity) => org.actions_of(entity).into_iter().map(str::to_owned).collect(),
         }
     }
 

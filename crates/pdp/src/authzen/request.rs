@@ -88,6 +88,8 @@ pub(super) enum Criteria {
         action: Text,
         resource: Entity,
         lists_stores: bool,
+        /// Whether the caller has declared that it applies tests with an operand.
+        supports_operands: bool,
     },
 }
 
@@ -148,7 +150,7 @@ impl Evaluations {
 impl Search {
     /// Parses a request to one of the Search APIs. The ID of the searched entity is ignored.
     pub fn parse(kind: SearchKind, body: &[u8]) -> Result<Self, Error> {
-        let SearchBody { subject, action, resource, context, page } = decode(body)?;
+        let SearchBody { subject, action, resource, context, page, options } = decode(body)?;
         let subject = subject.ok_or(MissingField("subject"))?;
         let resource = resource.ok_or(MissingField("resource"))?;
         let action = action.as_deref().filter(|_| !matches!(kind, SearchKind::Action));
@@ -172,6 +174,7 @@ impl Search {
                     id: resource.id.clone().unwrap_or_else(|| Text("".into())),
                 },
                 lists_stores: page.is_some(),
+                supports_operands: options.is_some_and(|it| it.supports_operands == Some(true)),
             },
             SearchKind::Action => Criteria::Action {
                 subject: subject.entity(None)?,
@@ -219,6 +222,7 @@ struct SearchBody {
     resource: Option<Object<ResourceFields>>,
     context: Option<ContextFields>,
     page: Option<Object<PageFields>>,
+    options: Option<Object<SearchOptionFields>>,
 }
 
 #[derive(Deserialize)]
@@ -250,6 +254,11 @@ struct ResourceFields {
 struct OptionFields {
     evaluations_semantic: Option<Text>,
     include_reasons: Option<bool>,
+}
+
+#[derive(Deserialize)]
+struct SearchOptionFields {
+    supports_operands: Option<bool>,
 }
 
 #[derive(Default, Deserialize)]

@@ -45,6 +45,9 @@ pub struct SearchReply {
     page: PageFields,
     #[serde(flatten)]
     found: Found,
+    /// Whether a filter omits clauses, because the caller does not support operands.
+    #[serde(rename = "incomplete", skip_serializing_if = "std::ops::Not::not")]
+    is_incomplete: bool,
     /// The place of a follower, outside which nothing is listed.
     #[serde(skip_serializing_if = "Option::is_none")]
     limited_to: Option<String>,
@@ -156,9 +159,15 @@ impl SearchRequest {
             None => String::new(),
         };
         let scan = Scan { search: &self.search, read, viewer, org: org.as_str(), stored, now };
+        let mut is_incomplete = false;
         let (found, ids, has_more): (_, Vec<String>, _) = match &self.search.criteria {
-            Criteria::Filter { subject, action, resource, lists_stores } => {
+            Criteria::Filter { subject, action, resource, lists_stores, supports_operands } => {
                 let mut clauses = scan.filter(subject, action, resource).unwrap_or_default();
+                if !supports_operands {
+                    is_incomplete = clauses.iter().any(FilterClause::has_operands);
+                    clauses.retain(|clause| !clause.has_operands());
+                }
+
                 let expanded =
                     lists_stores.then(|| filter::expand(stored, &mut clauses, &after, page.limit));
                 let (stores, has_more) = expanded.unwrap_or_default();
@@ -186,6 +195,7 @@ impl SearchRequest {
                 count: ids.len(),
             },
             found,
+            is_incomplete,
             limited_to: stored.extent.as_ref().map(|it| it.place.to_string()),
             revision,
             staleness_ms: read.staleness_ms(),
@@ -213,8 +223,9 @@ impl SearchRequest {
     fn digest(&self, state: &State, org: &OrgCode) -> String {
         let Search { criteria, properties, accepts_obligations, page: _ } = &self.search;
         let criteria: &[&str] = match criteria {
-            Criteria::Filter { subject, action, resource, .. } => {
-                &["filter", &subject.kind, &subject.id, action, &resource.kind, &resource.id]
+            Criteria::Filter { subject, action, resource, supports_operands, .. } => {
+                let name = if *supports_operands { "filter with operands" } else { "filter" };
+                &[name, &subject.kind, &subject.id, action, &resource.kind, &resource.id]
             }
             Criteria::Subject { kind, action, resource } => {
                 &["subject", kind, action, &resource.kind, &resource.id]

@@ -5,7 +5,6 @@ use std::time::Instant;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::Actor;
-use bailiwick_policy::condition::Test;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Decision, Reason};
 use bailiwick_policy::decide::target::Asked;
@@ -171,13 +170,14 @@ impl Assumed<'_> {
         let decision = evaluate::decide(state, &check);
         let reply = build_reply(decision, self.read, state, &selected);
         let is_resource_unknown = selected.reason(decision) == Reason::ScopeMissing.into()
+            && !target.has_rules()
             && self.owner.is_some_and(|owner| is_resource_unknown(state, &check, owner));
 
         let mut findings = TestFindings::default();
         findings.property_faults = self.property_faults(parsed);
         if time.is_none() {
             let mut tests = target.alternatives().into_iter().flat_map(|(_, clause)| clause.tests);
-            findings.reads_hours = tests.any(|test| matches!(test, Test::Time(_)));
+            findings.reads_hours = tests.any(|test| test.reads_time());
             findings.changes_at = self.next_change(parsed, decision);
         }
         (AssumedAnswer { reply, is_resource_unknown }, findings)
@@ -185,8 +185,8 @@ impl Assumed<'_> {
 
     fn property_faults(&self, parsed: &Parsed<'_>) -> Vec<(String, String)> {
         let Asked::Action(action) = &parsed.asked else { return Vec::new() };
-        let table = self.state.orgs.get(parsed.org).and_then(|org| org.table_for(&action.entity));
-        let faults = property_faults(table, &action.properties, &parsed.context);
+        let org = self.state.orgs.get(parsed.org).map(|org| &**org);
+        let faults = property_faults(org, action, &parsed.context);
         faults.into_iter().map(|(property, fault)| (property.to_string(), fault)).collect()
     }
 

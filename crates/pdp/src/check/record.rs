@@ -138,7 +138,8 @@ impl Pdp {
                 let found = state.orgs.get(request.org).and_then(|org| find(org));
                 Some(found.map_or("*", |endpoint| endpoint.template()))
             }
-            Ok(Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. }) | Err(_) => None,
+            Ok(Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. })
+            | Err(_) => None,
         };
         let store = match request.subject {
             Subject::Store(id) | Subject::Till(id) => {
@@ -210,7 +211,7 @@ fn describe<'a>(
             (method.into(), loggable_path(resource.strip_prefix("endpoint:").unwrap_or(resource)))
         }
         Ask::Module { action, .. } => (action.to_string().into(), resource.into()),
-        Ask::Scope { .. } => ("use".into(), named()),
+        Ask::Scope { .. } | Ask::Rule { .. } => ("use".into(), named()),
         Ask::Entity { action, .. } => (action.to_string().into(), named()),
     }
 }

@@ -51,6 +51,7 @@ pub struct OwnedRequest {
 enum OwnedAsk {
     Endpoint { method: Box<str>, path: Box<str> },
     Module { module: Box<str>, action: Action },
+    Rule { rule: Box<str> },
     Scope { scope: Box<str> },
     Entity { entity: Box<str>, action: EntityAction },
 }
@@ -70,6 +71,7 @@ impl OwnedRequest {
                 Ask::Module { module, action } => {
                     OwnedAsk::Module { module: module.into(), action }
                 }
+                Ask::Rule { rule } => OwnedAsk::Rule { rule: rule.into() },
                 Ask::Scope { scope } => OwnedAsk::Scope { scope: scope.into() },
                 Ask::Entity { entity, action } => {
                     OwnedAsk::Entity { entity: entity.into(), action }
@@ -91,6 +93,7 @@ impl OwnedRequest {
             ask: match &self.ask {
                 OwnedAsk::Endpoint { method, path } => Ask::Endpoint { method, path },
                 OwnedAsk::Module { module, action } => Ask::Module { module, action: *action },
+                OwnedAsk::Rule { rule } => Ask::Rule { rule },
                 OwnedAsk::Scope { scope } => Ask::Scope { scope },
                 OwnedAsk::Entity { entity, action } => Ask::Entity { entity, action: *action },
             },
@@ -109,6 +112,7 @@ impl OwnedRequest {
         let ask = match &self.ask {
             OwnedAsk::Endpoint { method, path } => method.len() + path.len(),
             OwnedAsk::Module { module: text, .. }
+            | OwnedAsk::Rule { rule: text }
             | OwnedAsk::Scope { scope: text }
             | OwnedAsk::Entity { entity: text, .. } => text.len(),
         };
@@ -215,6 +219,7 @@ mod tests {
         for ask in [
             Ask::Endpoint { method: "GET", path: "/v2/x?y" },
             Ask::Module { module: "Loyalty+/Basic", action: Action::View },
+            Ask::Rule { rule: "till-refund" },
             Ask::Scope { scope: "order.order_read" },
             Ask::Entity { entity: "ticket", action: EntityAction::Manage },
         ] {

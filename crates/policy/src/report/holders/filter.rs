@@ -3,21 +3,25 @@
 //! A filter is made of ordinary checks at the places that the subject's assignments name, once for
 //! anyone's instance and once for the subject's own.
 
+mod describe;
+
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use serde::Serialize;
 
+pub use self::describe::FilterTest;
+use self::describe::Residual;
 use super::users::UserSearch;
 use crate::decide::request::{Context, Obligations, Request, Subject, Verdict};
-use crate::decide::target::Target;
+use crate::decide::target::{StoreFacts, Target};
 use crate::decide::{PolicyView, decide};
-use crate::model::condition::{Clause, Operand, PropertyType, Source, Test};
 use crate::model::ids::{StoreCode, Tick};
 use crate::model::place::Place;
 use crate::model::place_set::PlaceSet;
 use crate::model::reach::Reach;
 use crate::model::state::OrgState;
+use crate::report::cancel;
 use crate::report::who_can::SubjectlessRequest;
 
 /// The instances that meet all of these conditions.
@@ -38,24 +42,14 @@ pub struct FilterClause {
     pub obligations: Obligations,
 }
 
-/// A test on an instance. It fails if the instance lacks the property.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[non_exhaustive]
-pub struct FilterTest {
-    /// The name of a resource property. `None` tests whether the subject is the creator.
-    pub property: Option<String>,
-    /// `number`, `text`, `boolean` or `address`.
-    #[serde(rename = "type")]
-    pub kind: String,
-    /// `<`, `<=`, `>`, `>=`, `!=` or `in`.
-    pub operator: String,
-    pub values: Vec<String>,
-    /// Whether the test must fail.
-    #[serde(rename = "negated")]
-    pub is_negated: bool,
+impl FilterClause {
+    /// Whether a test has an operand. A caller that ignored it would list too much.
+    pub fn has_operands(&self) -> bool {
+        self.tests.iter().any(|test| test.operand.is_some())
+    }
 }
 
-/// Returns the filter for a subject. It applies the tests of the time, of the action, of the context,
+/// Returns the filter for a subject. It applies the tests of the store, of the action, of the context,
 /// and of the resource properties that the target has. The clauses carry the others.
 pub fn clauses(
     view: &PolicyView,
@@ -65,25 +59,23 @@ pub fn clauses(
     now: Tick,
 ) -> Vec<FilterClause> {
     let facts = target.facts(subject);
-    let result = |test: &Test| match test.property()?.of {
-        Source::Resource => test.result(&facts),
-        Source::Action | Source::Context => Some(test.holds(&facts)),
-    };
     let context = Context { place: None, assigned_to: None, ..target.context() };
     let mut all = Vec::new();
-    for (ask, row) in target.alternatives() {
-        if let Some(row) = row.narrow(result) {
-            all.extend(row_clauses(view, &Request { org, subject, ask, context }, &row, now));
+    for (ask, clause) in target.alternatives() {
+        cancel::checkpoint();
+        if let Some(residual) = Residual::of(&clause, &facts) {
+            let request = Request { org, subject, ask, context };
+            all.extend(alternative_clauses(view, &request, &residual, now));
         }
     }
     all.dedup();
     all
 }
 
-fn row_clauses(
+fn alternative_clauses(
     view: &PolicyView,
     request: &Request<'_>,
-    row: &Clause,
+    residual: &Residual<'_>,
     now: Tick,
 ) -> Vec<FilterClause> {
     let Some(org) = view.state.orgs.get(request.org) else { return Vec::new() };
@@ -96,10 +88,7 @@ fn row_clauses(
             by_terms.entry((is_own, obligations - Obligations::OWN_ONLY)).or_default().push(place);
         }
     }
-    let tests: Vec<FilterTest> = [(&row.tests, false), (&row.unless, true)]
-        .into_iter()
-        .flat_map(|(tests, is_negated)| tests.iter().filter_map(move |it| describe(it, is_negated)))
-        .collect();
+
     let mut all: Vec<FilterClause> = Vec::new();
     for ((own_only, obligations), places) in by_terms {
         let mut places = org.within_extent(Reach::of_places(&places)).places(org);
@@ -113,13 +102,13 @@ fn row_clauses(
                 context: Context { instance: true, created_by, ..request.context },
                 ..*request
             };
-            let except_stores = exceptions(view, org, &request, &places, row, now);
+            let except_stores = exceptions(view, org, &request, &places, residual, now);
             all.push(FilterClause {
                 places,
                 except_stores,
                 stores: None,
                 own_only,
-                tests: tests.clone(),
+                tests: residual.instance_tests.clone(),
                 obligations,
             });
         }
@@ -169,13 +158,13 @@ fn permits(view: &PolicyView, org: &OrgState, request: &Request<'_>) -> Vec<(Pla
     permits.map(|(place, decision)| (place, decision.obligations)).collect()
 }
 
-/// The stores within some places that are closed, or outside a row's opening hours.
+/// The stores within some places that are suspended, or that fail a test of the store.
 fn exceptions(
     view: &PolicyView,
     org: &OrgState,
     request: &Request<'_>,
     places: &[Place],
-    row: &Clause,
+    residual: &Residual<'_>,
     now: Tick,
 ) -> Vec<StoreCode> {
     let within = PlaceSet::new(org, places);
@@ -186,34 +175,10 @@ fn exceptions(
     };
     let is_exception = |code: &&StoreCode| {
         let place = Place::Store((*code).clone());
-        let is_outside = |test: &Test| matches!(test, Test::Time(hours) if !org.local_time(code.as_str(), now).is_some_and(|it| hours.contains(it)));
+        let facts = StoreFacts::new(org, code, Some(now));
         within.covers(&place)
             && ((!org.is_place_open(&place) && is_denied(&place))
-                || row.tests.iter().any(is_outside))
+                || !residual.store_tests.iter().all(|test| test.holds(&facts)))
     };
     org.stores.keys().filter(is_exception).cloned().collect()
-}
-
-fn describe(test: &Test, is_negated: bool) -> Option<FilterTest> {
-    let plain = |operand: &Operand| match operand {
-        Operand::Value(value) => value.to_plain(),
-        Operand::Network(network) => network.to_string(),
-    };
-    let (kind, operator, values) = match test {
-        Test::Compare(_, it, bound) => (PropertyType::Number, it.as_str(), vec![bound.to_string()]),
-        Test::OneOf(_, all) => (all.first()?.kind(), "in", all.iter().map(plain).collect()),
-        Test::NotEqual(_, value) => (value.kind(), "!=", vec![value.to_plain()]),
-        Test::Creator { is_subject } => {
-            (PropertyType::Text, if *is_subject { "in" } else { "!=" }, Vec::new())
-        }
-        Test::Time(_) => return None,
-    };
-    let property = test.property().map(|property| property.name.to_string());
-    Some(FilterTest {
-        property,
-        kind: kind.to_string(),
-        operator: operator.to_owned(),
-        values,
-        is_negated,
-    })
 }
