@@ -86,7 +86,7 @@ impl<'a> Trace<'a> {
             Ask::Module { module, .. } if org.offered(&state.platform, module).is_none() => {
                 return Err(Reason::ModuleUnknown);
             }
-            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => {}
+            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => {}
         }
         // 6. The place; 7. the subject's grants; 8. else the nearest deny.
         let outcomes = match principal {

@@ -121,6 +121,10 @@ impl RecentUses {
                 hasher.write_u64(0x300 | action as u64);
                 hasher.write(entity.as_bytes());
             }
+            Ask::Rule { rule } => {
+                hasher.write_u64(0x400);
+                hasher.write(rule.as_bytes());
+            }
         }
         // Decisions about stores and tills don't depend on the context.
         if kind > 1 {

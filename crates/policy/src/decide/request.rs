@@ -5,7 +5,7 @@ use std::fmt;
 use bitflags::bitflags;
 use serde::{Deserialize, Serialize};
 
-use crate::model::name::abbreviate;
+pub use crate::model::entity_action::EntityAction;
 use crate::model::outcome::codes;
 use crate::model::permission::Action;
 
@@ -74,6 +74,10 @@ pub enum Ask<'a> {
         /// The requested action.
         action: EntityAction,
     },
+    /// Whether a user holds a rule at the place. It ignores the rule's tests and exceptions, which
+    /// `Target` applies, so [`Ask::parse`] never returns it.
+    #[doc(hidden)]
+    Rule { rule: &'a str },
 }
 
 impl<'a> Ask<'a> {
@@ -93,47 +97,6 @@ impl<'a> Ask<'a> {
             Some(("entity", entity)) => Ok(Self::Entity { entity, action: action.parse()? }),
             Some((kind, _)) => Err(format!("invalid resource type `{kind}`: expected {KINDS}")),
             None => Err(format!("invalid resource `{resource}`: expected {KINDS}")),
-        }
-    }
-}
-
-/// What is done to an entity.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum EntityAction {
-    /// Seeing its navigation node (AC-14).
-    View,
-    /// Reading instances.
-    Read,
-    /// Creating an instance.
-    Create,
-    /// Changing instances.
-    Manage,
-}
-
-impl fmt::Display for EntityAction {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Self::View => "view",
-            Self::Read => "read",
-            Self::Create => "create",
-            Self::Manage => "manage",
-        })
-    }
-}
-
-impl std::str::FromStr for EntityAction {
-    type Err = String;
-    fn from_str(text: &str) -> Result<Self, String> {
-        match text.trim().to_ascii_lowercase().as_str() {
-            "view" => Ok(Self::View),
-            "read" => Ok(Self::Read),
-            "create" => Ok(Self::Create),
-            "manage" => Ok(Self::Manage),
-            _other => Err(format!(
-                "invalid entity action `{}`: expected view, read, create or manage",
-                abbreviate(text)
-            )),
         }
     }
 }
@@ -180,7 +143,7 @@ impl<'a> Request<'a> {
     pub fn method(&self) -> &'a str {
         match self.ask {
             Ask::Endpoint { method, .. } => method,
-            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => "",
+            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => "",
         }
     }
 
@@ -188,7 +151,7 @@ impl<'a> Request<'a> {
     pub fn path(&self) -> &'a str {
         match self.ask {
             Ask::Endpoint { path, .. } => path,
-            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => "",
+            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => "",
         }
     }
 }

@@ -8,9 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::command::{Assign, Reference, Verb};
 use crate::model::ids::{SetId, Tick, UserGroupId, UserId};
+use crate::model::memberships::EffectiveMembership;
 use crate::model::object::{Membership, SetGrant, User};
-use crate::model::place::Bounds;
-use crate::model::scopes::tighter;
+use crate::model::place::{Bounds, Place};
+use crate::model::reach::Reach;
+use crate::model::scopes::overlap;
 use crate::model::state::OrgState;
 use crate::model::stored::{Grants, Stored};
 
@@ -26,21 +28,40 @@ pub struct AssignGroupSets {
 /// A permission set of a user, with its source.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EffectiveSet<'a> {
-    /// The assignment to the user or to the group. The user's own places limit it (UM-2).
+    /// The assignment to the user or to the group.
     pub grant: &'a SetGrant,
     /// The user group that has the assignment; `None` if the user has it directly.
     pub group: Option<&'a UserGroupId>,
+    /// The place of a placed membership, which limits the assignment instead of the user's own
+    /// places (UM-2).
+    pub member_at: Option<&'a Place>,
     /// The period in which both the assignment and the membership hold.
     pub bounds: Bounds,
 }
 
 impl<'a> EffectiveSet<'a> {
-    /// What a member gets from one of the group's assignments; `None` if their periods do not
-    /// overlap.
+    /// An assignment to the user.
+    pub fn direct(grant: &'a SetGrant) -> Self {
+        Self { grant, group: None, member_at: None, bounds: grant.bounds }
+    }
+
+    /// What an ordinary member gets from one of the group's assignments; `None` if their periods do
+    /// not overlap.
     pub fn inherited(membership: &'a Membership, grant: &'a SetGrant) -> Option<Self> {
-        let bounds = tighter(grant.bounds, membership.bounds);
-        let overlaps = bounds.not_before.zip(bounds.not_after).is_none_or(|(from, end)| from < end);
-        overlaps.then_some(Self { grant, group: Some(&membership.group), bounds })
+        let Membership { group, bounds } = membership;
+        Self::through(EffectiveMembership { group, place: None, bounds: *bounds }, grant)
+    }
+
+    /// Like [`Self::inherited`], for a membership of either kind.
+    #[doc(hidden)]
+    pub fn through(membership: EffectiveMembership<'a>, grant: &'a SetGrant) -> Option<Self> {
+        let bounds = overlap(grant.bounds, membership.bounds)?;
+        Some(Self { grant, group: Some(membership.group), member_at: membership.place, bounds })
+    }
+
+    /// Where the user has the set, including closed places.
+    pub fn reach(&self, org: &OrgState, user: &User) -> Reach {
+        Reach::of_grant(&self.grant.places).and(org, &Reach::of_member(user, self.member_at))
     }
 }
 
@@ -48,12 +69,10 @@ impl OrgState {
     /// A user's permission sets, direct ones first, including those that have expired or start
     /// later.
     pub fn sets_of<'a>(&'a self, user: &'a User) -> impl Iterator<Item = EffectiveSet<'a>> {
-        let more = user.more();
-        let direct =
-            more.sets.iter().map(|grant| EffectiveSet { grant, group: None, bounds: grant.bounds });
-        let inherited = more.groups.iter().flat_map(move |membership| {
-            let sets = self.attachments.group_sets(&membership.group).iter();
-            sets.filter_map(move |grant| EffectiveSet::inherited(membership, grant))
+        let direct = user.more().sets.iter().map(EffectiveSet::direct);
+        let inherited = self.memberships_of(user).flat_map(move |membership| {
+            let sets = self.attachments.group_sets(membership.group).iter();
+            sets.filter_map(move |grant| EffectiveSet::through(membership, grant))
         });
         direct.chain(inherited)
     }
@@ -70,12 +89,12 @@ impl OrgState {
     /// The users who have a permission set, directly or through a user group.
     pub fn set_holders(&self, set: &SetId) -> OrdSet<UserId> {
         let groups = self.attachments.groups_with_set(set.as_str());
-        let members = groups.filter_map(|group| self.group_users.get(group));
-        let mut lists: Vec<&OrdSet<UserId>> = members.chain(self.set_users.get(set)).collect();
+        let members = groups.map(|group| self.members_of(group));
+        let mut lists: Vec<_> = members.chain(self.set_users.get(set).cloned()).collect();
         // Cloning a list takes constant time, so the others are added to the longest.
         lists.sort_by_key(|users| users.len());
-        let mut all = lists.pop().cloned().unwrap_or_default();
-        all.extend(lists.into_iter().flatten().cloned());
+        let mut all = lists.pop().unwrap_or_default();
+        all.extend(lists.into_iter().flatten());
         all
     }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::model::ids::*;
+use crate::model::memberships::EffectiveMembership;
 use crate::model::object::{Application, User, UserType};
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::{Platform, PlatformScope, ScopeLevel};
@@ -240,6 +241,22 @@ pub struct HeldScope {
     pub bounds: Bounds,
 }
 
+/// A scope at the places of its assignment, before the holder's reach limits them.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[doc(hidden)]
+pub struct GrantedScope<'a> {
+    pub held: HeldScope,
+    /// The place of a placed membership, which limits the assignment instead of the user's own
+    /// places (UM-2).
+    pub member_at: Option<&'a Place>,
+}
+
+impl From<HeldScope> for GrantedScope<'_> {
+    fn from(held: HeldScope) -> Self {
+        Self { held, member_at: None }
+    }
+}
+
 /// Returns the scopes of a control. The org's own control wins over a predefined one of the same
 /// id.
 pub fn of_control<'a>(
@@ -253,82 +270,91 @@ pub fn of_control<'a>(
     }
 }
 
-/// Returns the scopes that a user may use, once for each assignment that grants them, at the user's
-/// own places that are open (AC-23). An owner may use every scope without an assignment (UM-5).
+/// Returns the scopes that a user may use, once for each assignment that grants them, at the open
+/// places that the membership reaches (AC-23). An owner may use every scope without an assignment
+/// (UM-5).
 pub fn of_user(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> {
     if user.user_type == UserType::Owner {
         return all(&state.platform, org).into_iter().map(|scope| unbound(scope, None)).collect();
     }
-    let own = Reach::of_user(user);
-    let narrowed = |places: &[Place]| Reach::of_grant(places).and(org, &own).open(org).into_grant();
-    ways(state, org, user, |_| true, narrowed)
+
+    let narrowed = |places: &[Place], membership: EffectiveMembership<'_>| {
+        Reach::of_grant(places).and(org, &membership.reach(user)).open(org).into_grant()
+    };
+    ways(state, org, user, |_| true, narrowed).into_iter().map(|way| way.held).collect()
 }
 
 /// Like [`of_user`], but wherever the assignments hold, also at closed places and beyond the user's
-/// own.
+/// own. A placed membership still limits its scopes to its place.
 pub fn granted_to(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> {
-    granted_through(state, org, user, |_| true)
+    let narrowed = |places: &[Place], membership: EffectiveMembership<'_>| match membership.place {
+        Some(_) => Reach::of_grant(places).and(org, &membership.reach(user)).into_grant(),
+        None => Some(places.to_vec()),
+    };
+    ways(state, org, user, |_| true, narrowed).into_iter().map(|way| way.held).collect()
 }
 
-/// Like [`granted_to`], as if the user had only the selected access controls.
-pub(crate) fn granted_through(
+/// Returns the scopes that a decision evaluates, as if the user had only the selected access
+/// controls.
+pub(crate) fn granted_through<'a>(
     state: &State,
-    org: &OrgState,
-    user: &User,
+    org: &'a OrgState,
+    user: &'a User,
     is_selected: impl Fn(&ControlId) -> bool,
-) -> Vec<HeldScope> {
-    ways(state, org, user, is_selected, |places| Some(places.to_vec()))
+) -> Vec<GrantedScope<'a>> {
+    ways(state, org, user, is_selected, |places, _| Some(places.to_vec()))
 }
 
 /// Returns the scopes that a user's groups grant now, with the scopes that these include (AC-4,
-/// AC-8). A user with any control also has the platform's default scopes for the user's audience,
-/// from the first group with a control. `narrowed` limits the places of a grant, and returns `None`
-/// if it holds nowhere.
-fn ways(
+/// AC-8). A membership of a group with a control also grants the platform's default scopes for the
+/// user's audience. `narrowed` limits the places of a grant, and returns `None` if it holds nowhere.
+fn ways<'a>(
     state: &State,
-    org: &OrgState,
-    user: &User,
+    org: &'a OrgState,
+    user: &'a User,
     is_selected: impl Fn(&ControlId) -> bool,
-    narrowed: impl Fn(&[Place]) -> Option<Vec<Place>>,
-) -> Vec<HeldScope> {
+    narrowed: impl Fn(&[Place], EffectiveMembership<'_>) -> Option<Vec<Place>>,
+) -> Vec<GrantedScope<'a>> {
     let platform = &state.platform;
-    let mut held = Vec::new();
+    let mut granted = Vec::new();
     let mut add = |scopes: &[ScopeId],
-                   group: &UserGroupId,
+                   membership: EffectiveMembership<'a>,
                    control: Option<&ControlId>,
-                   places: &[Place],
-                   bounds: Bounds| {
-        let Some(places) = narrowed(places).map(Arc::<[Place]>::from) else { return };
-        let way = |(scope, implied_by)| HeldScope {
-            scope,
-            implied_by,
-            group: Some(group.clone()),
-            control: control.cloned(),
-            places: places.clone(),
-            bounds,
-        };
-        held.extend(closure(platform, org, scopes).into_iter().map(way));
+                   places: &[Place]| {
+        let Some(places) = narrowed(places, membership).map(Arc::<[Place]>::from) else { return };
+        for (scope, implied_by) in closure(platform, org, scopes) {
+            let held = HeldScope {
+                scope,
+                implied_by,
+                group: Some(membership.group.clone()),
+                control: control.cloned(),
+                places: places.clone(),
+                bounds: membership.bounds,
+            };
+            granted.push(GrantedScope { held, member_at: membership.place });
+        }
     };
+
     let mut controlled = BTreeSet::new();
-    for membership in
-        user.more().groups.iter().filter(|membership| membership.bounds.hold(state.clock))
-    {
-        let Some(group) = org.user_groups.get(&membership.group) else { continue };
+    for membership in org.memberships_of(user).filter(|it| it.bounds.hold(state.clock)) {
+        let Some(group) = org.user_groups.get(membership.group) else { continue };
         for grant in group.controls.iter().filter(|grant| grant.bounds.hold(state.clock)) {
             if !is_selected(&grant.control) {
                 continue;
             }
             let Some(scopes) = of_control(platform, org, &grant.control) else { continue };
             let bounds = tighter(membership.bounds, grant.bounds);
-            controlled.insert((&group.id, bounds));
-            add(scopes, &group.id, Some(&grant.control), &grant.places, bounds);
+            let membership = EffectiveMembership { bounds, ..membership };
+            controlled.insert(membership);
+            add(scopes, membership, Some(&grant.control), &grant.places);
         }
     }
-    for (group, bounds) in controlled {
-        add(platform.defaults_of(user.audience()), group, None, &[], bounds);
+    for membership in controlled {
+        add(platform.defaults_of(user.audience()), membership, None, &[]);
     }
-    held.sort();
-    held
+
+    granted.sort();
+    granted
 }
 
 /// The scopes of an application's credential (AC-6).
@@ -349,6 +375,12 @@ fn unbound(scope: ScopeId, implied_by: Option<ScopeId>) -> HeldScope {
         places: Arc::default(),
         bounds: Bounds::ALWAYS,
     }
+}
+
+/// Like [`tighter`], but `None` if the periods have no moment in common.
+pub(crate) fn overlap(a: Bounds, b: Bounds) -> Option<Bounds> {
+    let both = tighter(a, b);
+    both.not_before.zip(both.not_after).is_none_or(|(from, end)| from < end).then_some(both)
 }
 
 /// Returns the intersection of two time limits.

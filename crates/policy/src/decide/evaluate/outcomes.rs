@@ -4,10 +4,13 @@
 use std::sync::Arc;
 
 use crate::decide::request::{Ask, Decision, Obligations, Reason, Verdict};
+use crate::model::access_rule::AccessRule;
 use crate::model::group_sets::EffectiveSet;
+use crate::model::held_rules::HeldRule;
 use crate::model::ids::{PrivilegeId, ScopeId};
 use crate::model::object::{Group, RoleGrant};
 use crate::model::permission::Permission;
+use crate::model::place::Place;
 use crate::model::reach::Reach;
 use crate::model::scopes::HeldScope;
 
@@ -23,6 +26,10 @@ pub enum Basis<'a> {
     ScopeNotHeld(ScopeId),
     /// Several scopes that are all needed, with the attempts for each.
     EveryScope(&'a [ScopeId], Vec<Attempt<'a>>),
+    /// A rule that the user holds.
+    Rule(HeldRule<'a>),
+    /// A rule that isn't held, or isn't in force.
+    RuleNotHeld(&'a AccessRule),
     Permission(Permission, Option<EffectiveSet<'a>>),
     /// Privileges of which one is enough, and the role that grants one.
     Privilege(Vec<&'a PrivilegeId>, Option<&'a RoleGrant>),
@@ -39,12 +46,14 @@ pub struct Attempt<'a> {
     pub reason: Reason,
     /// Obligations of a permit by this grant.
     pub obligations: Obligations,
-    /// The places where this grant permits, within the subject's own places. With `store_inactive`,
-    /// the closed places where it would.
+    /// The places where this grant permits, within the subject's own places or `member_at`. With
+    /// `store_inactive`, the closed places where it would.
     pub reach: Reach,
     /// Whether the grant holds at the requested place, but the place is outside the subject's own
     /// places (UM-2).
     pub beyond_own: bool,
+    /// The place of the placed membership that the grant comes from.
+    pub member_at: Option<&'a Place>,
 }
 
 impl<'a> Attempt<'a> {
@@ -56,6 +65,7 @@ impl<'a> Attempt<'a> {
             obligations: Obligations::empty(),
             reach: Reach::Everywhere,
             beyond_own: false,
+            member_at: None,
         }
     }
 
@@ -83,7 +93,7 @@ impl<'a> Outcomes<'a> {
     pub fn none(ask: Ask<'_>) -> Self {
         let otherwise = match ask {
             Ask::Endpoint { .. } | Ask::Module { .. } => Reason::PermissionMissing,
-            Ask::Scope { .. } | Ask::Entity { .. } => Reason::ScopeMissing,
+            Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => Reason::ScopeMissing,
         };
         Self { attempts: Vec::new(), otherwise, always: Obligations::empty() }
     }

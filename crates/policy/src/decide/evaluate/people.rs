@@ -6,14 +6,16 @@ use super::outcomes::{Attempt, Basis, Outcomes, nearest_deny, permit, reach};
 use super::{Cell, MatchedEndpoint, OwnReach, check_cell, codes, own_group};
 use crate::decide::request::{Ask, Context, EntityAction, Obligations, Reason, Request, Subject};
 use crate::model::bundles::{rights_of, set_grants};
+pub use crate::model::entity_action::scopes_of_entity;
 use crate::model::group_sets::EffectiveSet;
-use crate::model::ids::{ModuleId, PrivilegeId, ScopeId};
+use crate::model::held_rules::HeldRule;
+use crate::model::ids::{ControlId, ModuleId, PrivilegeId, ScopeId};
 use crate::model::object::{Application, Audience, RoleGrant, User, UserType};
 use crate::model::permission::{ADMINISTRATION, Action, Permission};
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
 use crate::model::reach::Reach;
-use crate::model::scopes::{self, HeldScope};
+use crate::model::scopes::{self, GrantedScope};
 use crate::model::state::{OrgState, State, Via};
 
 /// The sub-module with customers' profiles. Users without `CUSTOMER_PII` see them masked (UM-21).
@@ -55,10 +57,27 @@ impl<'a> Principal<'a> {
         }
     }
 
-    /// Where it may act at all.
-    fn reach(self) -> Reach {
+    /// Its scopes. Of a user's access controls, only the selected ones count.
+    pub(crate) fn scopes(
+        self,
+        state: &State,
+        org: &'a OrgState,
+        is_selected: impl Fn(&ControlId) -> bool,
+    ) -> Vec<GrantedScope<'a>> {
         match self {
-            Self::User(user) => Reach::of_user(user),
+            Self::User(user) => scopes::granted_through(state, org, user, is_selected),
+            Self::Application(application) => {
+                let held = scopes::of_application(state, org, application);
+                held.into_iter().map(GrantedScope::from).collect()
+            }
+            Self::Place => Vec::new(),
+        }
+    }
+
+    /// The places that limit a grant (UM-2).
+    fn reach(self, member_at: Option<&Place>) -> Reach {
+        match self {
+            Self::User(user) => Reach::of_member(user, member_at),
             Self::Place | Self::Application(_) => Reach::Everywhere,
         }
     }
@@ -170,11 +189,8 @@ pub(crate) fn outcomes<'a>(
     endpoint: Option<MatchedEndpoint<'a>>,
     at: Option<&Place>,
 ) -> Outcomes<'a> {
-    let held = match principal {
-        Principal::User(user) => scopes::granted_to(state, org, user),
-        Principal::Application(application) => scopes::of_application(state, org, application),
-        Principal::Place => Vec::new(),
-    };
+    let needs_scopes = !matches!(request.ask, Ask::Rule { .. });
+    let held = principal.scopes(state, org, |_| needs_scopes);
     outcomes_with(state, org, principal, &held, request, endpoint, at)
 }
 
@@ -184,31 +200,18 @@ pub(crate) fn outcomes_with<'a>(
     state: &'a State,
     org: &'a OrgState,
     principal: Principal<'a>,
-    held: &[HeldScope],
+    held: &[GrantedScope<'a>],
     request: &Request<'a>,
     endpoint: Option<MatchedEndpoint<'a>>,
     at: Option<&Place>,
 ) -> Outcomes<'a> {
     let administers = administers(request.ask);
-    let evaluator = Evaluator {
-        state,
-        org,
-        principal,
-        held,
-        reach: principal.reach(),
-        at,
-        administers,
-        context: request.context,
-    };
+    let evaluator =
+        Evaluator { state, org, principal, held, at, administers, context: request.context };
     let mut outcomes = Outcomes::none(request.ask);
     outcomes.attempts = match principal {
         Principal::User(user) if user.user_type == UserType::Owner => {
-            // An owner holds everything that exists.
-            if evaluator.exists(request.ask) {
-                vec![Attempt::new(Basis::Owner, Reason::PermitOwner)]
-            } else {
-                Vec::new()
-            }
+            evaluator.owner(user, request.ask)
         }
         Principal::User(user) => evaluator.user(user, request.ask, endpoint),
         Principal::Application(application) => {
@@ -237,9 +240,7 @@ struct Evaluator<'a, 'r> {
     state: &'a State,
     org: &'a OrgState,
     principal: Principal<'a>,
-    held: &'r [HeldScope],
-    /// The subject's own places, which limit every grant (UM-2).
-    reach: Reach,
+    held: &'r [GrantedScope<'a>],
     at: Option<&'r Place>,
     /// Whether the request is about administration, which goes on at closed places.
     administers: bool,
@@ -247,9 +248,11 @@ struct Evaluator<'a, 'r> {
 }
 
 impl<'a> Evaluator<'a, '_> {
-    fn exists(&self, ask: Ask<'_>) -> bool {
+    /// An owner holds everything that exists, but a rule only at its places and in its period.
+    fn owner(&self, user: &'a User, ask: Ask<'_>) -> Vec<Attempt<'a>> {
         let Self { state, org, .. } = self;
-        match ask {
+        let exists = match ask {
+            Ask::Rule { rule } => return self.rule(user, rule),
             // Step 4 has checked that both exist.
             Ask::Endpoint { .. } | Ask::Module { .. } => true,
             Ask::Scope { scope } => scope.parse().is_ok_and(|id| {
@@ -263,7 +266,9 @@ impl<'a> Evaluator<'a, '_> {
                 org.entities.contains_key(entity)
                     || if action == EntityAction::View { is_node() } else { has_scopes() }
             }
-        }
+        };
+
+        if exists { vec![Attempt::new(Basis::Owner, Reason::PermitOwner)] } else { Vec::new() }
     }
 
     fn user(
@@ -278,6 +283,7 @@ impl<'a> Evaluator<'a, '_> {
                     |_invalid| Vec::new(),
                     |module| self.permission(user, &Permission { module, action }),
                 ),
+                Ask::Rule { rule } => self.rule(user, rule),
                 Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. } => {
                     self.scopes_of_ask(ask, user.audience())
                 }
@@ -349,6 +355,7 @@ impl<'a> Evaluator<'a, '_> {
             self.placed(
                 Basis::Privilege(vec![right], Some(role)),
                 &Reach::Everywhere,
+                None,
                 endpoint.is_read(),
                 permit,
             )
@@ -361,43 +368,61 @@ impl<'a> Evaluator<'a, '_> {
         if self.administers { reach } else { reach.open(self.org) }
     }
 
-    /// Tries a grant that holds at certain places.
+    /// Tries a grant that holds at certain places. `member_at` is the place of the placed
+    /// membership that it comes from.
     fn placed(
         &self,
         basis: Basis<'a>,
         held_at: &Reach,
+        member_at: Option<&'a Place>,
         is_read: bool,
         permit: Result<(Reason, Obligations), Reason>,
     ) -> Attempt<'a> {
+        let attempt = |reason| Attempt { member_at, ..Attempt::new(basis, reason) };
+        let limit = self.principal.reach(member_at);
+
         let covers = |reach: &Reach| reach.covers(self.org, self.at.unwrap_or(&Place::Org));
-        let reach = if covers(held_at) && covers(&self.reach) {
+        let reach = if covers(held_at) && covers(&limit) {
             Reach::Everywhere
-        } else if self.at.is_none() && is_read && held_at.may_meet(self.org, &self.reach) {
-            let (open, own) = (self.open(held_at.clone()), self.open(self.reach.clone()));
-            if !open.may_meet(self.org, &own) {
-                return Attempt {
-                    reach: held_at.and(self.org, &self.reach),
-                    ..Attempt::new(basis, Reason::StoreInactive)
-                };
+        } else if self.at.is_none() && is_read && held_at.may_meet(self.org, &limit) {
+            let open = self.open(held_at.clone());
+            let open_limit = self.open(limit.clone());
+            if !open.may_meet(self.org, &open_limit) {
+                let reach = held_at.and(self.org, &limit);
+                return Attempt { reach, ..attempt(Reason::StoreInactive) };
             }
             // Where a zone crosses a concept, single stores may be closed.
-            self.open(open.and(self.org, &own))
+            self.open(open.and(self.org, &open_limit))
         } else {
-            return Attempt {
-                beyond_own: covers(held_at),
-                ..Attempt::new(basis, Reason::OutOfScope)
-            };
+            let beyond_own = member_at.is_none() && covers(held_at);
+            return Attempt { beyond_own, ..attempt(Reason::OutOfScope) };
         };
+
         match permit {
-            Err(reason) => Attempt::new(basis, reason),
-            Ok((reason, obligations)) => {
-                let limited = if reach == Reach::Everywhere {
-                    Obligations::empty()
-                } else {
-                    Obligations::PLACES
-                };
-                Attempt { obligations: obligations | limited, reach, ..Attempt::new(basis, reason) }
+            Err(reason) => attempt(reason),
+            Ok((reason, mut obligations)) => {
+                obligations.set(Obligations::PLACES, reach != Reach::Everywhere);
+                Attempt { obligations, reach, ..attempt(reason) }
             }
+        }
+    }
+
+    /// Tries a rule through each membership of its group. A request without a place needs the rule
+    /// in the whole org, whatever its action.
+    fn rule(&self, user: &'a User, id: &str) -> Vec<Attempt<'a>> {
+        let Some(rule) = self.org.rules.get(id) else { return Vec::new() };
+        let held = self.org.rules_of(user).filter(|held| held.rule.id == rule.id);
+        let in_force = held.filter(|held| held.bounds.hold(self.state.clock));
+
+        let permit = Ok((Reason::PermitScope, Obligations::empty()));
+        let attempt = |held: HeldRule<'a>| {
+            self.placed(Basis::Rule(held), &rule.terms.reach(), held.member_at(), false, permit)
+        };
+        let attempts: Vec<Attempt<'a>> = in_force.map(attempt).collect();
+        if attempts.is_empty() {
+            vec![Attempt::new(Basis::RuleNotHeld(rule), Reason::ScopeMissing)]
+        } else {
+            attempts
         }
     }
 
@@ -414,10 +439,9 @@ impl<'a> Evaluator<'a, '_> {
         let wider = scopes::wider(platform, self.org, scope);
         // Scopes for all instances come first, since they win over own scopes (AC-17).
         let global =
-            self.held.iter().filter(|held| wider.contains(&held.scope)).map(|held| (held, false));
-        let itself =
-            self.held.iter().filter(|held| held.scope == *scope).map(|held| (held, is_own));
-        let attempt = |(held, own): (&HeldScope, bool)| {
+            self.held.iter().filter(|it| wider.contains(&it.held.scope)).map(|it| (it, false));
+        let itself = self.held.iter().filter(|it| it.held.scope == *scope).map(|it| (it, is_own));
+        let attempt = |(GrantedScope { held, member_at }, own): (&GrantedScope<'a>, bool)| {
             let permit = if own {
                 self.owns(operation)
             } else {
@@ -426,6 +450,7 @@ impl<'a> Evaluator<'a, '_> {
             self.placed(
                 Basis::Scope(held.clone()),
                 &Reach::of_grant(&held.places),
+                *member_at,
                 operation.is_read,
                 permit,
             )
@@ -524,7 +549,7 @@ impl<'a> Evaluator<'a, '_> {
                     Operation { is_read, is_create, on_instance: on_instance && !is_create },
                 )
             }
-            Ask::Endpoint { .. } | Ask::Module { .. } => Vec::new(),
+            Ask::Endpoint { .. } | Ask::Module { .. } | Ask::Rule { .. } => Vec::new(),
         }
     }
 
@@ -538,21 +563,22 @@ impl<'a> Evaluator<'a, '_> {
         {
             return Vec::new();
         }
-        let of_node = |held: &&HeldScope| {
+        let of_node = |GrantedScope { held, .. }: &&GrantedScope<'a>| {
             scopes::find(&self.state.platform, self.org, &held.scope)
                 .is_some_and(|info| info.domain == node)
         };
-        let opens = |held: &HeldScope, obligations| {
+        let opens = |GrantedScope { held, member_at }: &GrantedScope<'a>, obligations| {
             self.placed(
                 Basis::Scope(held.clone()),
                 &Reach::of_grant(&held.places),
+                *member_at,
                 true,
                 Ok((Reason::PermitScope, obligations)),
             )
         };
         let full = self.held.iter().filter(of_node).map(|held| opens(held, Obligations::empty()));
-        let others = self.held.iter().filter(|held| {
-            is_custom && audience == Audience::Employee && held.control.is_some() && !of_node(held)
+        let others = self.held.iter().filter(|it| {
+            is_custom && audience == Audience::Employee && it.held.control.is_some() && !of_node(it)
         });
         full.chain(others.map(|held| opens(held, Obligations::EMPTY))).collect()
     }
@@ -588,6 +614,7 @@ impl<'a> Evaluator<'a, '_> {
             self.placed(
                 Basis::Permission(permission.clone(), Some(set)),
                 &Reach::of_grant(&set.grant.places),
+                set.member_at,
                 is_read,
                 permit,
             )
@@ -602,26 +629,4 @@ impl<'a> Evaluator<'a, '_> {
             attempts
         }
     }
-}
-
-/// Returns the scopes of which any permits an action on an entity, custom or the platform's.
-pub fn scopes_of_entity(
-    state: &State,
-    org: &OrgState,
-    entity: &str,
-    action: EntityAction,
-) -> Vec<ScopeId> {
-    let levels = match action {
-        EntityAction::View | EntityAction::Read => [ScopeLevel::Read, ScopeLevel::ReadOwn],
-        EntityAction::Create | EntityAction::Manage => [ScopeLevel::Manage, ScopeLevel::ManageOwn],
-    };
-    if let Some((entity, _)) = org.entities.get_key_value(entity) {
-        return levels.iter().filter_map(|level| scopes::generated(entity, *level)).collect();
-    }
-    let of_entity = state
-        .platform
-        .scopes
-        .iter()
-        .filter(|scope| scope.entity.as_str() == entity && levels.contains(&scope.level));
-    of_entity.map(|scope| scope.id.clone()).collect()
 }
