@@ -91,7 +91,9 @@ impl Index {
         }
         let endpoint = match request.ask {
             Ask::Endpoint { method, path } => org.record.matcher.find(method, path),
-            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => Match::Unknown,
+            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => {
+                Match::Unknown
+            }
         };
         PendingCheck { org: Some(org), person, said, endpoint }
     }
@@ -187,24 +189,25 @@ impl Index {
                 }
                 Some((target, route))
             }
-            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => None,
+            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => None,
         };
         let permission = match request.ask {
             Ask::Module { module, action } => match org.names.permission(module, action) {
                 NOBODY => return Err(Reason::ModuleUnknown),
                 known => known,
             },
-            Ask::Endpoint { .. } | Ask::Scope { .. } | Ask::Entity { .. } => NOBODY,
+            Ask::Endpoint { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => {
+                NOBODY
+            }
         };
         // Prefetches the keys that are usually looked up, before waiting for the store's memory.
-        person.prefetch(permission);
+        person.own.prefetch(permission);
         called
             .iter()
             .flat_map(|(_, route)| &route.scopes)
-            .for_each(|scope| person.prefetch(scope_key(*scope)));
+            .for_each(|scope| person.own.prefetch(scope_key(*scope)));
         let administers = administers(request.ask);
         let at = self.gate(org, pending.said, administers)?;
-        let within = matches!(at, At::Here(above) if person.everywhere || person.reach.iter().any(|place_id| above.has(*place_id)));
         let me = request.subject;
         uses.found.set(Use::Seen);
         let who = Evaluator {
@@ -213,7 +216,6 @@ impl Index {
             me,
             permission,
             at,
-            within,
             administers,
             context: request.context,
             uses,
@@ -332,7 +334,9 @@ fn administers(ask: Ask<'_>) -> bool {
 fn nothing_held(ask: Ask<'_>) -> Reason {
     match ask {
         Ask::Module { .. } => Reason::PermissionMissing,
-        Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. } => Reason::ScopeMissing,
+        Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } | Ask::Endpoint { .. } => {
+            Reason::ScopeMissing
+        }
     }
 }
 

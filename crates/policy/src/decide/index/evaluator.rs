@@ -4,12 +4,13 @@
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::holdings::{Held, Holdings};
 use super::matcher::Target;
 use super::org::OrgRecord;
 use super::place_id::{CoveringPlaces, Kind, PlaceId};
-use super::principal::{Held, PrincipalRecord};
+use super::principal::PrincipalRecord;
 use super::routes::Route;
-use super::symbols::{CONTROLLED, EntityFacts, NOBODY, domain_key, scope_key};
+use super::symbols::{CONTROLLED, NOBODY, domain_key, scope_key};
 use super::usage_bits::Use;
 use crate::decide::evaluate::nearness;
 use crate::decide::request::{Ask, Context, Decision, EntityAction, Obligations, Reason, Subject};
@@ -69,6 +70,23 @@ pub(super) enum At {
     Here(CoveringPlaces),
 }
 
+impl At {
+    /// Whether a place covers the request. Only the whole org covers one without a place.
+    #[inline(always)]
+    fn lies_in(&self, place_id: PlaceId) -> bool {
+        match self {
+            Self::Unsaid => place_id == PlaceId::ORG,
+            Self::Here(above) => above.has(place_id),
+        }
+    }
+
+    /// Whether the reach of some holdings covers the request.
+    #[inline(always)]
+    fn is_within(&self, holdings: &Holdings) -> bool {
+        holdings.everywhere || holdings.reach.iter().any(|place_id| self.lies_in(*place_id))
+    }
+}
+
 /// Properties of the requested operation that matter for own scopes and for places.
 #[derive(Clone, Copy, Debug)]
 struct Operation {
@@ -85,8 +103,6 @@ pub(super) struct Evaluator<'a> {
     /// Key of the requested permission, or `NOBODY` if the request is about something else.
     pub(super) permission: u32,
     pub(super) at: At,
-    /// Whether the requested place lies within the subject's own places.
-    pub(super) within: bool,
     /// Whether the request is about administration, which goes on at closed places.
     pub(super) administers: bool,
     pub(super) context: Context<'a>,
@@ -145,7 +161,7 @@ impl Evaluator<'_> {
     pub(super) fn user(&self, ask: Ask<'_>, called: Option<(Target, &Route)>) -> Decision {
         if self.person.owner {
             self.uses.flag(self.person.itself());
-            return self.unheard_of(ask).unwrap_or(Reason::PermitOwner).into();
+            return self.owner(ask).into();
         }
         let mut tally = Outcomes::default();
         let otherwise = match (called, ask) {
@@ -176,6 +192,7 @@ impl Evaluator<'_> {
                 tally.take(self.permission(self.permission, action == Action::View));
                 Reason::PermissionMissing
             }
+            (None, Ask::Rule { rule }) => return self.rule(rule).into(),
             (None, Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. }) => {
                 self.scopes_of_ask(ask, &mut tally);
                 Reason::ScopeMissing
@@ -194,23 +211,41 @@ impl Evaluator<'_> {
         held.map(|mark| self.uses.flag(mark)).count() > 0
     }
 
-    /// Returns the reason for denying an owner something that doesn't exist. An owner holds
-    /// everything else.
-    fn unheard_of(&self, ask: Ask<'_>) -> Option<Reason> {
+    /// An owner holds everything that exists, but a rule only at its places and in its period.
+    fn owner(&self, ask: Ask<'_>) -> Reason {
         let names = &self.org.names;
-        let (known, otherwise) = match ask {
+        let exists = match ask {
+            Ask::Rule { rule } => return self.rule(rule),
             // Step 4 has checked that both exist.
-            Ask::Endpoint { .. } | Ask::Module { .. } => (true, Reason::PermissionMissing),
-            Ask::Scope { scope } => (names.asked_scope(scope).is_some(), Reason::ScopeMissing),
-            Ask::Entity { entity, action } => {
-                let known = |facts: &EntityFacts| {
-                    facts.custom
-                        || if action == EntityAction::View { facts.node } else { facts.scoped }
-                };
-                (names.entity(entity).is_some_and(known), Reason::ScopeMissing)
-            }
+            Ask::Endpoint { .. } | Ask::Module { .. } => true,
+            Ask::Scope { scope } => names.asked_scope(scope).is_some(),
+            Ask::Entity { entity, action } => names.entity(entity).is_some_and(|facts| {
+                facts.custom || if action == EntityAction::View { facts.node } else { facts.scoped }
+            }),
         };
-        (!known).then_some(otherwise)
+
+        if exists { Reason::PermitOwner } else { Reason::ScopeMissing }
+    }
+
+    /// Tries a rule: it must apply at the place, and the user must be an owner or a member there.
+    fn rule(&self, id: &str) -> Reason {
+        let Some(rule) = self.org.people.rules.get(id) else { return Reason::ScopeMissing };
+        let applies = || rule.places.iter().any(|place_id| self.at.lies_in(*place_id));
+        if self.person.owner {
+            return if applies() { Reason::PermitScope } else { Reason::OutOfScope };
+        }
+
+        let mut reason = Reason::ScopeMissing;
+        for membership in self.person.held(rule.membership) {
+            match self.reaches(membership, false) {
+                Ok((_, at)) if applies() => {
+                    self.uses.held(membership, at);
+                    return Reason::PermitScope;
+                }
+                Ok(_) | Err(_) => reason = Reason::OutOfScope,
+            }
+        }
+        reason
     }
 
     pub(super) fn application(&self, ask: Ask<'_>, called: Option<(Target, &Route)>) -> Decision {
@@ -218,6 +253,7 @@ impl Evaluator<'_> {
         let Some((target, route)) = called else {
             return match ask {
                 Ask::Module { .. } => Reason::PermissionMissing.into(),
+                Ask::Rule { .. } => Reason::ScopeMissing.into(),
                 Ask::Scope { .. } | Ask::Entity { .. } | Ask::Endpoint { .. } => {
                     self.scopes_of_ask(ask, &mut tally);
                     tally.decision(Obligations::empty(), Reason::ScopeMissing)
@@ -272,36 +308,35 @@ impl Evaluator<'_> {
     /// Returns whether something that is held in the whole org permits at the requested place,
     /// within the user's own places.
     fn own_places(&self, is_read: bool) -> Result<Obligations, Reason> {
-        let person = self.person;
-        let holds = match self.at {
-            At::Here(_) => self.within,
-            At::Unsaid => person.everywhere || is_read && self.meets_open(PlaceId::ORG),
-        };
-        if !holds {
-            return Err(self.elsewhere(is_read, || self.meets(PlaceId::ORG)));
+        let own = &self.person.own;
+        if self.at.is_within(own) {
+            Ok(Obligations::empty())
+        } else if is_read && matches!(self.at, At::Unsaid) && self.meets_open(own, PlaceId::ORG) {
+            Ok(Obligations::PLACES)
+        } else {
+            Err(self.elsewhere(is_read, || self.meets(own, PlaceId::ORG)))
         }
-        let limited = matches!(self.at, At::Unsaid) && !person.everywhere;
-        Ok(if limited { Obligations::PLACES } else { Obligations::empty() })
     }
 
     /// Returns whether something that is held permits at the requested place. Gives the obligation
     /// `places` if it only holds at some places, and a bit for each of its places that counts.
     fn reaches(&self, held: Held<'_>, is_read: bool) -> Result<(Obligations, u32), Reason> {
-        let person = self.person;
+        let within = held.within;
         let whole =
-            || if person.everywhere { held.which(|place_id| place_id == PlaceId::ORG) } else { 0 };
+            || if within.everywhere { held.which(|place_id| place_id == PlaceId::ORG) } else { 0 };
         let (at, limited) = match &self.at {
-            At::Here(above) if self.within => (held.which(|place_id| above.has(place_id)), false),
+            At::Here(above) if self.at.is_within(within) => {
+                (held.which(|place_id| above.has(place_id)), false)
+            }
             At::Here(_) => (0, false),
             At::Unsaid if is_read => {
-                (held.which(|place_id| self.meets_open(place_id)), whole() == 0)
+                (held.which(|place_id| self.meets_open(within, place_id)), whole() == 0)
             }
             At::Unsaid => (whole(), false),
         };
         if at == 0 {
-            return Err(
-                self.elsewhere(is_read, || held.which(|place_id| self.meets(place_id)) != 0)
-            );
+            return Err(self
+                .elsewhere(is_read, || held.which(|place_id| self.meets(within, place_id)) != 0));
         }
         Ok((if limited { Obligations::PLACES } else { Obligations::empty() }, at))
     }
@@ -316,19 +351,15 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Whether a place may have a store in common with the subject's own places.
-    fn meets(&self, place_id: PlaceId) -> bool {
-        self.person.reach.iter().any(|own| self.may_meet(place_id, *own))
+    /// Whether a place may have a store in common with the reach of some holdings.
+    fn meets(&self, within: &Holdings, place_id: PlaceId) -> bool {
+        within.reach.iter().any(|own| self.may_meet(place_id, *own))
     }
 
     /// Like `meets`, without closed places.
-    fn meets_open(&self, place_id: PlaceId) -> bool {
+    fn meets_open(&self, within: &Holdings, place_id: PlaceId) -> bool {
         self.is_open(place_id)
-            && self
-                .person
-                .reach
-                .iter()
-                .any(|own| self.may_meet(place_id, *own) && self.is_open(*own))
+            && within.reach.iter().any(|own| self.may_meet(place_id, *own) && self.is_open(*own))
     }
 
     /// Whether a place is open for this request.
@@ -391,13 +422,14 @@ impl Evaluator<'_> {
 
     fn set(&self, key: u32, is_read: bool) -> Outcomes {
         let mut tally = Outcomes::closed(Reason::PermissionMissing);
-        let Some(held) = self.person.held(key) else { return tally };
-        match self.reaches(held, is_read) {
-            Ok((obligations, at)) => {
-                self.uses.held(held, at);
-                tally.permit(Reason::PermitSet, obligations);
+        for held in self.person.held(key) {
+            match self.reaches(held, is_read) {
+                Ok((obligations, at)) => {
+                    self.uses.held(held, at);
+                    tally.permit(Reason::PermitSet, obligations);
+                }
+                Err(reason) => tally.deny(reason),
             }
-            Err(reason) => tally.deny(reason),
         }
         tally
     }
@@ -435,20 +467,21 @@ impl Evaluator<'_> {
         let mut tally = Outcomes::closed(Reason::ScopeMissing);
         let wider = facts.map_or(&[][..], |facts| &facts.wider).iter().map(|wide| (*wide, false));
         for (scope, own) in wider.chain(std::iter::once((scope, own))) {
-            let Some(held) = self.person.held(scope_key(scope)) else { continue };
-            let permit = self.reaches(held, operation.is_read).and_then(|(limited, at)| {
-                let (reason, owned) = if own {
-                    (Reason::PermitOwn, self.owns(operation)?)
-                } else {
-                    (Reason::PermitScope, Obligations::empty())
-                };
-                Ok((reason, owned | limited, at))
-            });
-            match permit {
-                Err(reason) => tally.deny(reason),
-                Ok((reason, obligations, at)) => {
-                    self.uses.held(held, at);
-                    tally.permit(reason, obligations);
+            for held in self.person.held(scope_key(scope)) {
+                let permit = self.reaches(held, operation.is_read).and_then(|(limited, at)| {
+                    let (reason, owned) = if own {
+                        (Reason::PermitOwn, self.owns(operation)?)
+                    } else {
+                        (Reason::PermitScope, Obligations::empty())
+                    };
+                    Ok((reason, owned | limited, at))
+                });
+                match permit {
+                    Err(reason) => tally.deny(reason),
+                    Ok((reason, obligations, at)) => {
+                        self.uses.held(held, at);
+                        tally.permit(reason, obligations);
+                    }
                 }
             }
         }
@@ -531,7 +564,7 @@ impl Evaluator<'_> {
                     tally,
                 );
             }
-            Ask::Endpoint { .. } | Ask::Module { .. } => {}
+            Ask::Endpoint { .. } | Ask::Module { .. } | Ask::Rule { .. } => {}
         }
     }
 
@@ -539,13 +572,14 @@ impl Evaluator<'_> {
     fn node(&self, node: &str, tally: &mut Outcomes) {
         let Some(facts) = self.org.names.entity(node).filter(|facts| facts.node) else { return };
         let mut look = |key: u32, obligations: Obligations| {
-            let Some(held) = self.person.held(key) else { return };
-            match self.reaches(held, true) {
-                Ok((limited, at)) => {
-                    self.uses.held(held, at);
-                    tally.permit(Reason::PermitScope, obligations | limited);
+            for held in self.person.held(key) {
+                match self.reaches(held, true) {
+                    Ok((limited, at)) => {
+                        self.uses.held(held, at);
+                        tally.permit(Reason::PermitScope, obligations | limited);
+                    }
+                    Err(reason) => tally.deny(reason),
                 }
-                Err(reason) => tally.deny(reason),
             }
         };
         if let Some(domain) = self.org.names.domain(node) {

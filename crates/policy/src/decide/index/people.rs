@@ -13,7 +13,8 @@ use super::bucket::Site;
 use super::persistent_vec::PersistentVec;
 use super::place_id::PlaceId;
 use super::principal::{self, GroupKeys, PrincipalRecord};
-use super::symbols::SymbolTable;
+use super::rules::RuleRecords;
+use super::symbols::{self, SymbolTable};
 use crate::model::ids::*;
 use crate::model::object::{Audience, CredentialKind, Store};
 use crate::model::place::Place;
@@ -21,9 +22,9 @@ use crate::model::scopes;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Grants, Stored};
 
-type Table<K, V> = GenericHashMap<K, V, FixedState, DefaultSharedPtr>;
+pub type Table<K, V> = GenericHashMap<K, V, FixedState, DefaultSharedPtr>;
 
-fn table<K: Hash + Eq + Clone, V: Clone>(seed: u64) -> Table<K, V> {
+pub fn table<K: Hash + Eq + Clone, V: Clone>(seed: u64) -> Table<K, V> {
     Table::with_hasher(FixedState::with_seed(seed))
 }
 
@@ -72,17 +73,18 @@ pub fn site(
     Site { zone, concept, name }
 }
 
-/// Assigns numbers to places.
-pub struct PlaceInterner<'a> {
+/// Assigns numbers to places and user groups.
+pub struct Interner<'a> {
     org: &'a OrgState,
     zones: &'a mut Tree<ZoneCode>,
     concepts: &'a mut Tree<ConceptCode>,
     stores: &'a mut NamedStores,
+    membership_keys: &'a mut Table<UserGroupId, u32>,
     /// Stores that got a number for the first time.
     new: Vec<StoreCode>,
 }
 
-impl PlaceInterner<'_> {
+impl Interner<'_> {
     /// Returns the numbers of places.
     pub fn place_ids(&mut self, places: &[Place]) -> Vec<PlaceId> {
         places.iter().map(|place| self.place_id(place)).collect()
@@ -98,6 +100,17 @@ impl PlaceInterner<'_> {
                 self.stores.number(code.as_str()).unwrap_or_else(|| self.name_store(code)),
             ),
         }
+    }
+
+    /// Returns the key that the members of a user group hold.
+    pub fn membership_key(&mut self, group: &UserGroupId) -> u32 {
+        if let Some(key) = self.membership_keys.get(group) {
+            return *key;
+        }
+
+        let key = symbols::membership_key(self.membership_keys.len());
+        self.membership_keys.insert(group.clone(), key);
+        key
     }
 
     fn name_store(&mut self, code: &StoreCode) -> u32 {
@@ -119,6 +132,9 @@ pub struct People {
     applications: Table<ApplicationId, Arc<PrincipalRecord>>,
     /// Stores that their assignments name.
     pub stores: NamedStores,
+    pub rules: RuleRecords,
+    /// A key stays the same for as long as the index lives.
+    membership_keys: Table<UserGroupId, u32>,
     seed: u64,
     /// The number of records written so far.
     pub written: u64,
@@ -128,13 +144,23 @@ impl People {
     /// Creates an empty table. The seed only has to be unknown to those who choose ids.
     pub fn nobody(seed: u64) -> Self {
         let stores = NamedStores { numbers: table(seed), sites: PersistentVec::new([]) };
-        Self { users: table(seed), applications: table(seed), stores, seed, written: 0 }
+        Self {
+            users: table(seed),
+            applications: table(seed),
+            stores,
+            rules: RuleRecords::new(seed),
+            membership_keys: table(seed),
+            seed,
+            written: 0,
+        }
     }
 
-    /// Removes all users and applications. Stores keep their numbers, since the stores' entries
-    /// contain them.
+    /// Removes all users, applications and rules. Stores keep their numbers, since the stores'
+    /// entries contain them.
     pub fn forget(&mut self) {
-        (self.users, self.applications) = (table(self.seed), table(self.seed));
+        self.users = table(self.seed);
+        self.applications = table(self.seed);
+        self.rules = RuleRecords::new(self.seed);
     }
 
     pub fn user(&self, id: &str) -> Option<&PrincipalRecord> {
@@ -171,6 +197,8 @@ pub enum Touched {
     /// A role, so its users and applications.
     Role(RoleId),
     Application(ApplicationId),
+    /// A rule. Its holders get other decisions, although their records stay the same.
+    Rule(RuleId),
 }
 
 impl Touched {
@@ -191,6 +219,7 @@ impl Touched {
             Stored::UserGroup(o) => Self::Group(o.id.clone()),
             Stored::Attachment(o) => match o.grants() {
                 Grants::GroupSets(group, _) => Self::Group(group.clone()),
+                Grants::PlacedMemberships(user, _) => Self::User(user.clone()),
                 Grants::Modules(_) => Self::Names,
                 // The places that are in force are stored in the user too.
                 Grants::TemporaryPlaces(..) => return None,
@@ -198,6 +227,9 @@ impl Touched {
                 Grants::Actions(_) | Grants::Identity(_) | Grants::Tokens(_) => return None,
                 Grants::Nothing => return None,
             },
+            Stored::Rule(o) => Self::Rule(o.id.clone()),
+            // Only tests read opening hours.
+            Stored::Hours(_) => return None,
             Stored::Set(o) => Self::Set(o.id.clone()),
             Stored::Role(o) => Self::Role(o.id.clone()),
             Stored::Application(o) => Self::Application(o.id.clone()),
@@ -270,11 +302,10 @@ impl Touched {
             .collect()
     }
 
-    /// Adds the affected users.
+    /// Adds the users whose records are stale.
     pub fn users(&self, org: &OrgState, all: &mut BTreeSet<UserId>) {
-        let of_group = |group: &UserGroupId, all: &mut BTreeSet<UserId>| {
-            all.extend(org.group_users.get(group).into_iter().flatten().cloned())
-        };
+        let of_group =
+            |group: &UserGroupId, all: &mut BTreeSet<UserId>| all.extend(org.members_of(group));
         match self {
             Self::Names => all.extend(org.users.keys().cloned()),
             Self::User(id) => {
@@ -289,7 +320,7 @@ impl Touched {
                 .for_each(|group| of_group(group, all)),
             Self::Set(set) => all.extend(org.set_holders(set)),
             Self::Role(role) => all.extend(org.role_users.get(role).into_iter().flatten().cloned()),
-            Self::Trees | Self::Application(_) => {}
+            Self::Trees | Self::Application(_) | Self::Rule(_) => {}
         }
     }
 
@@ -303,7 +334,21 @@ impl Touched {
             Self::Application(id) => {
                 all.insert(id.clone());
             }
-            Self::Trees | Self::User(_) | Self::Group(_) | Self::Control(_) | Self::Set(_) => {}
+            Self::Trees
+            | Self::User(_)
+            | Self::Group(_)
+            | Self::Control(_)
+            | Self::Set(_)
+            | Self::Rule(_) => {}
+        }
+    }
+
+    /// Adds the affected rules.
+    fn rules(&self, org: &OrgState, all: &mut BTreeSet<RuleId>) {
+        if let Self::Rule(id) = self {
+            all.insert(id.clone());
+        } else if *self == Self::Names {
+            all.extend(org.rules.iter().map(|rule| rule.id.clone()));
         }
     }
 }
@@ -312,7 +357,7 @@ impl Touched {
 const KEYS_OF_RECORD: u64 = 80;
 
 impl People {
-    /// Reads the affected users and applications again. Returns the stores that assignments name
+    /// Reads the affected users, applications and rules again. Returns the stores that these name
     /// for the first time.
     pub fn refresh(
         &mut self,
@@ -323,15 +368,29 @@ impl People {
         (zones, concepts): (&mut Tree<ZoneCode>, &mut Tree<ConceptCode>),
         mut slot: impl FnMut(&GroupId) -> u32,
     ) -> Vec<StoreCode> {
-        let (mut users, mut applications) = (BTreeSet::new(), BTreeSet::new());
+        let mut users = BTreeSet::new();
+        let mut applications = BTreeSet::new();
+        let mut rules = BTreeSet::new();
         for what in touched {
             what.users(org, &mut users);
             what.applications(org, &mut applications);
+            what.rules(org, &mut rules);
         }
-        self.written += applications.len() as u64;
+        self.written += (applications.len() + rules.len()) as u64;
+
+        let mut atlas = Interner {
+            org,
+            zones,
+            concepts,
+            stores: &mut self.stores,
+            membership_keys: &mut self.membership_keys,
+            new: Vec::new(),
+        };
+        for id in &rules {
+            self.rules.refresh(org, id, state.clock, &mut atlas);
+        }
+
         let mut groups = GroupKeys::new();
-        let mut atlas =
-            PlaceInterner { org, zones, concepts, stores: &mut self.stores, new: Vec::new() };
         for id in users {
             match org.users.get(&id) {
                 Some(user) => {
@@ -346,6 +405,7 @@ impl People {
                 }
             }
         }
+
         for id in applications {
             match org.applications.get(&id) {
                 Some(application) => {

@@ -38,6 +38,11 @@ pub fn domain_key(number: u32) -> u32 {
 /// The key for holding any scope that comes from an access control.
 pub const CONTROLLED: u32 = 3 << KIND;
 
+/// Returns the key for being a member of a user group.
+pub fn membership_key(group: usize) -> u32 {
+    (CONTROLLED + 1).saturating_add(number(group))
+}
+
 fn permission_key(module: u32, action: Action) -> u32 {
     1 << KIND | module << 3 | action as u32
 }
