@@ -37,7 +37,7 @@ pub enum Used {
     Open(EndpointId),
     /// A user's ownership of the org.
     Owner(UserId),
-    /// A user's membership of a user group.
+    /// A user's memberships of a user group, ordinary and placed ones together.
     Membership(UserId, UserGroupId),
     /// An access control of a user group.
     Control(UserGroupId, ControlId),

@@ -67,14 +67,6 @@ pub fn listed(
     max: usize,
 ) -> Page {
     let mut page = Page::default();
-    let is_at = |used: &Used, object: &str| {
-        let Used::Control(group, control) = used else { return false };
-        let grants = org.user_groups.get(group).into_iter().flat_map(|group| group.controls.iter());
-        grants.into_iter().any(|grant| {
-            grant.control == *control
-                && grant.places.iter().any(|place| place.to_string() == object)
-        })
-    };
     for ordinal in 1..=KINDS {
         let first = format!("{ordinal:02}\t");
         // Kinds before that of the cursor are finished, and needn't be listed again.
@@ -86,7 +78,7 @@ pub fn listed(
             Some(_) | None => None,
         };
         let wanted = |used: &Used| {
-            of.is_none_or(|object| used.touches(object) || is_at(used, object))
+            of.is_none_or(|object| used.touches(object) || is_at(org, used, object))
                 && from.is_none_or(|after| used.key().as_str() > after)
         };
         let lacking = max.saturating_add(1).saturating_sub(page.grants.len());
@@ -107,6 +99,19 @@ pub fn listed(
         }
     }
     page
+}
+
+/// Whether a grant is assigned at a place that its key does not name.
+fn is_at(org: &OrgState, used: &Used, object: &str) -> bool {
+    let is_named = |place: &Place| place.to_string() == object;
+    if let Used::Membership(user, group) = used {
+        let mut placed = org.attachments.placed_memberships(user).iter();
+        return placed.any(|it| it.group == *group && is_named(&it.place));
+    }
+
+    let Used::Control(group, control) = used else { return false };
+    let mut grants = org.user_groups.get(group).into_iter().flat_map(|group| group.controls.iter());
+    grants.any(|grant| grant.control == *control && grant.places.iter().any(is_named))
 }
 
 /// Returns the allocations of groups to stores, starting with the group in a key.
@@ -145,9 +150,7 @@ fn of_kind(state: &State, org: &OrgState, ordinal: u8) -> Vec<Used> {
             .collect(),
         7 => users()
             .flat_map(|user| {
-                user.more()
-                    .groups
-                    .iter()
+                org.memberships_of(user)
                     .map(|of| Used::Membership(user.id.clone(), of.group.clone()))
             })
             .collect(),

@@ -148,6 +148,12 @@ impl Collector<'_> {
             (Basis::Owner, Principal::User(user)) => {
                 used.insert(Used::Owner(user.id.clone()));
             }
+            (Basis::Rule(held), Principal::User(user)) => {
+                used.insert(match held.membership {
+                    Some(membership) => Used::Membership(user.id.clone(), membership.group.clone()),
+                    None => Used::Owner(user.id.clone()),
+                });
+            }
             (Basis::EveryScope(_, each), _) => each.iter().for_each(|one| self.attempt(one, used)),
             (Basis::Scope(held), Principal::User(user)) => {
                 self.scope(user, held, attempt.obligations.contains(Obligations::EMPTY), used)
@@ -194,6 +200,8 @@ impl Collector<'_> {
                 Basis::Owner
                 | Basis::Scope(_)
                 | Basis::ScopeNotHeld(_)
+                | Basis::Rule(_)
+                | Basis::RuleNotHeld(_)
                 | Basis::Permission(..)
                 | Basis::Privilege(..)
                 | Basis::Group(_),
@@ -255,11 +263,11 @@ impl Collector<'_> {
         let at = self.trace.place.as_ref().and_then(|place| place.as_ref().ok());
         let open =
             |reach: Reach| if administers(self.request.ask) { reach } else { reach.open(self.org) };
-        let own = open(Reach::of_user(user));
+        let limit = open(Reach::of_member(user, held.member_at));
         let counts = |place: &&Place| match at {
             Some(at) => place.covers(self.org, at),
             None if permission.action == Action::View => {
-                open(Reach::of_places(std::slice::from_ref(*place))).may_meet(self.org, &own)
+                open(Reach::of_places(std::slice::from_ref(*place))).may_meet(self.org, &limit)
             }
             None => **place == Place::Org,
         };
