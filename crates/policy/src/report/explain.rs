@@ -24,6 +24,7 @@ mod assign;
 mod miss;
 mod prose;
 mod remedy;
+mod rule;
 mod way;
 
 #[doc(hidden)]
@@ -276,6 +277,14 @@ pub struct Remedy {
 
 /// Explains the answer to a request.
 pub fn explain(state: &State, request: &Request<'_>) -> Explanation {
+    let mut explanation = explain_without_remedies(state, request);
+    if explanation.reason.verdict() == Verdict::Deny || explanation.would_deny.is_some() {
+        explanation.remedies = remedy::remedies(state, &[*request]);
+    }
+    explanation
+}
+
+fn explain_without_remedies(state: &State, request: &Request<'_>) -> Explanation {
     let (decision, trace) = evaluate(state, request);
     let Decision { reason, would_deny, obligations } = decision;
     let limited = obligations.contains(Obligations::PLACES);
@@ -300,13 +309,11 @@ pub fn explain(state: &State, request: &Request<'_>) -> Explanation {
         remedies: Vec::new(),
     };
     explanation.miss = miss::nearest(state, request, &explanation);
-    explanation.sentence = prose::sentence(&explanation);
+    explanation.sentence =
+        rule::denial(state, request, reason).unwrap_or_else(|| prose::sentence(&explanation));
     if reason == Reason::KeyExpired && trace.org.is_some_and(|org| org.tokens_name_applications()) {
         explanation.sentence +=
             ", or have the application authenticate with a token from an identity provider";
-    }
-    if reason.verdict() == Verdict::Deny || would_deny.is_some() {
-        explanation.remedies = remedy::remedies(state, request);
     }
     explanation
 }
@@ -402,7 +409,7 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
         Step::Place { place: request.context.place.unwrap_or_default().into(), closed, closed_by }
     }));
     steps.extend(trace.outcomes.as_ref().map(|outcomes| Step::Ways {
-        ways: outcomes.attempts.iter().map(Way::from).collect(),
+        ways: outcomes.attempts.iter().map(|attempt| Way::new(org, attempt)).collect(),
         otherwise: outcomes.otherwise,
         always: outcomes.always,
     }));

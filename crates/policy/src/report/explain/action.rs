@@ -1,39 +1,67 @@
-//! Explains the decision on an action of an action table.
+//! Explains the decision on an action that rules or an action table define.
 
-use super::{Explanation, explain, remedy};
+use itertools::Itertools;
+
+use super::{Explanation, explain, explain_without_remedies, remedy, rule};
 use crate::decide::evaluate;
 use crate::decide::reason::DecisionReason;
-use crate::decide::request::Verdict;
+use crate::decide::request::{Ask, Request, Verdict};
 use crate::decide::target::{Asked, Selected};
-use crate::model::condition::Test;
+use crate::model::alternatives::Origin;
 use crate::model::state::State;
 
-/// Explains any request. For an action, the steps are those of the nearest row's scope.
+/// Explains any request. For an action, the steps are those of the nearest alternative.
 pub fn explain_selected(state: &State, asked: &Asked<'_>, selected: &Selected<'_>) -> Explanation {
-    let mut explanation = explain(state, &selected.nearest);
-    let Asked::Action(resource) = asked else { return explanation };
+    let Asked::Action(resource) = asked else { return explain(state, &selected.nearest) };
     let (entity, action) = (&resource.entity, &resource.action);
     let decision = evaluate::decide(state, &selected.request);
+
+    let mut explanation = match selected.origin {
+        Some(_) => explain_alternatives(state, selected),
+        None => explain(state, &selected.nearest),
+    };
     explanation.asked = format!("{action} {entity}").into();
-    (explanation.reason, explanation.obligations) = (decision.reason, decision.obligations);
+    explanation.reason = decision.reason;
+    explanation.obligations = decision.obligations;
     explanation.places = selected.places(state, decision);
+
     if let Some(detail) = selected.detail(decision) {
         explanation.sentence = detail;
     } else if selected.reason(decision) == DecisionReason::ActionUnknown {
         explanation.sentence =
             format!("entity `{entity}` has no action `{action}` for this request");
-    } else if let Some((number, row)) = selected.row
-        && decision.verdict() == Verdict::Permit
-        && !row.require.is_empty()
-    {
-        let tests: Vec<String> = row.require.iter().map(Test::to_string).collect();
-        explanation.sentence +=
-            &format!("; the request meets row {number}: {}", tests.join(" and "));
-    }
-    // Only the scope of a row whose tests hold is a fix.
-    if selected.row.is_some() && selected.lacking != Some(selected.nearest) {
-        explanation.remedies =
-            selected.lacking.map(|it| remedy::remedies(state, &it)).unwrap_or_default();
+    } else if decision.verdict() == Verdict::Permit {
+        explanation.sentence.extend(selected.origin.and_then(met_tests));
     }
     explanation
+}
+
+/// Explains the nearest alternative. Only an alternative whose tests hold yields a remedy.
+fn explain_alternatives(state: &State, selected: &Selected<'_>) -> Explanation {
+    let Some(lacking) = selected.lacking else {
+        return explain_without_remedies(state, &selected.nearest);
+    };
+    let is_rule = |request: &Request<'_>| matches!(request.ask, Ask::Rule { .. });
+    let sufficient = selected.sufficient();
+    let local_rules = rule::applicable(state, &sufficient);
+
+    // A rule for other places can be denied for the same reason, but explains less.
+    let denial = evaluate::decide(state, &selected.nearest);
+    let local = local_rules.iter().find(|it| evaluate::decide(state, it) == denial);
+    let mut explanation = explain_without_remedies(state, local.unwrap_or(&selected.nearest));
+
+    let scope = std::iter::once(lacking).chain(sufficient).find(|it| !is_rule(it));
+    let requests = local_rules.iter().copied().chain(scope).collect_vec();
+    explanation.remedies = remedy::remedies(state, &requests);
+    explanation
+}
+
+/// The end of a permit's sentence, which lists the tests that the request has passed.
+fn met_tests(origin: Origin<'_>) -> Option<String> {
+    let tests = match origin {
+        Origin::Row(_, row) => row.require.iter().join(" and "),
+        Origin::Rule(rule) => rule.terms.tests.iter().join(" and "),
+        Origin::Standard(_) => return None,
+    };
+    (!tests.is_empty()).then(|| format!("; the request meets {origin}: {tests}"))
 }

@@ -20,7 +20,7 @@ use crate::model::scopes;
 use crate::model::state::{OrgState, State, Via};
 
 /// Number of remedies of one kind that are offered at most. The smallest come first.
-const OFFERED_MAX: usize = 3;
+pub const OFFERED_MAX: usize = 3;
 
 /// Returns assignments that might permit a user's or an application's request. The caller must try
 /// each.
@@ -52,6 +52,10 @@ fn of_user(
     called: Option<&MatchedEndpoint<'_>>,
     at: &Place,
 ) -> Vec<Fix> {
+    if let Ask::Rule { rule } = request.ask {
+        return super::rule::fix(org, user, rule, at).into_iter().collect();
+    }
+
     let mut fixes = Vec::new();
     for permission in permissions(request.ask, called) {
         fixes.extend(set(state, org, user, &permission, at));
@@ -151,7 +155,7 @@ fn permissions(ask: Ask<'_>, called: Option<&MatchedEndpoint<'_>>) -> Vec<Permis
             .and_then(MatchedEndpoint::routes)
             .map(|routes| routes.permissions.clone())
             .unwrap_or_default(),
-        Ask::Scope { .. } | Ask::Entity { .. } => Vec::new(),
+        Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => Vec::new(),
     }
 }
 
@@ -173,7 +177,7 @@ fn wanted_scopes(
             .into_iter()
             .collect(),
         Ask::Entity { entity, action } => scopes_of_entity(state, org, entity, action),
-        Ask::Module { .. } => Vec::new(),
+        Ask::Module { .. } | Ask::Rule { .. } => Vec::new(),
     }
 }
 
@@ -266,7 +270,11 @@ fn join(
     };
     let mut groups: Vec<_> = groups.filter(|group| group.controls.iter().any(gives)).collect();
     groups.sort_by_key(|group| (group.controls.len(), group.id.clone()));
-    let fix = |group: &Arc<UserGroup>| Fix {
+    groups.into_iter().take(OFFERED_MAX).map(|group| membership(user, group)).collect()
+}
+
+pub fn membership(user: &User, group: &UserGroup) -> Fix {
+    Fix {
         text: format!("add `user:{}` to user group `{}`", user.id, group.name),
         command: Command::AssignMembers {
             org: user.org.clone(),
@@ -276,8 +284,7 @@ fn join(
             bounds: Bounds::ALWAYS,
             applications: Vec::new(),
         },
-    };
-    groups.into_iter().take(OFFERED_MAX).map(fix).collect()
+    }
 }
 
 /// Returns assignments of controls with one of the scopes, at the place, to a group of the user.
@@ -311,7 +318,7 @@ fn control(
         .filter(|(id, audience, _)| fits(*audience) && givers.contains(id) && is_new(id))
         .collect();
     controls.sort_by_key(|(id, _, scopes)| (*scopes, (*id).clone()));
-    let members = org.group_users.get(&group.id).map_or(0, |users| users.len() as u64);
+    let members = org.members_of(&group.id).len() as u64;
     let fix = |(id, _, _): (&ControlId, Option<Audience>, usize)| Fix {
         text: format!(
             "assign access control `{id}` at {at} to user group `{}` ({})",

@@ -12,6 +12,7 @@ pub fn asked(ask: Ask<'_>) -> String {
         Ask::Endpoint { method, path } => format!("{method} {path}"),
         Ask::Module { module, action } => format!("{action} {module}"),
         Ask::Scope { scope } => format!("scope {scope}"),
+        Ask::Rule { rule } => format!("rule {rule}"),
         Ask::Entity { entity, action } => format!("{action} entity {entity}"),
     }
 }

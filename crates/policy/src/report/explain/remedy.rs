@@ -15,6 +15,7 @@ use crate::model::access::{Class, Grant, Levels, Narrow};
 use crate::model::codec::Compound;
 use crate::model::command::{Actor, Command, Envelope, GroupRef};
 use crate::model::ids::{CredentialId, ObjectId, RequestId, ResourceId};
+use crate::model::mutation::Mutation;
 use crate::model::name::Name;
 use crate::model::object::{
     Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Secret, Store,
@@ -40,11 +41,16 @@ pub struct Fix {
     pub text: String,
 }
 
-/// Returns the remedies for a request. For each way to remove the first obstacle, further commands
-/// are added until the request is permitted.
-pub fn remedies(state: &State, request: &Request<'_>) -> Vec<Remedy> {
-    let mut sized: Vec<(Size, Remedy)> =
-        fixes(state, request).into_iter().filter_map(|fix| follow(state, request, fix)).collect();
+/// Returns the remedies that permit any of the requests. For each way to remove the first obstacle,
+/// further commands are added until the request is permitted.
+pub fn remedies(state: &State, requests: &[Request<'_>]) -> Vec<Remedy> {
+    let mut sized: Vec<(Size, Remedy)> = Vec::new();
+    for request in requests {
+        sized.extend(
+            fixes(state, request).into_iter().filter_map(|fix| follow(state, request, fix)),
+        );
+    }
+
     sized.sort_by_key(|(size, _)| *size);
     let mut remedies: Vec<Remedy> = sized.into_iter().map(|(_, remedy)| remedy).collect();
     remedies.dedup_by(|next, kept| next.commands == kept.commands);
@@ -83,6 +89,9 @@ fn named_bundles(command: &Command) -> &'static [AdminModule] {
         Command::AssignMembers { .. } => &[AdminModule::UserGroups],
         Command::AssignControls { .. } => &[AdminModule::AccessControls, AdminModule::UserGroups],
         Command::AssignUserRoles { .. } | Command::AssignRoles { .. } => &[AdminModule::Roles],
+        _ if matches!(Mutation::from(command), Mutation::PlaceMembers { .. }) => {
+            &[AdminModule::UserGroups]
+        }
         _ => &[AdminModule::AccessGroups],
     }
 }

@@ -10,11 +10,13 @@ use crate::model::ids::{PrivilegeId, ScopeId};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
 use crate::model::scopes::HeldScope;
+use crate::model::state::OrgState;
 
 /// A grant that was tried, with its result.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Way {
-    /// What would permit: `scope:…`, `permission:…`, `privilege:…`, `access-group:…` or `owner`.
+    /// What would permit: `scope:…`, `rule:…`, `permission:…`, `privilege:…`, `access-group:…` or
+    /// `owner`.
     pub what: Arc<str>,
     /// The assignments by which the subject holds it, starting from the subject; empty if the
     /// subject doesn't hold it.
@@ -38,17 +40,23 @@ pub struct Way {
     pub beyond_own: bool,
 }
 
-impl From<&Attempt<'_>> for Way {
-    fn from(attempt: &Attempt<'_>) -> Self {
-        let (what, through, places) = match &attempt.basis {
+impl Way {
+    pub(super) fn new(org: &OrgState, attempt: &Attempt<'_>) -> Self {
+        let (what, mut through, places) = match &attempt.basis {
             Basis::Owner => ("owner".to_owned(), Vec::new(), &[][..]),
             Basis::Scope(held) => (format!("scope:{}", held.scope), through(held), &*held.places),
             Basis::ScopeNotHeld(scope) => (format!("scope:{scope}"), Vec::new(), &[][..]),
+            Basis::Rule(held) => {
+                let group = held.membership.map(|it| format!("user-group:{}", it.group));
+                let through = vec![group.as_deref().unwrap_or("owner").into()];
+                (format!("rule:{}", held.rule.id), through, held.rule.terms.at.as_slice())
+            }
+            Basis::RuleNotHeld(rule) => (format!("rule:{}", rule.id), Vec::new(), &[][..]),
             Basis::EveryScope(scopes, each) => {
                 let through = each
                     .iter()
                     .filter(|_| attempt.permits())
-                    .flat_map(|one| Self::from(one).through)
+                    .flat_map(|one| Self::new(org, one).through)
                     .collect();
                 (
                     format!("scope:{}", joined(scopes.iter().map(ScopeId::as_str), "+")),
@@ -83,19 +91,20 @@ impl From<&Attempt<'_>> for Way {
             }
             Basis::Group(None) => ("access-group".to_owned(), Vec::new(), &[][..]),
         };
+
+        let mut places = places.to_vec();
+        if let Some(place) = attempt.member_at {
+            through.insert(0, format!("a membership at {place}").into());
+            // Without an overlap, the places of the grant show why it holds nowhere.
+            let membership = Reach::of_places(std::slice::from_ref(place));
+            places = Reach::of_grant(&places).and(org, &membership).into_grant().unwrap_or(places);
+        }
+
         let limits =
             if let Reach::At(places) = &attempt.reach { places.clone() } else { Vec::new() };
         let (reason, obligations, beyond_own) =
             (attempt.reason, attempt.obligations, attempt.beyond_own);
-        Self {
-            what: what.into(),
-            through,
-            places: places.to_vec(),
-            reason,
-            obligations,
-            limits,
-            beyond_own,
-        }
+        Self { what: what.into(), through, places, reason, obligations, limits, beyond_own }
     }
 }
 
