@@ -18,13 +18,12 @@ use crate::decide::evaluate::{MatchedEndpoint, endpoints, own_group};
 use crate::decide::request::{Obligations, Subject};
 use crate::model::access::Level;
 use crate::model::bundles::{grants_of_set, rights_of, set_grants};
-use crate::model::condition::Clause;
 use crate::model::ids::*;
 use crate::model::object::{Audience, Endpoint, Group, User, UserType};
 use crate::model::permission::{ADMINISTRATION, Action, Permission};
 use crate::model::place::Place;
 use crate::model::platform::ScopeLevel;
-use crate::model::reach::intersection;
+use crate::model::reach::{Reach, intersection};
 use crate::model::scopes::{self, Tier};
 use crate::model::state::{OrgState, State};
 use crate::report::cancel;
@@ -48,12 +47,12 @@ pub enum What {
     StandardUsers,
 }
 
-/// [`What`] is released, so an action of an action table is reported as a node with this prefix. No
-/// node's ID has a space.
+/// [`What`] is released, so an action of a table or a rule is reported as a node with this prefix.
+/// No node's ID has a space.
 const ACTION: &str = "action ";
 
 impl What {
-    /// Returns whether this is an action of an action table.
+    /// Returns whether this is an action of an action table or a rule.
     pub(crate) fn is_action(&self) -> bool {
         matches!(self, Self::Node(name) if name.starts_with(ACTION))
     }
@@ -131,12 +130,10 @@ impl Entitlement {
         Self::new(What::Everything, Place::Org, Obligations::empty())
     }
 
-    /// The entitlement to an action of an action table, for display.
-    pub(super) fn action(name: &str, clause: &Clause, place: Place) -> Self {
-        let tests = Some(clause.to_string()).filter(|tests| !tests.is_empty());
-        let tests = tests.map(|tests| format!(" if {tests}")).unwrap_or_default();
-        let own = if clause.is_own { Obligations::OWN_ONLY } else { Obligations::empty() };
-        Self::new(What::Node(format!("{ACTION}{name}{tests}").into()), place, own)
+    /// The entitlement to an action, for display. The text names it and its conditions.
+    pub(super) fn action(text: &str, is_own: bool, place: Place) -> Self {
+        let own = if is_own { Obligations::OWN_ONLY } else { Obligations::empty() };
+        Self::new(What::Node(format!("{ACTION}{text}").into()), place, own)
     }
 
     fn new(what: What, place: Place, obligations: Obligations) -> Self {
@@ -259,16 +256,9 @@ impl<'a> Held<'a> {
 
     fn add_user(&mut self, user: &'a User) {
         let (state, org) = (self.state, self.org);
-        let within = |places: &[Place]| {
-            intersection(
-                org,
-                if places.is_empty() { &[Place::Org] } else { places },
-                &user.more().places,
-            )
-        };
         let mut entities_at = BTreeSet::new();
         for way in scopes::of_user(state, org, user) {
-            let places = within(&way.places);
+            let places = Reach::of_grant(&way.places).places(org);
             self.add_scope(&way.scope, &places);
             if way.control.is_some() && user.audience() == Audience::Employee {
                 entities_at.extend(places);
@@ -282,8 +272,9 @@ impl<'a> Held<'a> {
         org.entities.keys().for_each(|entity| {
             self.add(What::Node(entity.as_str().into()), &entities_at, Obligations::EMPTY)
         });
-        for grant in org.sets_in_force(user, state.clock).map(|set| set.grant) {
-            let places = within(&grant.places);
+        for set in org.sets_in_force(user, state.clock) {
+            let grant = set.grant;
+            let places = set.reach(org, user).places(org);
             let listed = grants_of_set(state, org, &grant.set).iter();
             let each = listed.flat_map(|one| {
                 one.actions.each().map(|action| Permission { module: one.module.clone(), action })
@@ -293,7 +284,7 @@ impl<'a> Held<'a> {
         }
         self.privileges =
             rights_of(state, org, &user.more().roles).map(|(_, right)| right).collect();
-        let own = within(&[]);
+        let own = Reach::of_user(user).places(org);
         if user.user_type == UserType::Admin {
             self.add(What::StandardUsers, &own, Obligations::empty());
         }

@@ -7,6 +7,9 @@
 //! and applications. A group that only observes denies nothing, so what it would deny doesn't count
 //! (AG-33). An application without a key in force keeps its access where tokens of an identity
 //! provider can name it.
+//!
+//! Rules are compared as if a store could be open or closed at any time, so a rule with `store is
+//! open` is a gain even at a store that has no opening hours yet.
 
 use std::collections::BTreeSet;
 use std::fmt::{Debug, Display};
@@ -23,16 +26,20 @@ use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
 
+mod action_holders;
+mod actions;
 mod calls;
 mod covering;
 mod difference;
+mod excess;
+mod hours;
 mod moves;
 mod people;
 mod stores;
-mod table_holders;
-mod tables;
 mod touched;
+mod ways;
 
+pub(super) use covering::places_covering;
 pub use people::PeopleRow;
 
 /// The impact of a change on the access in one or more orgs.
@@ -246,6 +253,16 @@ impl<'a> Side<'a> {
 
 /// Returns the impact of changes that lead from one state to another, on all orgs that they affect.
 pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
+    let (impact, _warning) = impact_with_warning(before, after, changes);
+    impact
+}
+
+/// Like [`impact`], with a warning if it may report gains or losses that do not occur.
+pub(super) fn impact_with_warning(
+    before: &State,
+    after: &State,
+    changes: &[Delta],
+) -> (Impact, Option<Arc<str>>) {
     // The platform's catalogue and the clock are about every org.
     let about_all = changes
         .iter()
@@ -254,6 +271,7 @@ pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
     let (mut total, mut omitted) = (Impact::default(), Omitted::default());
     let orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).chain(all).collect();
     let several = orgs.len() > 1;
+    let mut overstated = Vec::new();
     for org in orgs {
         let [old, new] = [before, after].map(|state| state.orgs.get(org).map(|org| &**org));
         let Some(absent) = old
@@ -270,7 +288,14 @@ pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
         let calls = calls::calls(&before, &after);
         let named = named_stores(before.org, after.org, &changes);
         total.rows.extend(stores::rows(&before, &after, &calls, &named, &mut omitted));
-        total.people.extend(people::rows(&before, &after, &calls, &changes, &mut omitted));
+        total.people.extend(people::rows(
+            &before,
+            &after,
+            &calls,
+            &changes,
+            &mut omitted,
+            &mut overstated,
+        ));
         total.places.extend(
             [true, false]
                 .into_iter()
@@ -289,7 +314,20 @@ pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
         total.gained += subjects * row.endpoints_gained;
         total.lost += subjects * row.endpoints_lost;
     }
-    total
+    (total, warn_of_overstatement(&overstated))
+}
+
+fn warn_of_overstatement(actions: &[String]) -> Option<Arc<str>> {
+    if actions.is_empty() {
+        return None;
+    }
+
+    let actions = among(actions, actions.len() as u64);
+    let warning = format!(
+        "the rules of {actions} have too many combinations of tests to compare exactly: the preview \
+         may overstate gains and losses, but omits none"
+    );
+    Some(warning.into())
 }
 
 /// Returns the stores that changes name, directly or by their tills, and those that a suspended

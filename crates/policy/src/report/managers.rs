@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::impact::places_covering;
 use crate::authority::rights::AdminRights;
 use crate::model::ids::UserId;
 use crate::model::object::{User, UserType};
@@ -35,24 +36,8 @@ impl<'a> Managers<'a> {
 
     pub fn of(&self, user: &User) -> BTreeSet<&'a UserId> {
         let first = user.more().places.first();
-        let above = first.map(|place| containing(self.org, place)).unwrap_or_default();
+        let above = first.map(|place| places_covering(self.org, place)).unwrap_or_default();
         let candidates = above.iter().filter_map(|place| self.by_place.get(place)).flatten();
         candidates.filter(|rights| rights.manages(user)).map(|rights| &rights.user.id).collect()
     }
-}
-
-/// A place and all places that contain it.
-fn containing(org: &OrgState, place: &Place) -> Vec<Place> {
-    let (zone, concept) = match place {
-        Place::Org => (None, None),
-        Place::Zone(code) => (Some(code), None),
-        Place::Concept(code) => (None, Some(code)),
-        Place::Store(code) => {
-            org.stores.get(code).map_or((None, None), |it| (it.zone.as_ref(), it.concept.as_ref()))
-        }
-    };
-    let mut all = vec![Place::Org, place.clone()];
-    all.extend(org.zones_above(zone).cloned().map(Place::Zone));
-    all.extend(org.concepts_above(concept).cloned().map(Place::Concept));
-    all
 }

@@ -13,7 +13,7 @@ use crate::model::state::State;
 use crate::model::stored::{Delta, RecordId};
 use crate::plan::{plan, plan_outcome};
 use crate::report::cancel;
-use crate::report::impact::{Impact, impact};
+use crate::report::impact::{Impact, impact_with_warning};
 use crate::report::overview::schedules;
 
 /// The result of a preview.
@@ -110,6 +110,8 @@ pub fn preview(
         }
         IdKind::Attachment(kind, _) => kind.is_internal(),
         IdKind::Object
+        | IdKind::Rule(_)
+        | IdKind::Hours(..)
         | IdKind::Record(_)
         | IdKind::Tombstone(_)
         | IdKind::Erasure(_)
@@ -118,7 +120,9 @@ pub fn preview(
     result.changes.retain(|change| !change.id().is_some_and(|id| is_hidden(&id)));
     result.reads.retain(|(id, _)| !is_hidden(id));
     if with_impact {
-        result.impact = impact(state, &after, &result.changes);
+        let (impact, warning) = impact_with_warning(state, &after, &result.changes);
+        result.impact = impact;
+        result.warnings.extend(warning);
     }
     result
 }

@@ -4,13 +4,14 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::Side;
+use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::covering::ByPlace;
-use super::moves::Moves;
-use super::tables::EntityActions;
+use super::ways::Holder;
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::request::Subject;
 use crate::model::ids::{EndpointId, ObjectId, Tick};
+use crate::model::object::User;
 use crate::model::place::{Bounds, Place};
 use crate::model::state::{OrgState, State};
 use crate::report::cancel;
@@ -28,8 +29,8 @@ pub struct Difference {
 #[derive(Clone, Copy)]
 pub enum Compared {
     Everything,
-    /// Only the actions of changed tables, for a subject that holds the same scopes as before.
-    ChangedTables,
+    /// Only the changed actions, for a subject that has the same scopes and memberships as before.
+    ChangedActions,
 }
 
 /// A change of one org.
@@ -37,8 +38,10 @@ pub struct Comparer<'a> {
     pub before: Side<'a>,
     pub after: Side<'a>,
     pub calls: &'a [Call<'a>],
-    pub moves: &'a Moves,
-    pub entities: &'a [EntityActions<'a>],
+    pub places: PlaceChanges<'a>,
+    pub actions: &'a [Action<'a>],
+    /// The actions that are edited, or that have a rule which `places` affect.
+    pub changed: &'a [&'a Action<'a>],
 }
 
 impl Comparer<'_> {
@@ -88,19 +91,31 @@ impl Comparer<'_> {
 
         let mut difference = match compared {
             Compared::Everything => self.compare_everything(&before, &after, subject),
-            Compared::ChangedTables => self.compare_changed_tables(&after, subject),
+            Compared::ChangedActions => self.compare_changed_actions(&before, &after, subject),
         };
         drop_covered_losses(&mut difference, after.org);
         drop_narrower_gains(&mut difference, after.org);
         difference
     }
 
-    fn compare_changed_tables(&self, side: &Side<'_>, subject: Subject<'_>) -> Difference {
-        let held = Held::by_subject(side.state, side.org, subject);
+    fn compare_changed_actions(
+        &self,
+        before: &Side<'_>,
+        after: &Side<'_>,
+        subject: Subject<'_>,
+    ) -> Difference {
+        // Finding a subject's scopes costs more than all the rest, and rules need none.
+        let mut alternatives = self.changed.iter().flat_map(|action| action.alternatives());
+        let needs_scopes = alternatives.any(|alternative| !alternative.scopes.is_empty());
+        let held =
+            needs_scopes.then(|| Held::by_subject(after.state, after.org, subject)).flatten();
+
+        let holders = [before, after].map(|side| Holder::new(side, subject, held.as_ref()));
+        let moved = self.places.moves.within_reach([before.org, after.org], subject);
 
         let mut difference = Difference::default();
-        for entity in self.entities.iter().filter(|entity| entity.is_changed) {
-            let [lost, gained] = entity.compare([held.as_ref(); 2], &BTreeSet::new());
+        for action in self.changed {
+            let [lost, gained] = action.compare(&holders, self.places, &moved);
             difference.lost.extend(lost);
             difference.gained.extend(gained);
         }
@@ -124,7 +139,7 @@ impl Comparer<'_> {
             return Difference { lost, gained };
         }
 
-        let moved = self.moves.within_reach([before.org, after.org], subject);
+        let moved = self.places.moves.within_reach([before.org, after.org], subject);
         let mut difference = Difference::default();
         self.add_missing(&mut difference, held.map(|held| facts(held, &moved)));
 
@@ -135,8 +150,10 @@ impl Comparer<'_> {
             self.add_missing(&mut difference, sides.map(|side| calls(side, call.id, moved)));
         }
 
-        for entity in self.entities {
-            let [lost, gained] = entity.compare(held, &moved);
+        let holders =
+            [Holder::new(before, subject, was.as_ref()), Holder::new(after, subject, is.as_ref())];
+        for action in self.actions {
+            let [lost, gained] = action.compare(&holders, self.places, &moved);
             difference.lost.extend(lost);
             difference.gained.extend(gained);
         }
@@ -162,7 +179,7 @@ impl Comparer<'_> {
         let mut missing = Vec::new();
         for one in all.difference(others) {
             let is_at_moved_store =
-                matches!(one.place, Place::Store(_)) && self.moves.contains(&one.place);
+                matches!(one.place, Place::Store(_)) && self.places.moves.contains(&one.place);
             if !is_at_moved_store || by_place.covering(one).is_empty() {
                 missing.push(one.clone());
             }
@@ -224,21 +241,9 @@ fn drop_narrower_gains(Difference { lost, gained }: &mut Difference, org: &OrgSt
 /// The bounds of all that a subject is assigned, and of an application's keys.
 fn bounds(side: &Side<'_>, subject: Subject<'_>) -> Vec<Bounds> {
     match subject {
-        Subject::User(id) => side.org.users.get(id).map_or_else(Vec::new, |user| {
-            let more = user.more();
-            let groups = more
-                .groups
-                .iter()
-                .filter_map(|membership| side.org.user_groups.get(&membership.group));
-            let controls = groups.flat_map(|group| group.controls.iter().map(|grant| grant.bounds));
-            let own = more
-                .groups
-                .iter()
-                .map(|membership| membership.bounds)
-                .chain(side.org.sets_of(user).map(|set| set.bounds))
-                .chain(side.org.temporary_places(&user.id).iter().map(|place| place.bounds));
-            controls.chain(own).chain(more.roles.iter().map(|grant| grant.bounds)).collect()
-        }),
+        Subject::User(id) => {
+            side.org.users.get(id).map_or_else(Vec::new, |user| bounds_of_user(side.org, user))
+        }
         Subject::Application(id) => {
             side.org.applications.get(id).map_or_else(Vec::new, |application| {
                 side.state
@@ -250,4 +255,20 @@ fn bounds(side: &Side<'_>, subject: Subject<'_>) -> Vec<Bounds> {
         }
         Subject::Store(_) | Subject::Till(_) => Vec::new(),
     }
+}
+
+fn bounds_of_user(org: &OrgState, user: &User) -> Vec<Bounds> {
+    let mut all = Vec::new();
+    for membership in org.memberships_of(user) {
+        all.push(membership.bounds);
+        let controls =
+            org.user_groups.get(membership.group).into_iter().flat_map(|it| it.controls.iter());
+        all.extend(controls.map(|grant| grant.bounds));
+    }
+
+    all.extend(org.rules_of(user).map(|rule| rule.bounds));
+    all.extend(org.sets_of(user).map(|set| set.bounds));
+    all.extend(org.temporary_places(&user.id).iter().map(|place| place.bounds));
+    all.extend(user.more().roles.iter().map(|grant| grant.bounds));
+    all
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::covering::places_covering;
 use crate::decide::request::Subject;
-use crate::model::ids::{UserGroupId, UserId};
+use crate::model::ids::{StoreCode, UserGroupId, UserId};
 use crate::model::object::{User, UserType};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
@@ -16,6 +16,10 @@ pub struct Moves {
     moved: BTreeSet<Place>,
     /// The moved places that each place covers, before or after the change.
     covered: BTreeMap<Place, Vec<Place>>,
+    /// The places that cover one that moves, opens or closes.
+    surrounding: BTreeSet<Place>,
+    /// Those of `surrounding` that grow or shrink.
+    resized: BTreeSet<Place>,
 }
 
 impl Moves {
@@ -32,7 +36,26 @@ impl Moves {
                 covered.entry(outer.clone()).or_default().push(place.clone());
             }
         }
-        Self { moved, covered }
+        Self { moved, covered, surrounding: BTreeSet::new(), resized: BTreeSet::new() }
+    }
+
+    /// Finds the places that grow or shrink because others move, open or close. Until then, the
+    /// moves affect no user and no rule.
+    pub fn find_resized(&mut self, orgs: [&OrgState; 2], changes: &[&Delta]) {
+        let roots = changed_places(changes)
+            .filter(|place| has_moved(orgs, place) || opens_or_closes(orgs, place));
+
+        for place in with_descendants(orgs, roots) {
+            let [was, is] = orgs.map(|org| places_covering(org, &place));
+            self.surrounding.extend(was.union(&is).cloned());
+            if opens_or_closes(orgs, &place) {
+                self.resized.extend(was.union(&is).cloned());
+            } else {
+                self.resized.extend(was.symmetric_difference(&is).cloned());
+            }
+        }
+        // What is held in the whole org is one entitlement, whichever places the org has.
+        self.resized.remove(&Place::Org);
     }
 
     pub fn is_empty(&self) -> bool {
@@ -43,52 +66,57 @@ impl Moves {
         self.moved.contains(place)
     }
 
+    /// Whether a place covers a moved one, before or after the change.
+    pub fn has_any_in(&self, place: &Place) -> bool {
+        self.covered.contains_key(place)
+    }
+
+    pub fn resizes(&self, place: &Place) -> bool {
+        self.resized.contains(place)
+    }
+
+    pub fn surrounding(&self) -> &BTreeSet<Place> {
+        &self.surrounding
+    }
+
+    pub fn stores(&self) -> impl Iterator<Item = &StoreCode> {
+        self.moved.iter().filter_map(|place| match place {
+            Place::Store(code) => Some(code),
+            Place::Org | Place::Zone(_) | Place::Concept(_) => None,
+        })
+    }
+
     /// Returns the moved places at which a subject may act, before or after the change (UM-2).
     pub fn within_reach(&self, orgs: [&OrgState; 2], subject: Subject<'_>) -> BTreeSet<Place> {
         let Subject::User(id) = subject else { return self.moved.clone() };
 
         let mut places = BTreeSet::new();
-        for user in orgs.into_iter().filter_map(|org| org.users.get(id)) {
+        for org in orgs {
+            let Some(user) = org.users.get(id) else { continue };
             let Reach::At(own) = Reach::of_user(user) else { return self.moved.clone() };
-            let covered = own.iter().filter_map(|place| self.covered.get(place));
+            let placed = org.memberships_of(user).filter_map(|membership| membership.place);
+            let covered = own.iter().chain(placed).filter_map(|place| self.covered.get(place));
             places.extend(covered.flatten().cloned());
         }
         places
     }
-}
 
-/// Returns the users whose entitlements can change because places move, open or close. They may act
-/// at such a place, and their own places or their assignments name a place that grows or shrinks.
-///
-/// Only the assignments after the change are read, because a user whose assignments change is
-/// compared in any case.
-pub fn affected_users(orgs: [&OrgState; 2], changes: &[&Delta]) -> Vec<UserId> {
-    let roots = changed_places(changes)
-        .filter(|place| has_moved(orgs, place) || opens_or_closes(orgs, place));
-
-    let mut surrounding = BTreeSet::new();
-    let mut resized = BTreeSet::new();
-    for place in with_descendants(orgs, roots) {
-        let [was, is] = orgs.map(|org| places_covering(org, &place));
-        surrounding.extend(was.union(&is).cloned());
-        if opens_or_closes(orgs, &place) {
-            resized.extend(was.union(&is).cloned());
-        } else {
-            resized.extend(was.symmetric_difference(&is).cloned());
-        }
+    /// Returns the users whose entitlements, apart from rules, can change because places move, open
+    /// or close. They may act at such a place, and their own places or their assignments name a
+    /// place that grows or shrinks.
+    ///
+    /// Only the assignments after the change are read, because a user whose assignments change is
+    /// compared in any case.
+    pub fn affected_users(&self, org: &OrgState) -> Vec<UserId> {
+        let groups = groups_naming(org, &self.resized);
+        let mut users = org.users_with_places(&self.surrounding);
+        users.retain(|user| user.user_type != UserType::Owner);
+        users.retain(|user| {
+            names_any(org, user, &self.resized)
+                || org.memberships_of(user).any(|membership| groups.contains(membership.group))
+        });
+        users.into_iter().map(|user| user.id.clone()).collect()
     }
-    // What is held in the whole org is one entitlement, whichever places the org has.
-    resized.remove(&Place::Org);
-
-    let [_, org] = orgs;
-    let groups = groups_naming(org, &resized);
-    let mut users = org.users_with_places(&surrounding);
-    users.retain(|user| user.user_type != UserType::Owner);
-    users.retain(|user| {
-        names_any(org, user, &resized)
-            || user.more().groups.iter().any(|membership| groups.contains(&membership.group))
-    });
-    users.into_iter().map(|user| user.id.clone()).collect()
 }
 
 /// The user groups that have an access control or a permission set at any of these places.
@@ -104,12 +132,19 @@ fn groups_naming(org: &OrgState, places: &BTreeSet<Place>) -> BTreeSet<UserGroup
     groups
 }
 
-/// Whether a user's own places, now or later, or direct permission sets name any of these places.
+/// Whether a user's own places, placed memberships or direct permission sets name any of these
+/// places, now or later.
 fn names_any(org: &OrgState, user: &User, places: &BTreeSet<Place>) -> bool {
     let more = user.more();
     let temporary = org.temporary_places(&user.id).iter().map(|temporary| &temporary.place);
     let of_sets = more.sets.iter().flat_map(|grant| &grant.places);
-    more.places.iter().chain(temporary).chain(of_sets).any(|place| places.contains(place))
+    let placed = org.memberships_of(user).filter_map(|membership| membership.place);
+    more.places
+        .iter()
+        .chain(temporary)
+        .chain(placed)
+        .chain(of_sets)
+        .any(|place| places.contains(place))
 }
 
 fn changed_places(changes: &[&Delta]) -> impl Iterator<Item = Place> {

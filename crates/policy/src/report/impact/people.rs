@@ -13,12 +13,13 @@ use crate::model::state::OrgState;
 use crate::model::stored::Delta;
 use crate::report::entitlements::Entitlement;
 
+use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::difference::{Compared, Comparer, Difference};
-use super::moves::{self, Moves};
-use super::tables::EntityActions;
+use super::hours::ChangedHours;
+use super::moves::Moves;
 use super::touched::Touched;
-use super::{Omitted, Side, among, prefix, table_holders};
+use super::{Omitted, Side, action_holders, among, prefix};
 
 /// Users or applications with the same gains and losses.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -85,37 +86,50 @@ impl Subjects<'_> {
     }
 }
 
-/// Returns the rows of an org. Rows with the most subjects come first.
+/// Returns the rows of an org. Rows with the most subjects come first. Adds to `overstated` the
+/// actions that could not be compared exactly.
 pub fn rows(
     before: &Side<'_>,
     after: &Side<'_>,
     calls: &[Call<'_>],
     changes: &[&Delta],
     omitted: &mut Omitted,
+    overstated: &mut Vec<String>,
 ) -> Vec<PeopleRow> {
     let orgs = [before.org, after.org];
-    let moves = Moves::new(orgs, changes);
-    let entities = EntityActions::all(before, after);
-    let changed_tables = Vec::from_iter(entities.iter().filter(|entity| entity.is_changed));
+    let mut moves = Moves::new(orgs, changes);
+    let hours = ChangedHours::new(before, after, changes, &moves);
+    let actions = Action::all(before, after);
 
     let mut touched = Touched::by(before, after, calls, changes);
-    // For a changed table, this leaves only users who hold the same on both sides.
-    if !moves.is_empty() || !changed_tables.is_empty() {
-        touched.users.extend(moves::affected_users(orgs, changes));
+    // For a changed action, this leaves only users who hold the same on both sides.
+    if !moves.is_empty() || !hours.is_empty() || actions.iter().any(|action| action.is_edited) {
+        moves.find_resized(orgs, changes);
+        touched.users.extend(moves.affected_users(after.org));
     }
+
+    let places = PlaceChanges { moves: &moves, hours: &hours };
+    let mut changed = Vec::from_iter(&actions);
+    changed.retain(|action| action.is_edited || action.rules().any(|rule| places.affect(rule)));
 
     let mut classes = Vec::new();
     for users in alike_users(orgs, &touched.users) {
         classes.push((users, Compared::Everything));
     }
-    if !changed_tables.is_empty() {
-        for users in table_holders::classes(after, &changed_tables, &touched.users) {
-            classes.push((users, Compared::ChangedTables));
+    if !changed.is_empty() {
+        for users in action_holders::classes(after, &changed, places, &touched.users) {
+            classes.push((users, Compared::ChangedActions));
         }
     }
 
-    let comparer =
-        Comparer { before: *before, after: *after, calls, moves: &moves, entities: &entities };
+    let comparer = Comparer {
+        before: *before,
+        after: *after,
+        calls,
+        places,
+        actions: &actions,
+        changed: &changed,
+    };
     let mut found: BTreeMap<(bool, Difference), Subjects<'_>> = BTreeMap::new();
     for (users, compared) in classes {
         let Some(first) = users.first() else { continue };
@@ -129,6 +143,9 @@ pub fn rows(
             found.entry(difference).or_default().applications.push(id);
         }
     }
+
+    let inexact = actions.iter().filter(|action| action.may_be_overstated());
+    overstated.extend(inexact.map(|action| action.name.clone()));
 
     let mut rows = Vec::new();
     for ((later, difference), subjects) in found {
@@ -188,5 +205,6 @@ fn assignments<'a>(org: &'a OrgState, user: &'a User) -> impl Ord {
         &more.sets,
         &more.roles,
         org.temporary_places(&user.id),
+        org.attachments.placed_memberships(&user.id),
     )
 }

@@ -7,12 +7,13 @@ use imbl::{OrdMap, OrdSet};
 use super::Side;
 use super::calls::Call;
 use crate::decide::evaluate::MatchedEndpoint;
-use crate::model::ids::{ApplicationId, UserId};
+use crate::model::ids::{ApplicationId, UserGroupId, UserId};
 use crate::model::object::CredentialKind;
 use crate::model::stored::{Delta, Grants, Stored};
 
 /// Subjects that need to be compared. It may have more than that, but never fewer. Those whom only
-/// a move or an action table affects are found by `moves` and `table_holders`.
+/// a move, a rule, opening hours or an action table affects are found by `moves` and
+/// `action_holders`.
 #[derive(Default)]
 pub struct Touched {
     pub users: BTreeSet<UserId>,
@@ -58,21 +59,24 @@ impl Touched {
     fn add(&mut self, before: &Side<'_>, after: &Side<'_>, object: &Stored) {
         let old = before.org;
         let new = after.org;
-        let members = [&old.group_users, &new.group_users];
+        let members =
+            |group: &UserGroupId| [old, new].map(|org| org.members_of(group)).into_iter().flatten();
         match object {
             Stored::User(user) => self.users.extend([user.id.clone()]),
-            Stored::UserGroup(group) => self.users.extend(holders(members, &group.id)),
+            Stored::UserGroup(group) => self.users.extend(members(&group.id)),
             Stored::Control(control) => {
                 for group in holders([&old.control_groups, &new.control_groups], &control.id) {
-                    self.users.extend(holders(members, &group));
+                    self.users.extend(members(&group));
                 }
             }
             Stored::Set(set) => {
                 self.users.extend([old, new].into_iter().flat_map(|org| org.set_holders(&set.id)));
             }
             Stored::Attachment(attachment) => match attachment.grants() {
-                Grants::GroupSets(group, _) => self.users.extend(holders(members, group)),
-                Grants::TemporaryPlaces(user, _) => self.users.extend([user.clone()]),
+                Grants::GroupSets(group, _) => self.users.extend(members(group)),
+                Grants::TemporaryPlaces(user, _) | Grants::PlacedMemberships(user, _) => {
+                    self.users.extend([user.clone()])
+                }
                 Grants::Actions(_) => self.applications.extend(new.applications.keys().cloned()),
                 Grants::Modules(_) => self.is_everybody = true,
                 // These change how a subject is recognised, not what it may do. The plan warns of
@@ -106,7 +110,9 @@ impl Touched {
             Stored::Scope(_) | Stored::Entity(_) | Stored::Platform(_) | Stored::Clock(_) => {
                 self.is_everybody = true;
             }
-            Stored::Zone(_)
+            Stored::Rule(_)
+            | Stored::Hours(_)
+            | Stored::Zone(_)
             | Stored::Concept(_)
             | Stored::Store(_)
             | Stored::Cluster(_)
