@@ -11,6 +11,7 @@ pub mod filter;
 #[doc(hidden)]
 pub mod period;
 mod relevance;
+mod rules;
 mod sought;
 mod sources;
 mod users;
@@ -99,7 +100,7 @@ pub struct NamedPlace {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Source {
-    /// `permission-set`, `access-control`, `user-group`, `role`, `scope`, `access-group`,
+    /// `permission-set`, `access-control`, `rule`, `user-group`, `role`, `scope`, `access-group`,
     /// `default-group`, `break-glass`, `owner` or `open-endpoint`.
     pub kind: String,
     /// Empty for `owner` and `open-endpoint`.

@@ -11,8 +11,8 @@ use crate::decide::index::{Touched, gate};
 use crate::decide::request::{Ask, Subject};
 use crate::decide::target::Asked;
 use crate::model::ids::{ApplicationId, StoreCode, TillCode, UserId};
-use crate::model::object::Store;
-use crate::model::place::Place;
+use crate::model::object::{Store, UserType};
+use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Grants, Stored};
@@ -56,6 +56,11 @@ impl Affected {
         let old_relevance = Relevance::new(old, before, asks.clone());
         let relevance = Relevance::new(new, org, asks);
 
+        let starts_or_ends = |period: Bounds| period.hold(old.clock) != period.hold(new.clock);
+        if relevance.rules().any(|rule| starts_or_ends(rule.terms.bounds)) {
+            return Self::everyone();
+        }
+
         let mut affected = Self::default();
         let touched = changes
             .iter()
@@ -80,6 +85,7 @@ impl Affected {
                 Some(Stored::Entity(_)) if matches!(request.asked, Asked::Action(_)) => {
                     return Self::everyone();
                 }
+                Some(Stored::Rule(_)) if alters_action(change, request) => return Self::everyone(),
                 Some(Stored::Zone(zone)) if alters_tree(change) => {
                     moved.push(Place::Zone(zone.code.clone()));
                 }
@@ -121,8 +127,11 @@ impl Affected {
                 Some(Stored::Settings(_)) => {
                     affected.applications.extend(org.applications.keys().cloned())
                 }
+                // A search over a period has no time of day, so `store is open` stays a condition.
+                Some(Stored::Hours(_)) => {}
                 Some(
                     Stored::Org(_)
+                    | Stored::Rule(_)
                     | Stored::Zone(_)
                     | Stored::Concept(_)
                     | Stored::User(_)
@@ -182,14 +191,20 @@ impl Affected {
         within: &Place,
         relevance: &Relevance<'_>,
     ) {
+        // A place with an exception is listed by its parts, which any move within it can alter.
+        let has_exceptions = relevance.rules().any(|rule| !rule.terms.except.is_empty());
+
         for user in org.users.values() {
-            let own = &user.more().places;
-            if !own.iter().any(|place| moves.may_meet(place)) {
+            let placed = org.attachments.placed_memberships(&user.id).iter().map(|it| &it.place);
+            let reached = user.more().places.iter().chain(placed.clone());
+            let is_owner = user.user_type == UserType::Owner;
+            if !is_owner && !reached.clone().any(|place| moves.may_meet(place)) {
                 continue;
             }
 
-            let assigned = relevance.assigned_places(user).into_iter().flatten();
-            if moves.alter(own.iter().chain(assigned).chain([within])) {
+            let limits = placed.map(Some).chain([None]);
+            let assigned = limits.flat_map(|at| relevance.assigned_places(user, at)).flatten();
+            if has_exceptions || moves.alter(reached.chain(assigned).chain([within])) {
                 self.users.insert(user.id.clone());
             }
         }
@@ -203,7 +218,10 @@ impl Affected {
             }
             Grants::Tokens(_) => self.applications.extend(org.applications.keys().cloned()),
             // `Touched` has found the subjects of these.
-            Grants::GroupSets(..) | Grants::TemporaryPlaces(..) | Grants::Modules(_) => {}
+            Grants::GroupSets(..)
+            | Grants::TemporaryPlaces(..)
+            | Grants::PlacedMemberships(..)
+            | Grants::Modules(_) => {}
             Grants::Nothing => {}
         }
     }
@@ -295,6 +313,15 @@ pub(super) fn is_relevant(change: &Delta, request: &Sought<'_>, kind: Option<Sub
         }
         (Stored::Resource(_) | Stored::Endpoint(_) | Stored::Group(_), _) => is_call,
         _ => true,
+    })
+}
+
+/// Whether a change adds, edits or removes a rule for the requested action.
+fn alters_action(change: &Delta, request: &Sought<'_>) -> bool {
+    let Asked::Action(asked) = &request.asked else { return false };
+    change.before.iter().chain(&change.after).any(|object| {
+        let Stored::Rule(rule) = object else { return false };
+        *rule.terms.allow.entity == *asked.entity && *rule.terms.allow.action == *asked.action
     })
 }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::decide::evaluate::MatchedEndpoint;
 use crate::decide::evaluate::people::scopes_of_entity;
 use crate::decide::request::{Ask, EntityAction};
+use crate::model::access_rule::AccessRule;
 use crate::model::ids::{ControlId, ScopeId, UserGroupId};
 use crate::model::object::{ControlGrant, User};
 use crate::model::place::Place;
@@ -43,19 +44,30 @@ impl<'a> Relevance<'a> {
         is_relevant
     }
 
-    /// The places of each relevant assignment of a user. An empty list means the whole org.
-    pub fn assigned_places<'u>(&'u self, user: &'u User) -> Vec<&'u [Place]> {
-        let mut lists = Vec::new();
+    /// The places of each relevant assignment that a user has through the memberships at a place, or
+    /// with `None` at their own places. An empty list means the whole org.
+    pub fn assigned_places<'u>(
+        &'u self,
+        user: &'u User,
+        member_at: Option<&Place>,
+    ) -> Vec<&'u [Place]> {
+        let mut lists = Vec::from_iter(self.rules().map(|rule| &rule.terms.at[..]));
         if self.asks.iter().any(|ask| matches!(ask, Ask::Module { .. } | Ask::Endpoint { .. })) {
             let sets = self.org.sets_in_force(user, self.state.clock);
+            let sets = sets.filter(|set| set.member_at == member_at);
             lists.extend(sets.map(|set| &set.grant.places[..]));
         }
 
-        for membership in &user.more().groups {
-            let grants = self.controls_of(&membership.group);
+        for membership in self.org.memberships_of(user).filter(|it| it.place == member_at) {
+            let grants = self.controls_of(membership.group);
             lists.extend(grants.into_iter().map(|grant| &grant.places[..]));
         }
         lists
+    }
+
+    /// The rules that the requests ask for.
+    pub fn rules(&self) -> impl Iterator<Item = &'a AccessRule> {
+        self.asks.iter().filter_map(|ask| rule_of(self.org, *ask))
     }
 
     /// Whether a change between this state and another alters a relevant scope, access control or
@@ -142,7 +154,13 @@ impl<'a> Relevance<'a> {
                 let routes = endpoint.ok().and_then(|endpoint| endpoint.routes());
                 Some(routes.map(|routes| routes.scopes.to_vec()).unwrap_or_default())
             }
-            Ask::Module { .. } => Some(Vec::new()),
+            Ask::Module { .. } | Ask::Rule { .. } => Some(Vec::new()),
         }
     }
+}
+
+/// The rule that a request asks for, if any.
+pub(super) fn rule_of<'a>(org: &'a OrgState, ask: Ask<'_>) -> Option<&'a AccessRule> {
+    let Ask::Rule { rule } = ask else { return None };
+    org.rules.get(rule).map(|rule| &**rule)
 }

@@ -1,7 +1,13 @@
-//! The holders of anything that a request can name. Those of an action are the holders of its rows'
-//! scopes, each with the tests that the request leaves open.
+//! The holders of anything that a request can name. Those of an action are the holders of its rules
+//! and of its rows' scopes, each with the tests that the request leaves open.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
 
 use super::affected::SubjectKey;
+use super::relevance::rule_of;
+use super::rules::RuleSearch;
 use super::sources::Describer;
 use super::users::{UserSearch, candidates_after};
 use super::{Holder, Holders, PAGE_PLACES, holders};
@@ -10,16 +16,18 @@ use crate::decide::evaluate::codes;
 use crate::decide::evaluate::people::{named_place, store_or_till};
 use crate::decide::index::Index;
 use crate::decide::reason::DecisionReason;
-use crate::decide::request::{Context, Subject, Verdict};
+use crate::decide::request::{Context, Decision, Subject, Verdict};
 use crate::decide::target::{Asked, Target};
 use crate::decide::{PolicyView, decide};
 use crate::limits::PAGE_ROWS_MAX;
-use crate::model::action_table::Table;
+use crate::model::action_resource::ActionResource;
 use crate::model::condition::{Clause, Properties, Source};
 use crate::model::ids::Tick;
 use crate::model::object::User;
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
+use crate::report::cancel;
+use crate::report::split::outside;
 use crate::report::who_can::{Able, PageOf, SubjectKind, SubjectlessRequest, who_can};
 
 /// The obligation of a holder who is permitted only under the conditions that its grants list.
@@ -119,11 +127,10 @@ impl Sought<'_> {
         let probe =
             PageOf { kind: Some(SubjectKind::Application), rows: 1, after: page.after.clone() };
         who_can(&view.state, &view.index, &request, &probe)?;
-        if let Asked::Action(it) = &self.asked
-            && let Some(table) =
-                view.state.orgs.get(self.org).and_then(|org| org.table_for(&it.entity))
+        if let Asked::Action(action) = &self.asked
+            && let Some(org) = view.state.orgs.get(self.org)
         {
-            check_properties(table, &it.properties)?;
+            check_properties(org, action)?;
         }
         let local_time = |time| {
             let (store, _) = codes(store_or_till(request.context.place?)?)?;
@@ -140,7 +147,11 @@ impl Sought<'_> {
 pub(super) struct TargetSearch<'a> {
     state: &'a State,
     target: &'a Target<'a>,
+    /// The clause of a rule omits its exceptions, at which the places are split instead.
     alternatives: Vec<(RequestSearch<'a>, Clause)>,
+    /// The positions of the alternatives that are not rules.
+    others: Vec<usize>,
+    rules: Option<RuleSearch<'a>>,
 }
 
 impl<'a> TargetSearch<'a> {
@@ -152,23 +163,40 @@ impl<'a> TargetSearch<'a> {
         target: &'a Target<'a>,
     ) -> Self {
         let mut alternatives = Vec::new();
-        for (ask, clause) in target.alternatives() {
+        let mut others = Vec::new();
+        let mut rules = Vec::new();
+        for (ask, mut clause) in target.alternatives() {
             let request = SubjectlessRequest { org, ask, context: target.context() };
-            if let Some(search) = RequestSearch::new(state, index, viewer, request) {
-                alternatives.push((search, clause));
+            let Some(search) = RequestSearch::new(state, index, viewer, request) else { continue };
+            if let Some(rule) = rule_of(search.org, ask) {
+                clause = rule.terms.conditions();
+                rules.push((alternatives.len(), rule));
+            } else {
+                others.push(alternatives.len());
             }
+            alternatives.push((search, clause));
         }
-        Self { state, target, alternatives }
+
+        let place = target.context().place;
+        let rules =
+            state.orgs.get(org).and_then(|org| RuleSearch::new(org, state.clock, place, rules));
+        Self { state, target, alternatives, others, rules }
     }
 
     /// Describes a subject, if it is permitted.
     pub fn describe(&self, kind: SubjectKind, id: &str) -> Option<Holder> {
-        let held = self.alternatives.iter().filter_map(|(search, clause)| {
+        let rules = match (&self.rules, kind) {
+            (Some(rules), SubjectKind::User) => rules.held_by(rules.org.users.get(id)?),
+            _no_rules => Vec::new(),
+        };
+
+        let held = self.at(&self.others).chain(self.at(&rules)).filter_map(|(search, clause)| {
             let open = self.open_tests(clause, kind.with_id(id))?;
             let mut holder = search.describe(kind, id)?;
             if open != Clause::default() {
                 holder.obligations.push(CONDITIONS.to_owned());
-                holder.grants.iter_mut().for_each(|it| it.obligations.push(format!("if {open}")));
+                let tests = search.describe_tests(&open);
+                holder.grants.iter_mut().for_each(|it| it.obligations.push(format!("if {tests}")));
             }
             Some(holder)
         });
@@ -178,7 +206,7 @@ impl<'a> TargetSearch<'a> {
     /// The IDs of the permitted subjects of a kind that follow a cursor, if the target is an action.
     fn permitted<'s>(
         &'s self,
-        org: &'s OrgState,
+        org: &'a OrgState,
         kind: SubjectKind,
         after: Option<&str>,
     ) -> Box<dyn Iterator<Item = &'s str> + 's> {
@@ -204,11 +232,19 @@ impl<'a> TargetSearch<'a> {
         }
     }
 
-    fn permits_user(&self, user: &User) -> bool {
-        let subject = Subject::User(user.id.as_str());
-        self.alternatives.iter().any(|(search, clause)| {
-            search.users.is_permitted(user) && self.open_tests(clause, subject).is_some()
-        })
+    fn permits_user(&self, user: &'a User) -> bool {
+        cancel::checkpoint();
+        let can_meet = |clause| self.open_tests(clause, Subject::User(user.id.as_str())).is_some();
+        let rules = self.rules.as_ref().map(|rules| rules.held_by(user)).unwrap_or_default();
+
+        self.at(&rules).any(|(_, clause)| can_meet(clause))
+            || self
+                .at(&self.others)
+                .any(|(search, clause)| search.users.is_permitted(user) && can_meet(clause))
+    }
+
+    fn at(&self, positions: &[usize]) -> impl Iterator<Item = &(RequestSearch<'a>, Clause)> {
+        positions.iter().filter_map(|position| self.alternatives.get(*position))
     }
 
     /// The tests of a clause that the target leaves open. `None` if another test fails.
@@ -224,17 +260,32 @@ fn parse_cursor(subject: &str) -> Option<SubjectKey> {
 }
 
 /// A misspelt or mistyped property would give a list that answers another question.
-fn check_properties(table: &Table, properties: &Properties) -> Result<(), String> {
-    let creator = table.creator_property.as_deref().unwrap_or(Properties::CREATED_BY);
-    for (property, value) in properties.iter().filter(|_| table.is_additive()) {
+fn check_properties(org: &OrgState, asked: &ActionResource) -> Result<(), String> {
+    let ActionResource { entity, action, properties, .. } = asked;
+    let table = org.table_for(entity).filter(|table| table.is_additive());
+    let has_rules = org.rules.of_action(entity, action).next().is_some();
+    if table.is_none() && !has_rules {
+        return Ok(());
+    }
+
+    let mut types = BTreeMap::from_iter(org.property_types(entity, action));
+    types.extend(table.into_iter().flat_map(|table| table.properties.clone()));
+
+    let creator = org.creator_property(entity);
+    for (property, value) in properties.iter() {
         let is_standard =
             [creator, Properties::PLACE, Properties::ASSIGNED_TO].contains(&&*property.name);
-        match table.properties.get(&property) {
+        match types.get(&property) {
             Some(declared) if declared.admits(value) => {}
             Some(declared) => {
                 return Err(format!("invalid value of {property}: expected {declared}"));
             }
             None if is_standard && property.of == Source::Resource => {}
+            None if has_rules => {
+                return Err(format!(
+                    "no rule of {entity}/{action} tests {property}: correct its name, or omit it"
+                ));
+            }
             None => return Err(format!("the action table does not declare {property}")),
         }
     }
@@ -293,10 +344,30 @@ impl<'a> RequestSearch<'a> {
         Some(Self { index, org, request, within, users, describer })
     }
 
+    /// Joins the tests that a request leaves open. Those of a rule read as its author wrote them.
+    fn describe_tests(&self, open: &Clause) -> String {
+        let Some(rule) = rule_of(self.org, self.request.ask) else { return open.to_string() };
+        let written = rule.terms.tests.iter();
+        written.filter(|it| it.lowered().iter().any(|test| open.tests.contains(test))).join(" and ")
+    }
+
+    /// The places at which a user is permitted. For a rule, they are split at its exceptions.
+    fn permits(&self, user: &User) -> Vec<(Place, Decision)> {
+        let permits = self.users.permits(user);
+        let Some(rule) = rule_of(self.org, self.request.ask) else { return permits };
+
+        let mut parts = Vec::new();
+        for (place, decision) in permits {
+            let places = outside(self.org, &place, &rule.terms.except);
+            parts.extend(places.into_iter().map(|part| (part, decision)));
+        }
+        parts
+    }
+
     fn describe(&self, kind: SubjectKind, id: &str) -> Option<Holder> {
         if kind == SubjectKind::User {
             let user = self.org.users.get(id).filter(|user| self.users.is_permitted(user))?;
-            return Some(self.describer.user(user, &self.users.permits(user)));
+            return Some(self.describer.user(user, &self.permits(user)));
         }
 
         let subject = kind.with_id(id);

@@ -8,6 +8,7 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::decide::evaluate::people::{Principal, outcomes_with};
 use crate::decide::evaluate::{Attempt, Basis, MatchedEndpoint, codes};
 use crate::decide::request::{Ask, Decision, Obligations, Reason, Subject};
+use crate::model::held_rules::HeldRule;
 use crate::model::ids::{ObjectId, ScopeId, Tick, UserGroupId};
 use crate::model::name::Name;
 use crate::model::object::{Group, Store, User};
@@ -48,7 +49,7 @@ impl<'a> Describer<'a> {
             Ask::Endpoint { method, path } => {
                 MatchedEndpoint::find(&state.platform, org, method, path).ok()
             }
-            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } => None,
+            Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. } => None,
         };
         let relevance = Relevance::new(state, org, vec![request.ask]);
         Self { state, org, viewer, request, within, endpoint, relevance }
@@ -135,7 +136,7 @@ impl<'a> Describer<'a> {
         permits: &[(Place, Decision)],
     ) -> Vec<HeldGrant> {
         let request = self.request.by(subject);
-        let held = self.held_scopes(principal);
+        let held = principal.scopes(self.state, self.org, |id| self.relevance.has_control(id));
         let mut grants: Vec<(Terms, Vec<Place>)> = Vec::new();
         for (place, decision) in permits {
             let found = if decision.reason == Reason::PermitOpen {
@@ -166,21 +167,6 @@ impl<'a> Describer<'a> {
             .collect()
     }
 
-    /// The subject's scopes, without those of access controls that cannot permit the request.
-    fn held_scopes(&self, principal: Principal<'_>) -> Vec<HeldScope> {
-        match principal {
-            Principal::User(user) => {
-                scopes::granted_through(self.state, self.org, user, |control| {
-                    self.relevance.has_control(control)
-                })
-            }
-            Principal::Application(application) => {
-                scopes::of_application(self.state, self.org, application)
-            }
-            Principal::Place => Vec::new(),
-        }
-    }
-
     fn terms(&self, attempt: &Attempt<'_>, always: Obligations) -> Terms {
         let (platform, org) = (&self.state.platform, self.org);
         let code = || org.org.org.clone();
@@ -205,8 +191,10 @@ impl<'a> Describer<'a> {
                 (vec![self.source("role", id, name, &object)], grant.bounds.not_after)
             }
             Basis::Group(Some(group)) => (vec![self.access_group("access-group", group)], None),
+            Basis::Rule(held) => (self.rule(held), held.bounds.not_after),
             // These never permit.
             Basis::ScopeNotHeld(_)
+            | Basis::RuleNotHeld(_)
             | Basis::Permission(_, None)
             | Basis::Privilege(_, None)
             | Basis::Group(None) => (Vec::new(), None),
@@ -230,6 +218,16 @@ impl<'a> Describer<'a> {
         }
         through.extend(held.group.as_ref().map(|group| self.user_group(group)));
         through
+    }
+
+    /// A rule and its user group. An owner needs no membership.
+    fn rule(&self, held: &HeldRule<'_>) -> Vec<Source> {
+        let id = held.rule.id.to_string();
+        let holder = match held.membership {
+            Some(membership) => self.user_group(membership.group),
+            None => unnamed("owner"),
+        };
+        vec![Source { kind: "rule".to_owned(), name: id.clone(), id }, holder]
     }
 
     fn user_group(&self, id: &UserGroupId) -> Source {

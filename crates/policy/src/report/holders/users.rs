@@ -1,13 +1,16 @@
 //! Finds the users whom a request may permit, and the places at which it does.
 //!
-//! A permit at a place needs the user's own places, and one or more grants, to cover that place.
-//! The covering places either nest, and then the user is also permitted at the smallest of them, or
-//! include a zone and a concept, and then the place is a store in both. So it is enough to check
-//! the places that relevant assignments name, and the stores where named zones and concepts cross.
+//! A permit at a place needs one or more grants to cover that place, together with the user's own
+//! places or the place of a membership. The covering places either nest, and then the user is also
+//! permitted at the smallest of them, or include a zone and a concept, and then the place is a store
+//! in both. So it is enough to check the places that relevant assignments name, and the stores where
+//! named zones and concepts cross. The exceptions of a rule are left to the caller.
 
 use std::collections::BTreeSet;
-use std::ops::Bound;
+use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
+
+use itertools::Itertools;
 
 use super::relevance::Relevance;
 use crate::decide::evaluate::people::named_place;
@@ -21,10 +24,11 @@ use crate::model::place_set::PlaceSet;
 use crate::model::reach::{Reach, intersection};
 use crate::model::state::{OrgState, State};
 use crate::report::cancel;
+use crate::report::impact::places_covering;
 use crate::report::who_can::SubjectlessRequest;
 
 /// Returns the users whom a target may permit, ordered by ID from `start`. At a store, these are
-/// only the users whose own places cover it (UM-2).
+/// only the users whose own places or placed memberships cover it (UM-2).
 pub fn candidate_users<'a>(
     state: &State,
     org: &'a OrgState,
@@ -35,11 +39,25 @@ pub fn candidate_users<'a>(
         && let Ok(Place::Store(store)) = named_place(org, text, true)
         && !target.alternatives().iter().any(|(ask, _)| is_open_endpoint(state, org, *ask))
     {
-        return Box::new(org.users_at_store(&store, start));
+        let local = org.users_at_store(&store, start);
+        let placed = placed_members(org, &Place::Store(store), start);
+        let both = local.merge_by(placed, |one, other| one.id <= other.id);
+        return Box::new(both.dedup_by(|one, other| one.id == other.id));
     }
 
     let range: (Bound<&str>, Bound<&str>) = (start, Bound::Unbounded);
     Box::new(org.users.range::<_, str>(range).map(|(_, user)| user))
+}
+
+/// The users with a placed membership that covers a place, ordered by ID from `start`.
+fn placed_members<'a>(org: &'a OrgState, place: &Place, start: Bound<&str>) -> Vec<&'a Arc<User>> {
+    let mut ids = BTreeSet::new();
+    for outer in places_covering(org, place) {
+        ids.extend(org.attachments.placed_at(&outer).map(|id| id.as_str()));
+    }
+
+    ids.retain(|id| RangeBounds::<str>::contains(&(start, Bound::Unbounded), *id));
+    ids.into_iter().filter_map(|id| org.users.get(id)).collect()
 }
 
 /// Returns the candidates that follow a cursor, which is a subject of any kind.
@@ -110,18 +128,23 @@ impl<'a> UserSearch<'a> {
         candidates.filter_map(|place| Some((place.clone(), self.permit(user, &place)?))).collect()
     }
 
-    /// The places that the user's relevant assignments name, limited to the user's own places and
-    /// to the requested one.
+    /// The places that the user's relevant assignments name, limited to the user's own places or a
+    /// placed membership, and to the requested place.
     fn named_places(&self, user: &User) -> BTreeSet<Place> {
         let within = Reach::of_places(std::slice::from_ref(&self.within));
-        let own = Reach::of_user(user).and(self.org, &within).places(self.org);
-        if own.is_empty() {
-            return BTreeSet::new();
+        let placed = self.org.attachments.placed_memberships(&user.id).iter();
+
+        let mut named = BTreeSet::new();
+        for member_at in placed.map(|membership| Some(&membership.place)).chain([None]) {
+            let reached = Reach::of_member(user, member_at).and(self.org, &within).places(self.org);
+            if reached.is_empty() {
+                continue;
+            }
+            for places in self.relevance.assigned_places(user, member_at) {
+                named.extend(intersection(self.org, &reached, places));
+            }
+            named.extend(reached);
         }
-        let lists = self.relevance.assigned_places(user).into_iter();
-        let mut named: BTreeSet<Place> =
-            lists.flat_map(|places| intersection(self.org, &own, places)).collect();
-        named.extend(own);
         named
     }
 
