@@ -1,30 +1,37 @@
-//! The actions of action tables that a subject or a user group has, with their conditions.
+//! The actions that a subject or a user group has through action tables and rules, with their
+//! conditions.
+//!
+//! Rules are listed only on request. A released console would take one for a row of a table, and
+//! offer to edit that row.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use super::entitlements::Held;
+use super::split::places_of_rule;
 use crate::authority::visibility::{Viewer, visible};
 use crate::decide::evaluate::people::named_place;
 use crate::decide::request::{Obligations, Subject};
-use crate::model::condition::{Clause, Test};
-use crate::model::ids::{EntityId, ObjectId, ScopeId};
-use crate::model::object::UserGroup;
-use crate::model::place::{Place, cover};
+use crate::model::access_rule::{AccessRule, RuleTerms};
+use crate::model::condition::{Clause, RuleTest, Test};
+use crate::model::ids::{EntityId, ObjectId, RuleId, ScopeId, Tick};
+use crate::model::object::{User, UserGroup};
+use crate::model::place::{Bounds, Place, cover};
 use crate::model::reach::Reach;
 use crate::model::scopes;
 use crate::model::state::{OrgState, State};
 
-/// A row of an action table that someone has.
+/// A row of an action table, or a rule, that someone has.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ActionRight {
     pub entity: EntityId,
     pub action: Arc<str>,
-    /// The row's number in its table, from 1.
+    /// The row's number in its table, from 1. It is 0 for a rule.
     pub row: usize,
     /// The tests, joined with `and`. Empty if there are none.
     pub conditions: String,
@@ -33,7 +40,13 @@ pub struct ActionRight {
     /// Whether the table selects a row by `when`, and so cannot have other conditions.
     pub is_first_match: bool,
     pub own_only: bool,
+    /// For a rule, the places are split at its exceptions.
     pub places: Vec<Place>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rule: Option<RuleId>,
+    /// The period in which a rule is held. The periods of a row are those of its scopes.
+    #[serde(default, skip_serializing_if = "Bounds::is_always")]
+    pub bounds: Bounds,
 }
 
 /// Actions × user groups.
@@ -46,7 +59,7 @@ pub struct ActionMatrix {
     pub groups: Vec<GroupActions>,
 }
 
-/// A user group, and the rows that its access controls give to its members.
+/// A user group, and the rows and rules that it gives to its members.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct GroupActions {
@@ -55,49 +68,76 @@ pub struct GroupActions {
     pub rights: Vec<ActionRight>,
 }
 
-/// The rows that a user or an application can use, anywhere or at a place.
+/// The rows and rules that a user or an application can use, anywhere or at a place.
 pub fn of_subject(
     state: &State,
     org: &OrgState,
     subject: Subject<'_>,
     place: Option<&str>,
+    with_rules: bool,
 ) -> Vec<ActionRight> {
     let place = place.map(|text| named_place(org, text, false)).transpose();
     let (Some(held), Ok(place)) = (Held::by_subject(state, org, subject), place) else {
         return Vec::new();
     };
     let mut all = rights(org, &|scope| extents(org, &held, scope));
+    if with_rules
+        && let Subject::User(id) = subject
+        && let Some(user) = org.users.get(id)
+    {
+        all.extend(rules_of_user(org, user, state.clock));
+    }
+
     all.retain(|right| place.as_ref().is_none_or(|place| cover(&right.places, org, place)));
     all
 }
 
 /// The matrix of the entities, user groups and places that a viewer sees.
-pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer) -> ActionMatrix {
-    let code = || org.org.org.clone();
-    let sees =
-        |entity: &EntityId| visible(viewer, state, &ObjectId::Entity(code(), entity.clone()));
-    let tables = org.tables().filter(|(entity, _)| sees(entity));
-    let actions: BTreeSet<_> = tables
-        .flat_map(|(id, table)| table.rows.iter().map(|row| (id.clone(), row.action.clone())))
-        .collect();
-    let describe = |group: &Arc<UserGroup>| {
+pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) -> ActionMatrix {
+    let code = &org.org.org;
+    let sees = |id: ObjectId| visible(viewer, state, &id);
+    let sees_entity = |entity: &EntityId| sees(ObjectId::Entity(code.clone(), entity.clone()));
+
+    let mut actions = BTreeSet::new();
+    for (entity, table) in org.tables().filter(|(entity, _)| sees_entity(entity)) {
+        actions.extend(table.rows.iter().map(|row| (entity.clone(), row.action.clone())));
+    }
+
+    let mut groups = Vec::new();
+    for group in org.user_groups.values() {
+        // Whoever sees a user group also sees its rules.
+        if !sees(ObjectId::UserGroup(code.clone(), group.id.clone())) {
+            continue;
+        }
+
         let mut rights = rights(org, &|scope| group_extents(state, org, group, scope));
-        rights.retain_mut(|right| {
-            right
-                .places
-                .retain(|it| *it == Place::Org || viewer.knows_place(state, &it.to_string()));
-            sees(&right.entity)
-        });
-        GroupActions { id: group.id.to_string(), name: group.name.to_string(), rights }
-    };
-    let groups = (org.user_groups.values())
-        .filter(|group| visible(viewer, state, &ObjectId::UserGroup(code(), group.id.clone())));
-    let groups = groups.map(describe).filter(|group| !group.rights.is_empty()).collect();
+        rights.retain(|right| sees_entity(&right.entity));
+        if with_rules {
+            rights.extend(rules_of_group(org, group, state.clock));
+        }
+
+        for ActionRight { entity, action, places, .. } in &mut rights {
+            places.retain(|it| *it == Place::Org || viewer.knows_place(state, &it.to_string()));
+            actions.insert((entity.clone(), action.clone()));
+        }
+        if !rights.is_empty() {
+            groups.push(GroupActions {
+                id: group.id.to_string(),
+                name: group.name.to_string(),
+                rights,
+            });
+        }
+    }
     ActionMatrix { actions: actions.into_iter().collect(), groups }
 }
 
+/// The tests of a rule as its author wrote them, joined with `and`.
+pub(super) fn written_tests(terms: &RuleTerms) -> String {
+    terms.tests.iter().join(" and ")
+}
+
 impl GroupActions {
-    /// The rows of one action.
+    /// The rows and rules of one action.
     pub fn rows(&self, (entity, action): &(EntityId, Arc<str>)) -> Vec<&ActionRight> {
         self.rights.iter().filter(|it| it.entity == *entity && it.action == *action).collect()
     }
@@ -116,17 +156,82 @@ impl fmt::Display for ActionRight {
     }
 }
 
-fn limit(clause: &Clause) -> String {
-    let bound = |test: &Test| match test {
-        Test::Compare(_, comparison, bound) => Some(format!("{} {bound}", comparison.as_str())),
-        _other => None,
-    };
-    let bounds: Vec<String> = clause.tests.iter().filter_map(bound).collect();
-    let text = if bounds.is_empty() { "any".to_owned() } else { bounds.join(" ") };
-    match clause.tests.len() + clause.unless.len() - bounds.len() {
-        0 => text,
-        others => format!("{text} +{others}"),
+/// The rules that a user holds at a moment, once for each period in which they are held.
+fn rules_of_user(org: &OrgState, user: &User, clock: Tick) -> Vec<ActionRight> {
+    let mut reached = BTreeMap::new();
+    for held in org.rules_of(user).filter(|held| held.bounds.hold(clock)) {
+        let key = (&held.rule.terms.allow, &held.rule.id, held.bounds);
+        let (_, places) = reached.entry(key).or_insert((held.rule, Vec::new()));
+        places.extend(Reach::of_member(user, held.member_at()).places(org));
     }
+
+    let mut rights = Vec::new();
+    for ((.., bounds), (rule, places)) in reached {
+        rights.extend(rule_right(org, rule, &Reach::of_places(&places), bounds));
+    }
+    rights
+}
+
+fn rules_of_group(org: &OrgState, group: &UserGroup, clock: Tick) -> Vec<ActionRight> {
+    let in_force = org.rules.of_group(&group.id).filter(|rule| rule.terms.bounds.hold(clock));
+    in_force.filter_map(|it| rule_right(org, it, &Reach::Everywhere, it.terms.bounds)).collect()
+}
+
+/// Describes a rule within a reach. `None` if it applies nowhere there.
+fn rule_right(
+    org: &OrgState,
+    rule: &AccessRule,
+    within: &Reach,
+    bounds: Bounds,
+) -> Option<ActionRight> {
+    let terms = &rule.terms;
+    let places = places_of_rule(org, terms, within);
+    if places.is_empty() {
+        return None;
+    }
+
+    Some(ActionRight {
+        entity: terms.allow.entity.parse().ok()?,
+        action: terms.allow.action.clone(),
+        row: 0,
+        conditions: written_tests(terms),
+        limit: rule_limit(terms),
+        is_first_match: false,
+        own_only: false,
+        places,
+        rule: Some(rule.id.clone()),
+        bounds,
+    })
+}
+
+fn rule_limit(terms: &RuleTerms) -> String {
+    limit(terms.tests.iter().map(RuleTest::lowered), 0)
+}
+
+fn row_limit(clause: &Clause) -> String {
+    limit(clause.tests.chunks(1), clause.unless.len())
+}
+
+/// The bounds and ranges among some tests, and the number of other tests.
+fn limit<'a>(tests: impl Iterator<Item = &'a [Test]>, mut others: usize) -> String {
+    let mut bounds = Vec::new();
+    for test in tests {
+        match test {
+            [Test::Compare(_, comparison, bound)] => {
+                bounds.push(format!("{} {bound}", comparison.as_str()))
+            }
+            [Test::Compare(_, _, low), Test::Compare(_, _, high)] => {
+                bounds.push(format!("{low}..{high}"))
+            }
+            [Test::Pair(_, comparison, right)] => {
+                bounds.push(format!("{} {}", comparison.as_str(), right.name))
+            }
+            _other => others += 1,
+        }
+    }
+
+    let text = if bounds.is_empty() { "any".to_owned() } else { bounds.join(" ") };
+    if others == 0 { text } else { format!("{text} +{others}") }
 }
 
 /// The places at which a scope is held, each with whether it covers only own instances there.
@@ -176,9 +281,11 @@ fn rights(org: &OrgState, extents: Extents<'_>) -> Vec<ActionRight> {
                     row: number,
                     is_first_match,
                     conditions: clause.to_string(),
-                    limit: limit(&clause) + if own_only { " own" } else { "" },
+                    limit: row_limit(&clause) + if own_only { " own" } else { "" },
                     own_only,
                     places,
+                    rule: None,
+                    bounds: Bounds::ALWAYS,
                 });
             }
         }

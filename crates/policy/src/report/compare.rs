@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use crate::decide::request::Reason;
 use crate::model::place::{Bounds, Place};
+use crate::report::actions::ActionRight;
 use crate::report::what_can::WhatCan;
 
 /// The kind of access that is compared.
@@ -26,6 +27,8 @@ pub enum Kind {
     Node,
     /// A privilege of an application.
     Privilege,
+    /// An action that a rule permits, with its tests.
+    Action,
 }
 
 impl Kind {
@@ -37,6 +40,7 @@ impl Kind {
             Self::Scope => "scope",
             Self::Node => "node",
             Self::Privilege => "privilege",
+            Self::Action => "action",
         }
     }
 }
@@ -86,7 +90,18 @@ type Rights = BTreeMap<(Kind, Arc<str>), BTreeSet<Terms>>;
 
 /// Compares what two subjects may do.
 pub fn compare(first: &WhatCan, second: &WhatCan) -> Comparison {
-    let (mine, theirs) = (rights(first), rights(second));
+    compare_with_rules([first, second], [&[], &[]])
+}
+
+/// Like [`compare`], and also compares the rules among each subject's actions. The rows of action
+/// tables are compared by their scopes.
+#[doc(hidden)]
+pub fn compare_with_rules(
+    [first, second]: [&WhatCan; 2],
+    [first_actions, second_actions]: [&[ActionRight]; 2],
+) -> Comparison {
+    let mine = rights(first, first_actions);
+    let theirs = rights(second, second_actions);
     let names: BTreeSet<_> = mine.keys().chain(theirs.keys()).collect();
     let mut comparison =
         Comparison { closed: [first.closed, second.closed], ..Comparison::default() };
@@ -106,7 +121,7 @@ pub fn compare(first: &WhatCan, second: &WhatCan) -> Comparison {
     comparison
 }
 
-fn rights(can: &WhatCan) -> Rights {
+fn rights(can: &WhatCan, actions: &[ActionRight]) -> Rights {
     let WhatCan { closed: _, endpoints, permissions, scopes, nodes, privileges } = can;
     let mut all = Rights::new();
     for row in endpoints {
@@ -154,6 +169,9 @@ fn rights(can: &WhatCan) -> Rights {
     }
     for row in privileges {
         held(&mut all, Kind::Privilege, row.privilege.to_string(), &[], row.bounds);
+    }
+    for right in actions.iter().filter(|right| right.rule.is_some()) {
+        held(&mut all, Kind::Action, right.to_string(), &right.places, right.bounds);
     }
     all
 }

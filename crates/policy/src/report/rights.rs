@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::actions::written_tests;
 use super::inherited::{InheritedSet, inherited_sets};
+use super::split::places_of_rule;
 use super::what_can::{EndpointCan, WhatCan, permissions, what_can};
 use super::whoami::{Who, WhoAmI, whoami};
 use crate::authority::visibility::{Sight, Viewer};
@@ -22,8 +24,9 @@ use crate::model::object::{Group, Store, User, UserType};
 use crate::model::permission::Actions;
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::Platform;
+use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State, Via};
-use crate::model::temporary_places::TemporaryPlace;
+use crate::model::temporary_places::{TemporaryPlace, has_time_left};
 
 /// The most entries in one section of the report. It keeps a reply within one message.
 const SECTION_ENTRIES: usize = 10_000;
@@ -56,6 +59,7 @@ pub struct Rights {
     pub resources: Vec<ResourceRights>,
     pub roles: Vec<Right>,
     pub privileges: Vec<Right>,
+    /// The scopes, and after them the actions that rules permit, such as `refund/issue`.
     pub scopes: Vec<Right>,
     /// The endpoints that an application, a store or a till may call.
     pub endpoints: Vec<Right>,
@@ -178,6 +182,8 @@ pub fn rights(
             builder.rights.inherited_sets = inherited_sets(state, whole, user);
             builder.rights.omitted += truncate(&mut builder.rights.inherited_sets);
             builder.add_holdings(&can, &held);
+            builder.add_rules(user);
+            builder.add_scheduled_placements(user);
         }
         Subject::Application(id) => {
             let group = whole.applications.get(id)?.group.as_ref();
@@ -332,6 +338,50 @@ impl Builder<'_> {
         for (name, kind, places, bounds) in scheduled {
             let sources = vec![self.source(kind.to_owned(), places, bounds)];
             self.rights.scheduled.push(Right { name, note: String::new(), sources });
+        }
+    }
+
+    /// Adds the rules that hold now, and those that start later.
+    fn add_rules(&mut self, user: &User) {
+        let org = self.org;
+        let clock = self.state.clock;
+        if self.rights.closed.is_some() {
+            return;
+        }
+
+        for held in org.rules_of(user).filter(|held| has_time_left(held.bounds, clock)) {
+            let terms = &held.rule.terms;
+            let places = places_of_rule(org, terms, &Reach::of_member(user, held.member_at()));
+            if places.is_empty() {
+                continue;
+            }
+
+            let holder = match held.membership {
+                Some(membership) => self.user_group_name(membership.group),
+                None => "owner".to_owned(),
+            };
+            let through = format!("{holder} › rule {}", held.rule.id);
+            let sources = vec![self.source(through, &places, held.bounds)];
+            let right =
+                Right { name: terms.allow.to_string(), note: written_tests(terms), sources };
+            if held.bounds.hold(clock) {
+                self.rights.scopes.push(right);
+            } else {
+                self.rights.scheduled.push(right);
+            }
+        }
+        self.rights.omitted += truncate(&mut self.rights.scopes);
+        self.rights.omitted += truncate(&mut self.rights.scheduled);
+    }
+
+    fn add_scheduled_placements(&mut self, user: &User) {
+        for membership in self.org.attachments.placed_memberships(&user.id) {
+            if membership.bounds.not_before.is_some_and(|from| from > self.state.clock) {
+                let name = self.user_group_name(&membership.group);
+                let places = std::slice::from_ref(&membership.place);
+                let sources = vec![self.source("user group".to_owned(), places, membership.bounds)];
+                self.rights.scheduled.push(Right { name, note: String::new(), sources });
+            }
         }
     }
 

@@ -75,8 +75,8 @@ pub struct PermissionCan {
     /// The permission set; `None` for an owner, who needs none.
     #[serde(default)]
     pub set: Option<SetId>,
-    /// The places where the permission holds: those of the assignment, limited to the user's own.
-    /// Closed ones are left out, except for administration.
+    /// The places where the permission holds: those of the assignment, limited to the user's own
+    /// or to a placed membership. Closed ones are left out, except for administration.
     pub places: Vec<Place>,
     #[serde(default)]
     pub bounds: Bounds,
@@ -220,12 +220,12 @@ pub(super) fn permissions<'a>(
     }
     let offered: BTreeMap<&ModuleId, Actions> =
         modules.iter().map(|module| (&module.id, module.offered)).collect();
-    let (own, mut met): (_, BTreeMap<&[Place], [Vec<Place>; 2]>) =
-        (Reach::of_user(user), BTreeMap::new());
+    let mut met = BTreeMap::new();
     let mut all = Vec::new();
-    for EffectiveSet { grant, group, bounds } in org.sets_in_force(user, state.clock) {
-        let [held, open] = &*met.entry(&grant.places).or_insert_with(|| {
-            let held = Reach::of_grant(&grant.places).and(org, &own);
+    for set in org.sets_in_force(user, state.clock) {
+        let EffectiveSet { grant, group, member_at, bounds } = set;
+        let [held, open] = &*met.entry((&grant.places, member_at)).or_insert_with(|| {
+            let held = set.reach(org, user);
             [held.clone(), held.open(org)].map(|reach| reach.places(org))
         });
         let is_custom = org.sets.contains_key(&grant.set);
