@@ -7,10 +7,11 @@ mod extent;
 use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdSet;
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use crate::model::ids::{ExclusionId, ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId};
-use crate::model::object::{RoleGrant, User};
+use crate::model::object::{RoleGrant, User, UserType};
 use crate::model::place::{Bounds, Place};
 use crate::model::reach::Reach;
 use crate::model::state::OrgState;
@@ -31,7 +32,7 @@ pub struct Exclusion {
     pub user_groups: BTreeSet<UserGroupId>,
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub roles: BTreeSet<RoleId>,
-    /// Allows two of the permission sets at places that have no store in common.
+    /// Allows two members at places that have no store in common.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub overlapping_places_only: bool,
 }
@@ -55,6 +56,8 @@ pub(crate) struct Holder<'a> {
 struct Holding<'a> {
     member: ObjectId,
     places: &'a [Place],
+    /// The place of a placed membership, which replaces the holder's own places.
+    member_at: Option<&'a Place>,
     bounds: Bounds,
 }
 
@@ -65,6 +68,9 @@ struct Overlap<'a> {
     holdings: [Holding<'a>; 2],
     period: Period,
 }
+
+/// Places with the time limits during which they apply.
+type TimedPlaces = (Vec<Place>, Bounds);
 
 /// A period that is not empty. The end is exclusive.
 #[derive(Clone, Copy)]
@@ -106,10 +112,10 @@ impl Exclusion {
     pub(crate) fn possible_violators(&self, org: &OrgState) -> BTreeSet<ObjectId> {
         let code = &org.org.org;
         let of_sets = self.permission_sets.iter().map(|set| org.set_holders(set));
-        let of_groups = self.user_groups.iter().filter_map(|group| org.group_users.get(group));
+        let of_groups = self.user_groups.iter().map(|group| org.members_of(group));
         let of_roles = self.roles.iter().filter_map(|role| org.role_users.get(role));
         let mut by_member: Vec<OrdSet<_>> =
-            of_sets.chain(of_groups.chain(of_roles).cloned()).collect();
+            of_sets.chain(of_groups).chain(of_roles.cloned()).collect();
 
         // A violator is in two of the lists, so the longest need not be read.
         by_member.sort_by_key(OrdSet::len);
@@ -128,18 +134,28 @@ impl Exclusion {
         for set in holder.user.into_iter().flat_map(|user| org.sets_of(user)) {
             if self.permission_sets.contains(&set.grant.set) {
                 let member = ObjectId::Set(code.clone(), set.grant.set.clone());
-                all.push(Holding { member, places: &set.grant.places, bounds: set.bounds });
+                all.push(Holding {
+                    member,
+                    places: &set.grant.places,
+                    member_at: set.member_at,
+                    bounds: set.bounds,
+                });
             }
         }
-        for membership in holder.user.into_iter().flat_map(|user| &user.more().groups) {
-            if self.user_groups.contains(&membership.group) {
+        for membership in holder.user.into_iter().flat_map(|user| org.memberships_of(user)) {
+            if self.user_groups.contains(membership.group) {
                 let member = ObjectId::UserGroup(code.clone(), membership.group.clone());
-                all.push(Holding { member, places: &[], bounds: membership.bounds });
+                all.push(Holding {
+                    member,
+                    places: &[],
+                    member_at: membership.place,
+                    bounds: membership.bounds,
+                });
             }
         }
         for grant in holder.roles.iter().filter(|grant| self.roles.contains(&grant.role)) {
             let member = ObjectId::Role(code.clone(), grant.role.clone());
-            all.push(Holding { member, places: &[], bounds: grant.bounds });
+            all.push(Holding { member, places: &[], member_at: None, bounds: grant.bounds });
         }
         all
     }
@@ -148,13 +164,14 @@ impl Exclusion {
     fn conflict_period(
         &self,
         org: &OrgState,
+        holder: Holder<'_>,
         one: &Holding<'_>,
         other: &Holding<'_>,
         now: Tick,
     ) -> Option<Period> {
         let period = Period::starting_at(now).within(one.bounds)?.within(other.bounds)?;
-        let is_separate = self.overlapping_places_only
-            && !Reach::of_grant(one.places).may_meet(org, &Reach::of_grant(other.places));
+        let is_separate =
+            self.overlapping_places_only && !holder.may_meet(org, [one, other], period);
         (!is_separate).then_some(period)
     }
 }
@@ -184,13 +201,44 @@ impl<'a> Holder<'a> {
         self.overlaps(org, all, now).into_iter().map(|overlap| overlap.conflict).collect()
     }
 
+    /// Whether two assignments may have a store in common during a period.
+    fn may_meet(self, org: &OrgState, holdings: [&Holding<'_>; 2], period: Period) -> bool {
+        let mut limits = Vec::from(holdings.map(|holding| Reach::of_grant(holding.places)));
+
+        // Own places cannot separate two assignments that both depend on them.
+        if holdings.iter().any(|holding| holding.member_at.is_some()) {
+            for holding in holdings {
+                let timed = self.places_for(org, holding).into_iter();
+                let current = timed.filter(|(_, bounds)| period.within(*bounds).is_some());
+                let places: Vec<Place> = current.flat_map(|(places, _)| places).collect();
+                limits.push(Reach::of_places(&places));
+            }
+        }
+        limits.iter().tuple_combinations().all(|(one, other)| one.may_meet(org, other))
+    }
+
+    /// Where the holder may use an assignment, including the temporary places that start later.
+    fn places_for(self, org: &OrgState, holding: &Holding<'_>) -> Vec<TimedPlaces> {
+        if let Some(place) = holding.member_at {
+            return vec![(vec![place.clone()], Bounds::ALWAYS)];
+        }
+        let Some(user) = self.user.filter(|user| user.user_type != UserType::Owner) else {
+            return vec![(vec![Place::Org], Bounds::ALWAYS)];
+        };
+
+        let temporary = org.temporary_places(&user.id).iter();
+        let mut all = vec![(org.permanent_places(user), Bounds::ALWAYS)];
+        all.extend(temporary.map(|it| (vec![it.place.clone()], it.bounds)));
+        all
+    }
+
     fn overlaps(self, org: &'a OrgState, all: &Exclusions, now: Tick) -> Vec<Overlap<'a>> {
         let mut found = Vec::new();
         for (id, exclusion) in all {
             let held = exclusion.holdings(org, self);
             for (one, other) in held.iter().flat_map(|one| held.iter().map(move |it| (one, it))) {
                 if one.member < other.member
-                    && let Some(period) = exclusion.conflict_period(org, one, other, now)
+                    && let Some(period) = exclusion.conflict_period(org, self, one, other, now)
                 {
                     let members = [one.member.clone(), other.member.clone()];
                     found.push(Overlap {
@@ -231,6 +279,21 @@ impl OrgState {
             Some(AttachmentValue::Exclusions(exclusions)) => exclusions,
             _none => &NONE,
         }
+    }
+
+    /// The places and the period of each permission set, access control and rule of a user group.
+    /// No places mean the whole organisation.
+    pub(crate) fn places_granted_by(
+        &self,
+        group: &UserGroupId,
+    ) -> impl Iterator<Item = (&[Place], Bounds)> + use<'_> {
+        let sets = self.attachments.group_sets(group).iter();
+        let controls = self.user_groups.get(group).into_iter().flat_map(|it| it.controls.iter());
+        let rules = self.rules.of_group(group);
+
+        sets.map(|grant| (grant.places.as_slice(), grant.bounds))
+            .chain(controls.map(|grant| (grant.places.as_slice(), grant.bounds)))
+            .chain(rules.map(|rule| (rule.terms.at.as_slice(), rule.terms.bounds)))
     }
 
     /// Everyone who violates one of some exclusions.

@@ -15,8 +15,7 @@ use crate::model::ids::{ObjectId, Tick, UserGroupId, UserId};
 use crate::model::outcome::{NewerCode, Rejection};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
-use crate::model::temporary_places::user_of;
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 /// Validates the exclusions if they have changed, or if a member may have been removed.
 pub(super) fn validate(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
@@ -291,14 +290,19 @@ fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
             {
                 groups.insert(new.id.clone());
             }
+            (_, Some(Stored::Rule(rule))) => _ = groups.insert(rule.terms.group.clone()),
             (_, Some(object)) | (Some(object), None) => {
                 groups.extend(group_of_sets(object));
-                users.extend(user_of(object));
+                if let Grants::TemporaryPlaces(user, _) | Grants::PlacedMemberships(user, _) =
+                    object.attached_grants()
+                {
+                    users.insert(user.clone());
+                }
             }
             (None, None) => {}
         }
     }
-    users.extend(groups.iter().filter_map(|id| org.group_users.get(id)).flatten().cloned());
+    users.extend(groups.iter().flat_map(|id| org.members_of(id)));
 
     let code = &org.org.org;
     let users = users.into_iter().map(|id| ObjectId::User(code.clone(), id));
@@ -320,7 +324,7 @@ fn possible_bypassers(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
                 if old.scopes != new.scopes =>
             {
                 let groups = org.control_groups.get(&new.id).into_iter().flatten();
-                users.extend(groups.filter_map(|id| org.group_users.get(id)).flatten().cloned());
+                users.extend(groups.flat_map(|id| org.members_of(id)));
             }
             (Some(Stored::Role(old)), Some(Stored::Role(new))) if old.rights != new.rights => {
                 users.extend(org.role_users.get(&new.id).into_iter().flatten().cloned());
@@ -344,11 +348,16 @@ fn possible_bypassers(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
 /// with the org, does not depend on where they lie.
 fn users_assigned_in_trees(org: &OrgState) -> Vec<UserId> {
     let mut users = Vec::new();
-    for group in org.user_groups.values() {
-        let of_controls = group.controls.iter().flat_map(|grant| &grant.places);
-        let of_sets = org.attachments.group_sets(&group.id).iter().flat_map(|grant| &grant.places);
-        if of_controls.chain(of_sets).any(is_zone_or_concept) {
-            users.extend(org.group_users.get(&group.id).into_iter().flatten().cloned());
+    for group in org.user_groups.keys() {
+        if org.places_granted_by(group).flat_map(|(places, _)| places).any(is_zone_or_concept) {
+            users.extend(org.members_of(group));
+        }
+    }
+
+    for (id, placed) in org.attachments.all_placed_memberships() {
+        let own = org.users.get(id).into_iter().flat_map(|user| &user.more().places);
+        if placed.iter().map(|it| &it.place).chain(own).any(is_zone_or_concept) {
+            users.push(id.clone());
         }
     }
 
@@ -365,7 +374,7 @@ fn is_zone_or_concept(place: &Place) -> bool {
 }
 
 /// The places that get another parent, and with it other assignments.
-fn moved_places(changes: &[Delta]) -> Vec<Place> {
+pub(super) fn moved_places(changes: &[Delta]) -> Vec<Place> {
     changes.iter().filter_map(moved_place).collect()
 }
 

@@ -6,9 +6,10 @@ use std::fmt;
 use std::rc::Rc;
 
 use super::{Conflict, Exclusion, Exclusions, Holder, Period};
+use crate::model::access_rule::RuleAction;
 use crate::model::bundles::{grants_of_set, rights_of_role};
 use crate::model::ids::{
-    ControlId, ObjectId, PrivilegeId, RoleId, ScopeId, SetId, Tick, UserGroupId,
+    ControlId, ObjectId, PrivilegeId, RoleId, RuleId, ScopeId, SetId, Tick, UserGroupId,
 };
 use crate::model::object::UserType;
 use crate::model::permission::{Action, Permission};
@@ -43,6 +44,7 @@ enum Bundle {
     Set(SetId),
     Control(ControlId),
     Role(RoleId),
+    Rule(RuleId),
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,12 +52,16 @@ enum Right {
     Permission(Permission),
     Scope(ScopeId),
     Privilege(PrivilegeId),
+    /// An action with the tests of its rule. Another limit makes it another right.
+    Action(RuleAction, BTreeSet<String>),
 }
 
 /// The rights that one assignment gives. Without places, it holds in the whole organisation.
 struct Grant<'a> {
     rights: Rc<BTreeSet<Right>>,
     places: &'a [Place],
+    /// Where the holder may use the assignment. Empty if that is the same for all of theirs.
+    limit: &'a [Place],
     bounds: Bounds,
 }
 
@@ -164,6 +170,16 @@ impl<'a> BypassSearch<'a> {
         for membership in &user.more().groups {
             all.extend(self.grants_of_group(&membership.group, membership.bounds));
         }
+
+        let placed = self.org.attachments.placed_memberships(&user.id);
+        if !placed.is_empty() {
+            all.iter_mut().for_each(|grant| grant.limit = &user.more().places);
+        }
+        for membership in placed {
+            let limit = std::slice::from_ref(&membership.place);
+            let grants = self.grants_of_group(&membership.group, membership.bounds);
+            all.extend(grants.into_iter().map(|grant| Grant { limit, ..grant }));
+        }
         all
     }
 
@@ -178,13 +194,17 @@ impl<'a> BypassSearch<'a> {
             let bounds = tighter(control.bounds, membership);
             all.push(self.grant(Bundle::Control(control.control.clone()), &control.places, bounds));
         }
+        for rule in org.rules.of_group(id) {
+            let bounds = tighter(rule.terms.bounds, membership);
+            all.push(self.grant(Bundle::Rule(rule.id.clone()), &rule.terms.at, bounds));
+        }
         all
     }
 
     fn grant(&mut self, bundle: Bundle, places: &'a [Place], bounds: Bounds) -> Grant<'a> {
         let cached = self.rights.entry(bundle);
         let rights = cached.or_insert_with_key(|it| Rc::new(it.rights(self.state, self.org)));
-        Grant { rights: rights.clone(), places, bounds }
+        Grant { rights: rights.clone(), places, limit: &[], bounds }
     }
 }
 
@@ -198,7 +218,8 @@ impl Side {
         let mut of_all = Reach::Everywhere;
         for right in &self.rights {
             let giving = grants.iter().filter(|grant| grant.rights.contains(right));
-            let reaches = giving.map(|grant| Reach::of_grant(grant.places));
+            let reaches = giving
+                .map(|grant| Reach::of_grant(grant.places).and(org, &Reach::of_grant(grant.limit)));
             of_all = of_all.and(org, &reaches.fold(Reach::At(Vec::new()), Reach::or));
         }
         of_all
@@ -222,6 +243,11 @@ impl Bundle {
             }
             Self::Role(id) => {
                 rights_of_role(state, org, id).cloned().map(Right::Privilege).collect()
+            }
+            Self::Rule(id) => {
+                let Some(rule) = org.rules.get(id.as_str()) else { return BTreeSet::new() };
+                let tests = rule.terms.tests.iter().map(ToString::to_string).collect();
+                BTreeSet::from([Right::Action(rule.terms.allow.clone(), tests)])
             }
         }
     }

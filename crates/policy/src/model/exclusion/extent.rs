@@ -3,9 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{Conflict, Exclusions, Holder, Holding, Overlap, Period};
+use super::{Conflict, Exclusions, Holder, Holding, Overlap, Period, TimedPlaces};
 use crate::model::ids::{ObjectId, Tick};
-use crate::model::object::UserType;
 use crate::model::place::{Bounds, Place, cover};
 use crate::model::place_set::PlaceSet;
 use crate::model::reach::intersection;
@@ -35,9 +34,6 @@ enum Kind {
     Effective,
 }
 
-/// Places with the time limits during which they apply.
-type TimedPlaces = (Vec<Place>, Bounds);
-
 impl<'a> Extents<'a> {
     pub(crate) fn new(
         org: &'a OrgState,
@@ -47,11 +43,10 @@ impl<'a> Extents<'a> {
     ) -> Self {
         let mut extents = Self { org, all: Vec::new() };
         for overlap in holder.overlaps(org, exclusions, now) {
-            let own = own_places(org, holder);
             let [one, other] = &overlap.holdings;
             for (holding, other) in [(one, other), (other, one)] {
                 extents.add_assigned(&overlap, holding, other);
-                extents.add_effective(&overlap, holding, other, &own);
+                extents.add_effective(&overlap, holding, other, &holder.places_for(org, holding));
             }
         }
         extents
@@ -80,11 +75,13 @@ impl<'a> Extents<'a> {
             places.retain(|place| others.may_meet(place));
         }
 
+        let mut limits = vec![places];
+        limits.extend(holding.member_at.map(|place| vec![place.clone()]));
         self.all.push(Extent {
             conflict: overlap.conflict.clone(),
             member: holding.member.clone(),
             kind: Kind::Assigned,
-            limits: vec![places],
+            limits,
             period: overlap.period,
         });
     }
@@ -106,6 +103,7 @@ impl<'a> Extents<'a> {
                 let mut limits = vec![granted.clone(), own_places.clone()];
                 if overlap.is_by_place {
                     limits.push(explicit(other.places));
+                    limits.extend(other.member_at.map(|place| vec![place.clone()]));
                 }
                 self.all.push(Extent {
                     conflict: overlap.conflict.clone(),
@@ -166,28 +164,13 @@ impl Extent {
     }
 }
 
-/// Where a holder may act, including the temporary places that start later.
-fn own_places(org: &OrgState, holder: Holder<'_>) -> Vec<TimedPlaces> {
-    let Some(user) = holder.user.filter(|user| user.user_type != UserType::Owner) else {
-        return vec![(vec![Place::Org], Bounds::ALWAYS)];
-    };
-
-    let mut all = vec![(org.permanent_places(user), Bounds::ALWAYS)];
-    all.extend(org.temporary_places(&user.id).iter().map(|it| (vec![it.place.clone()], it.bounds)));
-    all
-}
-
 /// Where an assignment grants something. For a membership, the group's assignments decide that.
 fn granted_places(org: &OrgState, holding: &Holding<'_>) -> Vec<TimedPlaces> {
     let ObjectId::UserGroup(_, id) = &holding.member else {
         return vec![(explicit(holding.places), Bounds::ALWAYS)];
     };
 
-    let sets = org.attachments.group_sets(id).iter();
-    let controls = org.user_groups.get(id).into_iter().flat_map(|group| group.controls.iter());
-    sets.map(|grant| (explicit(&grant.places), grant.bounds))
-        .chain(controls.map(|grant| (explicit(&grant.places), grant.bounds)))
-        .collect()
+    org.places_granted_by(id).map(|(places, bounds)| (explicit(places), bounds)).collect()
 }
 
 /// An assignment without places holds in the whole organisation.
