@@ -385,6 +385,57 @@ pub const ROW_TESTS_MAX: usize = 8;
 // limits.md: policy
 pub const TEST_OPERANDS_MAX: usize = 32;
 
+/// Maximum number of rules per organisation, including expired ones.
+///
+/// `rule list` returns them all at once.
+// limits.md: policy
+pub const RULES_MAX: usize = 2_000;
+
+/// Maximum number of rules for one action.
+///
+/// A check may evaluate each of them.
+// limits.md: policy
+pub const ACTION_RULES_MAX: usize = 200;
+
+/// Maximum number of tests in one rule.
+// limits.md: policy
+pub const RULE_TESTS_MAX: usize = 8;
+
+/// Maximum total number of places and excepted places in one rule. Use zones or concepts to cover
+/// more stores.
+///
+/// A check may compare its store with each exception.
+// limits.md: policy
+pub const RULE_PLACES_MAX: usize = 200;
+
+/// Maximum total number of rules that an organisation's users hold, counted once per member.
+///
+/// The index stores every member's rules so that checks are fast.
+// limits.md: policy
+pub const MEMBER_RULES_MAX: usize = 25_000_000;
+
+/// Maximum number of time windows in the weekly hours of a place, or in its hours on one date.
+///
+/// This allows four for each day of the week.
+// limits.md: policy
+pub const HOURS_WINDOWS_MAX: usize = 28;
+
+/// Maximum number of dates with their own opening hours at one place, including past dates.
+///
+/// This allows a full year's calendar.
+// limits.md: policy
+pub const HOURS_DATES_MAX: usize = 400;
+
+/// Maximum number of placed memberships of one user. Each group, place and period counts as one.
+///
+/// A check may read all of the user's places.
+// limits.md: policy
+pub const PLACED_MEMBERSHIPS_MAX: usize = 200;
+
+/// Maximum number of user groups that one user group may assign.
+// limits.md: policy
+pub const MAY_ASSIGN_MAX: usize = 100;
+
 /// Maximum number of exclusions per organisation.
 // limits.md: policy
 pub const EXCLUSIONS_MAX: usize = 100;

@@ -112,3 +112,7 @@ pub(crate) fn attachment_target(target: &ObjectId) -> Rejection {
 pub(crate) fn review(id: &ReviewId) -> Rejection {
     Rejection::new(NewerCode::ReviewUnknown, format!("review `{id}` not found"))
 }
+
+pub(crate) fn rule(id: &RuleId) -> Rejection {
+    Rejection::new(NewerCode::RuleUnknown, format!("rule `{id}` not found"))
+}

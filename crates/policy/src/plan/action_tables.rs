@@ -230,7 +230,7 @@ fn check_reachable(table: &Table, index: usize, row: &Row) -> Result<(), String>
     }
 }
 
-fn check_name(what: &str, name: &str) -> Result<(), String> {
+pub(super) fn check_name(what: &str, name: &str) -> Result<(), String> {
     if (1..=NAME_CHARS_MAX).contains(&name.chars().count())
         && name.trim() == name
         && !name.contains(char::is_control)

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::draft::Draft;
 use super::invariants::Transition;
 use super::{
-    action_tables, directories, group_sets, issuer_options, labels, org as org_of, temporary_places,
+    action_tables, directories, group_sets, issuer_options, labels, may_assign, org as org_of,
+    placed_memberships, temporary_places,
 };
 use crate::authority::visibility::{Viewer, visible};
 use crate::model::action_table::STAND_IN_PREFIX;
@@ -120,6 +121,8 @@ fn is_empty(value: &AttachmentValue) -> bool {
         AttachmentValue::PermissionSets(sets) => sets.is_empty(),
         AttachmentValue::Exclusions(all) => all.is_empty(),
         AttachmentValue::Modules(all) => all.is_empty(),
+        AttachmentValue::PlacedMemberships(all) => all.is_empty(),
+        AttachmentValue::MayAssign(targets) => targets.is_empty(),
         _other => false,
     }
 }
@@ -195,6 +198,8 @@ pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
             | AttachmentKind::PermissionSets
             | AttachmentKind::Labels
             | AttachmentKind::TemporaryPlaces
+            | AttachmentKind::PlacedMemberships
+            | AttachmentKind::MayAssign
             | AttachmentKind::Directory
             | AttachmentKind::Link
             | AttachmentKind::Author
@@ -251,6 +256,8 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
             }
         }
         AttachmentValue::PermissionSets(sets) => group_sets::validate(org, target, sets),
+        AttachmentValue::PlacedMemberships(all) => placed_memberships::validate(org, target, all),
+        AttachmentValue::MayAssign(targets) => may_assign::validate(org, target, targets),
         AttachmentValue::Labels(all) => labels::validate(target, all),
         AttachmentValue::TemporaryPlaces(all) => temporary_places::validate(org, target, all),
         AttachmentValue::ActionTable(table) => action_tables::validate(org, target, table),

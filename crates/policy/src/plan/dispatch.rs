@@ -3,9 +3,9 @@
 use super::draft::Draft;
 use super::{
     Origin, applications, catalogue, compound, controls, credential_terms, credentials, erasure,
-    exclusions, group_sets, groups, issuers, orgs, places, platform, policy_files, proposals,
-    provision, removals, reviews, roles, schedules, scopes, sets, sign_ins, time, undo,
-    user_groups, users, widening,
+    exclusions, group_sets, groups, hours, issuers, may_assign, orgs, placed_memberships, places,
+    platform, policy_files, proposals, provision, removals, reviews, roles, rules, schedules,
+    scopes, sets, sign_ins, time, undo, user_groups, users, widening,
 };
 use crate::model::command::Command;
 use crate::model::mutation::{Mutation, Submission};
@@ -39,6 +39,10 @@ pub(super) fn plan(
         Mutation::SignIn { org, request, session } => sign_ins::plan(draft, org, request, *session),
         Mutation::EraseUser { org, id } => erasure::plan(draft, org, id),
         Mutation::AssignGroupSets { org, request } => group_sets::assign(draft, org, request),
+        Mutation::Rule { org, id, request } => rules::plan(draft, org, id, request),
+        Mutation::Hours { org, place, request } => hours::plan(draft, org, place, request),
+        Mutation::PlaceMembers { org, request } => placed_memberships::plan(draft, org, request),
+        Mutation::MayAssign { org, request } => may_assign::plan(draft, org, request),
         Mutation::Widen { org, request } => widening::plan(draft, org, request),
         Mutation::Reassign { org, request } => super::reassignment::plan(draft, org, request),
         Mutation::Schedule { org, scheduled, due, time_zone } => {

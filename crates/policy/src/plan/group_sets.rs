@@ -10,14 +10,15 @@ use super::{org as org_of, sets, user_groups, users};
 use crate::authority::rights::reserved;
 use crate::limits::{GROUP_SETS_MAX, MEMBER_PERMISSIONS_MAX, SETS_ASSIGNED_MAX};
 use crate::model::bundles::grants_of_set;
-use crate::model::group_sets::{AssignGroupSets, group_of_sets, normalise};
+use crate::model::group_sets::{AssignGroupSets, normalise};
 use crate::model::ids::{ObjectId, OrgCode, SetId, UserGroupId};
+use crate::model::memberships::EffectiveMembership;
 use crate::model::not_found;
 use crate::model::object::{Audience, SetGrant, User};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 pub(super) fn assign(
     draft: &mut Draft<'_>,
@@ -143,8 +144,9 @@ pub(super) fn validate(
     }
     let old_places: BTreeSet<&Place> = places_of(had).collect();
     let new_places = one_per_level(places_of(sets).filter(|place| !old_places.contains(place)));
-    let members = org.new.group_users.get(id).into_iter().flatten();
-    members
+    org.new
+        .members_of(id)
+        .iter()
         .filter_map(|member| org.new.users.get(member))
         .try_for_each(|member| check_designation(member, id, &new_places))
 }
@@ -199,7 +201,12 @@ pub(super) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Reject
         may_grow |= match object {
             Stored::User(user) => check_member(org, user)?,
             Stored::Set(_) => true,
-            other => group_of_sets(other).is_some(),
+            other => match other.attached_grants() {
+                Grants::PlacedMemberships(id, _) => {
+                    org.new.users.get(id).map_or(Ok(false), |user| check_member(org, user))?
+                }
+                grants => matches!(grants, Grants::GroupSets(..)),
+            },
         };
     }
     if may_grow { check_totals(org) } else { Ok(()) }
@@ -207,15 +214,18 @@ pub(super) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Reject
 
 /// Returns whether the user joins a group that has sets.
 fn check_member(org: Transition<'_>, user: &User) -> Result<bool, Rejection> {
-    let had = org.old.users.get(&user.id).map(|old| old.more());
-    let is_redesignated = had.is_none_or(|had| had.designation != user.more().designation);
+    let old = org.old.users.get(&user.id);
+    let is_redesignated = old.is_none_or(|old| old.more().designation != user.more().designation);
+    let had = old.into_iter().flat_map(|old| org.old.memberships_of(old));
+    let had: BTreeSet<_> = had.map(|membership| (membership.group, membership.place)).collect();
+
     let mut joins = false;
-    for group in user.more().groups.iter().map(|membership| &membership.group) {
+    for EffectiveMembership { group, place, .. } in org.new.memberships_of(user) {
         let sets = org.new.attachments.group_sets(group);
         if sets.is_empty() {
             continue;
         }
-        let is_new = had.is_none_or(|had| had.groups.iter().all(|old| old.group != *group));
+        let is_new = !had.contains(&(group, place));
         joins |= is_new;
         if (is_new || is_redesignated) && user.more().designation.is_some() {
             check_designation(user, group, &one_per_level(places_of(sets)))?;
@@ -269,13 +279,16 @@ fn inherited_total(state: &State, org: &OrgState) -> usize {
     let mut sizes: BTreeMap<&SetId, usize> = BTreeMap::new();
     let mut total = 0_usize;
     for (group, sets) in org.attachments.all_group_sets() {
-        let Some(members) = org.group_users.get(group) else { continue };
+        let members = org.membership_count(group);
+        if members == 0 {
+            continue;
+        }
         for grant in sets {
             let permissions = *sizes.entry(&grant.set).or_insert_with(|| {
                 let modules = grants_of_set(state, org, &grant.set).iter();
                 modules.map(|module| module.actions.each().count()).sum()
             });
-            total = total.saturating_add(members.len() * (permissions + grant.places.len()));
+            total = total.saturating_add(members * (permissions + grant.places.len()));
         }
     }
     total

@@ -9,9 +9,9 @@
 use std::collections::BTreeSet;
 
 use super::{
-    applications, attachments, catalogue, controls, directories, exclusions, followers, group_sets,
-    groups, issuers, modules, names, proposals, removals, roles, routes, rows, scopes, sets,
-    user_groups, users,
+    administrative_groups, applications, attachments, catalogue, controls, directories, exclusions,
+    followers, group_sets, groups, hours, issuers, modules, names, placed_memberships, proposals,
+    removals, roles, routes, rows, rules, scopes, sets, user_groups, users,
 };
 use crate::limits::PLACES_REWRITTEN_MAX;
 use crate::model::ids::*;
@@ -21,7 +21,7 @@ use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
+use crate::model::stored::{Delta, Grants, Stored};
 use crate::model::version::ClusterVersion;
 
 /// An org before and after a plan.
@@ -43,6 +43,7 @@ pub(super) fn places_rewritten(changes: &[Delta]) -> usize {
         Stored::User(user) => user.more().places_named() + user.more().groups.len(),
         Stored::UserGroup(group) => group.places_named(),
         Stored::Attachment(attachment) => attachment.grants().places_named(),
+        Stored::Rule(rule) => rule.terms.at.len() + rule.terms.except.len(),
         _names_none => 0,
     };
     objects.map(named).sum()
@@ -78,8 +79,7 @@ pub(super) fn rejected_object(
     changes: &[Delta],
     rejection: &Rejection,
 ) -> Option<ObjectId> {
-    let org = changes.iter().find_map(Delta::org)?;
-    let transition = Transition { after, old: before.orgs.get(org)?, new: after.orgs.get(org)? };
+    let transition = Transition::of_changes(before, after, changes)?;
     let cause = changes.iter().find(|it| transition.check_alone(it).as_ref() == Err(rejection))?;
     cause.id().map(ObjectId::subject)
 }
@@ -92,7 +92,37 @@ fn may_lose_owner(state: &State, change: &Delta) -> bool {
     matches!(&change.before, Some(Stored::User(user)) if user.user_type == UserType::Owner)
 }
 
-impl Transition<'_> {
+/// Whether a change can add to the scopes and rules that the members of user groups hold in total.
+fn may_add_to_members(change: &Delta) -> bool {
+    match (&change.before, &change.after) {
+        (Some(Stored::User(old)), Some(Stored::User(new))) => {
+            let had = &old.more().groups;
+            let mut groups = new.more().groups.iter();
+            groups.any(|new| had.binary_search_by(|had| had.group.cmp(&new.group)).is_err())
+        }
+        (None, Some(Stored::User(user))) => !user.more().groups.is_empty(),
+        (Some(Stored::Control(old)), Some(Stored::Control(new))) => old.scopes != new.scopes,
+        (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) => {
+            old.controls != new.controls
+        }
+        (None, Some(Stored::UserGroup(group))) => !group.controls.is_empty(),
+        (_, Some(Stored::Rule(_))) => true,
+        (_, Some(other)) => matches!(other.attached_grants(), Grants::PlacedMemberships(..)),
+        (_, None) => false,
+    }
+}
+
+impl<'a> Transition<'a> {
+    /// The first organisation that some changes concern, unless they create it.
+    pub(super) fn of_changes(
+        before: &'a State,
+        after: &'a State,
+        changes: &[Delta],
+    ) -> Option<Self> {
+        let org = changes.iter().find_map(Delta::org)?;
+        Some(Self { after, old: before.orgs.get(org)?, new: after.orgs.get(org)? })
+    }
+
     fn check(self, changes: &[Delta]) -> Result<(), Rejection> {
         let retires = |change: &Delta| {
             matches!(
@@ -113,7 +143,8 @@ impl Transition<'_> {
         let (gone, come) =
             (ids(|change| change.after.is_none()), ids(|change| change.before.is_none()));
         let erases = retiring.iter().any(Delta::marks_erasure);
-        let (mut trees, mut owners, mut members) = (false, false, false);
+        let mut trees = false;
+        let mut owners = false;
         for change in changes {
             match (&change.before, &change.after) {
                 // Only their own mutations make these: undos and policy files refuse them.
@@ -142,26 +173,6 @@ impl Transition<'_> {
                 (before, Some(object)) => {
                     self.written(before.as_ref(), object)?;
                     trees |= matches!(object, Stored::Zone(_) | Stored::Concept(_));
-                    members |= match (before, object) {
-                        (before, Stored::User(user)) => {
-                            let had = if let Some(Stored::User(before)) = before {
-                                &*before.more().groups
-                            } else {
-                                &[]
-                            };
-                            user.more().groups.iter().any(|new| {
-                                had.binary_search_by(|had| had.group.cmp(&new.group)).is_err()
-                            })
-                        }
-                        (Some(Stored::Control(before)), Stored::Control(control)) => {
-                            before.scopes != control.scopes
-                        }
-                        (Some(Stored::UserGroup(before)), Stored::UserGroup(group)) => {
-                            before.controls != group.controls
-                        }
-                        (None, Stored::UserGroup(group)) => !group.controls.is_empty(),
-                        _no_member_gets_more => false,
-                    };
                     owners |= may_lose_owner(self.after, change);
                 }
                 (Some(object), None) => {
@@ -174,10 +185,14 @@ impl Transition<'_> {
         if trees {
             rows::validate_trees(self.new)?;
         }
-        if members {
+        if changes.iter().any(may_add_to_members) {
             user_groups::check_member_count(self)?;
+            rules::check_member_count(self)?;
         }
         group_sets::check(self, changes)?;
+        administrative_groups::check(self, changes)?;
+        placed_memberships::check(self, changes)?;
+        rules::check(self, changes)?;
         scopes::validate_use(self, changes)?;
         exclusions::validate(self, changes)?;
         modules::validate(self)?;
@@ -212,6 +227,7 @@ impl Transition<'_> {
             }
             (before, Some(object)) => {
                 self.written(before.as_ref(), object)?;
+                rules::check_types(self.new, std::slice::from_ref(change))?;
                 names::check(self.after, std::slice::from_ref(change))
             }
             (Some(object), None) => self.absence(object),
@@ -278,6 +294,8 @@ impl Transition<'_> {
             Stored::UserGroup(group) => text("description", &group.description)
                 .and_then(|()| user_groups::validate(self, group)),
             Stored::User(user) => users::validate(self, user),
+            Stored::Rule(rule) => rules::validate(self, rule),
+            Stored::Hours(entry) => hours::validate(self, entry),
             Stored::Set(set) => {
                 text("description", &set.description).and_then(|()| sets::validate(self, set))
             }
@@ -332,6 +350,8 @@ impl Transition<'_> {
             Stored::Tombstone(_) | Stored::Attachment(_) | Stored::Record(_) | Stored::Erasure(_) | Stored::Till(_)
             | Stored::AuditRetention(_)
             | Stored::Endpoint(_)
+            | Stored::Rule(_)
+            | Stored::Hours(_)
             // All at once.
             | Stored::User(_)
             | Stored::Scope(_)

@@ -6,6 +6,7 @@
 //! compute the changes, complete them, and validate the result.
 
 mod action_tables;
+mod administrative_groups;
 mod applications;
 mod attachments;
 mod audit_retention;
@@ -26,16 +27,19 @@ pub mod execute;
 mod followers;
 mod group_sets;
 mod groups;
+mod hours;
 mod invariants;
 mod issuer_options;
 mod issuers;
 mod labels;
+mod may_assign;
 mod modules;
 mod names;
 mod objects;
 mod orgs;
 mod patch;
 mod periods;
+mod placed_memberships;
 mod places;
 mod platform;
 mod policy_files;
@@ -49,6 +53,7 @@ mod reviews;
 mod roles;
 mod routes;
 mod rows;
+mod rules;
 mod schedules;
 mod scopes;
 mod sets;
@@ -88,6 +93,7 @@ pub use routes::is_instance;
 pub use rows::{RowFault, endpoint_id, faults};
 
 use draft::Draft;
+use invariants::Transition;
 
 /// The rules version of cluster version 1, where every node plans each command. At that cluster
 /// version, `plan` must keep producing the same objects and rejection codes, so this number never
@@ -280,6 +286,7 @@ fn complete(
     // A tick settles users itself, at the time that it advances to.
     if !matches!(mutation, Mutation::Basic(Command::Tick { .. })) {
         temporary_places::follow(draft)?;
+        placed_memberships::follow(draft);
     }
     // The outermost plan has the changes of all nested ones.
     if matches!(origin, Origin::Direct) {
@@ -352,6 +359,13 @@ fn warnings(
         all.extend(action_tables::warn_of_flaws(changes));
         all.extend(action_tables::warn_of_time_zones(state, after, changes));
         all.extend(issuer_options::warnings(state, after, changes));
+
+        if let Some(org) = Transition::of_changes(state, after, changes) {
+            all.extend(rules::warnings(org, changes, actor));
+            all.extend(hours::warnings(org, changes, actor));
+            all.extend(may_assign::warnings(org.old, org.new, changes));
+            all.extend(placed_memberships::warn_of_kept(org.old, org.new, changes, after.clock));
+        }
     }
     deduplicated(all)
 }

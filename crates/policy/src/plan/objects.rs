@@ -131,6 +131,12 @@ pub(super) fn list_names(names: &[&str]) -> String {
     }
 }
 
+/// Like [`list_names`], for anything that can be displayed.
+pub(super) fn list_items(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let names: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    list_names(&Vec::from_iter(names.iter().map(String::as_str)))
+}
+
 /// Returns the stores at which break-glass ends: removed stores, and those whose group changes.
 /// That ends break-glass just as allocating a group does.
 pub(super) fn stores_ending_break_glass(changes: &[Delta]) -> BTreeSet<&StoreCode> {

@@ -39,25 +39,30 @@ pub(super) fn unite(
     if !is_current(draft, old) || lasts_for(new, old, now) {
         return Ok(new);
     }
-    if ends_before(old, new) || ends_before(new, old) {
+    let Some(united) = union(old, new) else {
         let message = format!(
             "{what} is already assigned for a separate period, {}: choose a period that meets \
              it, or remove that assignment first",
             describe(old)
         );
         return Err(Rejection::new(RejectionCode::BoundsInvalid, message));
-    }
+    };
 
     draft.warn(format!(
         "{what} is not shortened ({}): the requested period limits only the added places",
         describe(old)
     ));
-    if lasts_for(old, new, now) {
-        return Ok(old);
+    Ok(if lasts_for(old, new, now) { old } else { united })
+}
+
+/// The period that consists of two others; `None` if a gap lies between them.
+pub(super) fn union(one: Bounds, other: Bounds) -> Option<Bounds> {
+    if ends_before(one, other) || ends_before(other, one) {
+        return None;
     }
-    Ok(Bounds {
-        not_before: old.not_before.min(new.not_before),
-        not_after: old.not_after.zip(new.not_after).map(|(one, other)| one.max(other)),
+    Some(Bounds {
+        not_before: one.not_before.min(other.not_before),
+        not_after: one.not_after.zip(other.not_after).map(|(one, other)| one.max(other)),
     })
 }
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::administrative_groups;
 use super::draft::Draft;
 use super::names::Bundles;
 use super::objects::list_names;
@@ -92,6 +93,7 @@ pub(super) fn set(draft: &mut Draft<'_>, platform: &Platform) -> Result<(), Reje
             }
         }
     }
+    faults.extend(administrative_groups::catalogue_faults(state, platform));
     if let [first, ..] = faults.as_slice() {
         let message = format!("invalid catalogue: {first}");
         let rejection = Rejection::new(RejectionCode::CatalogueInvalid, message);

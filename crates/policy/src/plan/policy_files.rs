@@ -44,6 +44,8 @@ pub(super) fn apply(
                 | Stored::Settings(_)
                 | Stored::Override(_)
                 | Stored::Attachment(_)
+                | Stored::Rule(_)
+                | Stored::Hours(_)
         )
     };
     // A till that only goes to another store may come back, as after `till move`.
@@ -148,6 +150,8 @@ fn documented(change: &Delta) -> Result<(), Rejection> {
             | Stored::Set(_)
             | Stored::Role(_)
             | Stored::Application(_)
+            | Stored::Rule(_)
+            | Stored::Hours(_)
             | Stored::Settings(_),
         ) => Ok(()),
         Some(Stored::Attachment(_)) if !change.is_internal() => Ok(()),

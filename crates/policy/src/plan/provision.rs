@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::directories::put_link;
 use super::draft::Draft;
-use super::{org as org_of, removals, user_groups};
+use super::{may_assign, org as org_of, removals, user_groups};
 use crate::authority::directories::acting_directory;
 use crate::authority::rights::can_administer;
 use crate::limits::MEMBERS_MAX;
@@ -244,13 +244,18 @@ impl<'a> Provisioner<'a> {
     fn remove_group(&self, draft: &mut Draft<'_>, id: &UserGroupId) -> Result<(), Rejection> {
         self.group(id)?;
         let target = ObjectId::UserGroup(self.code.clone(), id.clone());
-        let members = self.org.group_users.get(id).into_iter().flatten().cloned();
-        let (own, others): (Vec<UserId>, Vec<UserId>) =
-            members.partition(|member| self.user(member).is_ok());
+        let members = self.org.group_users.get(id).into_iter().flatten();
+        let own: Vec<UserId> =
+            members.filter(|member| self.user(member).is_ok()).cloned().collect();
+        let has_other_members = self.org.members_of(id).len() > own.len();
 
-        // A directory cannot change an exclusion, but its members must lose the group's rights.
-        let is_in_exclusion = self.org.exclusions().values().any(|it| it.names(&target));
-        if others.is_empty() && !is_in_exclusion {
+        // A directory cannot change what owners have written, but its members must lose the
+        // group's rights.
+        let is_referred_to = self.org.exclusions().values().any(|it| it.names(&target))
+            || self.org.rules.of_group(id).next().is_some()
+            || may_assign::assigners(self.org, id).next().is_some()
+            || !self.org.attachments.may_assign(id).is_empty();
+        if !has_other_members && !is_referred_to {
             return removals::remove(draft, &target, true);
         }
 

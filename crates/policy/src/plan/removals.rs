@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::draft::Draft;
-use super::{group_sets, org as org_of};
+use super::{group_sets, hours, org as org_of, placed_memberships, rules};
+use crate::model::access_rule::AccessRule;
 use crate::model::ids::*;
 use crate::model::not_found;
 use crate::model::object::*;
@@ -141,13 +142,20 @@ fn remove_store(
     Ok(())
 }
 
-/// With `force`, removes a place from all users and assignments. An assignment without any places
-/// left is removed too, since an empty list would mean the whole org (AG-37).
+/// With `force`, removes a place from all users, assignments and rules, and removes its hours. An
+/// assignment or a rule without any places left is removed too, since an empty list would mean the
+/// whole org (AG-37).
 fn forget(draft: &mut Draft<'_>, org: &OrgState, place: &Place, force: bool) {
     if !force {
         return;
     }
     group_sets::remove_place(draft, org, place);
+    rules::forget_place(draft, org, place);
+    hours::ids_at(org, place).for_each(|id| draft.remove(&id));
+    for user in org.attachments.placed_at(place) {
+        placed_memberships::end(draft, org, user, |it| it.place == *place);
+    }
+
     let (users, groups) = naming(org, &BTreeSet::from([place.clone()]));
     for user in users {
         let mut more = user.more().clone();
@@ -180,7 +188,11 @@ fn naming<'a>(
     let any = |named: &[Place]| named.iter().any(|place| places.contains(place));
     let named =
         |more: &UserMore| any(&more.places) || more.sets.iter().any(|grant| any(&grant.places));
-    let users = org.users.values().filter(|user| named(user.more())).collect();
+    let mut users = candidate_users(org, places);
+    users.retain(|user| named(user.more()));
+    users.sort_by(|one, other| one.id.cmp(&other.id));
+    users.dedup_by(|one, other| one.id == other.id);
+
     let groups = org
         .user_groups
         .values()
@@ -189,7 +201,24 @@ fn naming<'a>(
     (users, groups)
 }
 
-/// Checks that no assignment names a removed place.
+/// Users, with repetitions, among whom are all that name one of these places. The places of owners
+/// and of direct permission sets are not indexed.
+fn candidate_users<'a>(org: &'a OrgState, places: &BTreeSet<Place>) -> Vec<&'a Arc<User>> {
+    /// Looking a user up costs about as much as reading this many in order.
+    const LOOKUP_COST: usize = 4;
+
+    let assignments: usize = org.set_users.values().map(|users| users.len()).sum();
+    if assignments * LOOKUP_COST > org.users.len() {
+        return org.users.values().collect();
+    }
+
+    let mut users = org.users_with_places(places);
+    users.extend(org.owners());
+    users.extend(org.set_users.values().flatten().filter_map(|id| org.users.get(id)));
+    users
+}
+
+/// Checks that nothing names a removed place.
 pub(super) fn unnamed(org: &OrgState, places: &BTreeSet<Place>) -> Result<(), Rejection> {
     let Some(place) = places.first() else { return Ok(()) };
     let (users, groups) = naming(org, places);
@@ -198,9 +227,11 @@ pub(super) fn unnamed(org: &OrgState, places: &BTreeSet<Place>) -> Result<(), Re
         .map(|group| &group.id)
         .chain(group_sets::groups_naming(org, places))
         .collect();
+    let placed = places.iter().flat_map(|place| org.attachments.placed_at(place));
+    let users: BTreeSet<&UserId> = users.into_iter().map(|user| &user.id).chain(placed).collect();
     let by = users
         .iter()
-        .map(|user| format!("user:{}", user.id))
+        .map(|user| format!("user:{user}"))
         .chain(groups.iter().map(|group| format!("user-group:{group}")));
     let code = match place {
         Place::Zone(_) => RejectionCode::ZoneInUse,
@@ -219,7 +250,14 @@ pub(super) fn unnamed(org: &OrgState, places: &BTreeSet<Place>) -> Result<(), Re
              also removes the place from them"
         ),
         by,
-    )
+    )?;
+
+    let rules = rules::naming(org, places).map(|rule| AccessRule::object_id(&rule.org, &rule.id));
+    let hours = places.iter().flat_map(|place| hours::ids_at(org, place));
+    let message = format!(
+        "rules or opening hours refer to {where_to}: change them first, or force the removal"
+    );
+    unused(code, message, rules.chain(hours))
 }
 
 pub(super) fn zone_unused(org: &OrgState, code: &ZoneCode) -> Result<(), Rejection> {

@@ -56,7 +56,7 @@ pub(super) fn apply_rows(draft: &mut Draft<'_>, org: &OrgState, mode: PutMode, r
 /// Completes any plan: settles each user whose assignments, places or temporary places it changes.
 pub(super) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
     let state = draft.state;
-    let removed: BTreeSet<ObjectId> = draft.changes().iter().filter_map(removed_place).collect();
+    let removed = removed_places(draft.changes());
     let affected = affected_users(state, draft.changes(), &removed);
     if affected.is_empty() {
         return Ok(());
@@ -80,9 +80,11 @@ pub(super) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
             (None, None) => Vec::new(),
         };
         // A place that the user still has is kept, so that validation refuses its removal.
-        temporary.retain(|it| {
-            !removed.contains(&it.place.id(&code)) || user.more().places.contains(&it.place)
-        });
+        if let Some(removed) = removed.get(&code) {
+            temporary.retain(|it| {
+                !removed.contains(&it.place) || user.more().places.contains(&it.place)
+            });
+        }
         let lasting = permanent(&user.more().places, &temporary);
         if let Some(old) = old.filter(|_| lasting.is_empty()) {
             check_keeps_a_place(&org.permanent_places(old), user, &temporary)?;
@@ -147,7 +149,7 @@ pub(super) fn validate(
 fn affected_users(
     state: &State,
     changes: &[Delta],
-    removed: &BTreeSet<ObjectId>,
+    removed: &BTreeMap<OrgCode, BTreeSet<Place>>,
 ) -> BTreeSet<(OrgCode, UserId)> {
     let mut all = BTreeSet::new();
     for object in changes.iter().filter_map(|it| it.after.as_ref().or(it.before.as_ref())) {
@@ -160,25 +162,29 @@ fn affected_users(
         };
         all.extend(user.map(|user| (org.org.org.clone(), user)));
     }
-    let orgs: BTreeSet<&OrgCode> = removed.iter().filter_map(ObjectId::org).collect();
-    for org in orgs.into_iter().filter_map(|code| state.orgs.get(code)) {
-        for attachment in org.attachments.iter() {
-            if attachment.value.kind() == AttachmentKind::TemporaryPlaces
-                && let ObjectId::User(code, user) = &attachment.target
-                && org.temporary_places(user).iter().any(|it| removed.contains(&it.place.id(code)))
-            {
-                all.insert((code.clone(), user.clone()));
+    for (code, places) in removed {
+        let Some(org) = state.orgs.get(code) else { continue };
+        for user in org.users_with_places(places).into_iter().chain(org.owners()) {
+            if org.temporary_places(&user.id).iter().any(|it| places.contains(&it.place)) {
+                all.insert((code.clone(), user.id.clone()));
             }
         }
     }
     all
 }
 
-fn removed_place(change: &Delta) -> Option<ObjectId> {
-    match (&change.before, &change.after) {
-        (Some(Stored::Zone(_) | Stored::Concept(_) | Stored::Store(_)), None) => change.id(),
-        _other => None,
+fn removed_places(changes: &[Delta]) -> BTreeMap<OrgCode, BTreeSet<Place>> {
+    let mut all: BTreeMap<OrgCode, BTreeSet<Place>> = BTreeMap::new();
+    for id in changes.iter().filter(|change| change.after.is_none()).filter_map(Delta::id) {
+        let (org, place) = match id {
+            ObjectId::Zone(org, code) => (org, Place::Zone(code)),
+            ObjectId::Concept(org, code) => (org, Place::Concept(code)),
+            ObjectId::Store(org, code) => (org, Place::Store(code)),
+            _other => continue,
+        };
+        all.entry(org).or_default().insert(place);
     }
+    all
 }
 
 /// A place that a plan gives to a user before its temporary period starts is meant to be permanent.

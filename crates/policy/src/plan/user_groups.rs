@@ -7,7 +7,7 @@ use super::draft::Draft;
 use super::invariants::Transition;
 use super::names::Bundles;
 use super::objects::list_names;
-use super::{controls, org as org_of, periods, users};
+use super::{controls, may_assign, org as org_of, periods, placed_memberships, rules, users};
 use crate::limits::{
     ALLOCATE_STORES_MAX, CONTROLS_ASSIGNED_MAX, EXAMPLES_MAX, GROUP_CONTROLS_MAX, GROUP_SCOPES_MAX,
     MEMBER_SCOPES_AVERAGE_MAX, MEMBER_SCOPES_MAX, MEMBERS_MAX,
@@ -231,7 +231,7 @@ fn taken(
 }
 
 /// Returns places sorted and without duplicates; an empty list if one of them is the whole org.
-fn whole_or_sorted(places: &[Place]) -> Vec<Place> {
+pub(super) fn whole_or_sorted(places: &[Place]) -> Vec<Place> {
     if places.contains(&Place::Org) {
         return Vec::new();
     }
@@ -298,7 +298,8 @@ pub(super) fn reject_bounds_on_removal(what: &str, bounds: Bounds) -> Result<(),
 }
 
 /// Changes the members of a group. A member who is added again gets the new time limits, so adding
-/// twice is the same as once (AC-21). Setting an empty list removes all members.
+/// twice is the same as once (AC-21). Setting an empty list removes all ordinary members. Only a
+/// removal also ends placed memberships (UM-43).
 pub(super) fn assign_members(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -320,12 +321,7 @@ pub(super) fn assign_members(
     if named.is_empty() && verb != Verb::Set {
         return Err(Rejection::new(RejectionCode::NothingNamed, "no users specified"));
     }
-    let named: BTreeSet<&UserId> = named.iter().collect();
-    let unknown: Vec<&UserId> =
-        named.iter().copied().filter(|id| !state.users.contains_key(*id)).collect();
-    if !unknown.is_empty() {
-        return Err(not_found::users(&unknown));
-    }
+    let named = known_users(state, named)?;
     let present = || state.group_users.get(&group.id).into_iter().flatten();
     let leave: Vec<&UserId> = match verb {
         Verb::Set => present().filter(|user| !named.contains(user)).collect(),
@@ -349,7 +345,39 @@ pub(super) fn assign_members(
         .into_iter()
         .filter_map(|id| state.users.get(id))
         .for_each(|user| remove_member(draft, user, &group.id));
+
+    match verb {
+        Verb::Add => {}
+        Verb::Set => warn_of_placed_members(draft, state, &group.id),
+        Verb::Remove => {
+            for user in named {
+                placed_memberships::end(draft, state, user, |it| it.group == group.id);
+            }
+        }
+    }
     Ok(())
+}
+
+/// Checks that users exist, and returns each once.
+pub(super) fn known_users<'a>(
+    org: &OrgState,
+    named: &'a [UserId],
+) -> Result<BTreeSet<&'a UserId>, Rejection> {
+    let named = BTreeSet::from_iter(named);
+    let unknown: Vec<&UserId> =
+        named.iter().copied().filter(|id| !org.users.contains_key(*id)).collect();
+    if unknown.is_empty() { Ok(named) } else { Err(not_found::users(&unknown)) }
+}
+
+/// Warns that a new list of members is not the complete one. It names no user, because the actor
+/// may not see those from other places.
+fn warn_of_placed_members(draft: &mut Draft<'_>, org: &OrgState, group: &UserGroupId) {
+    if placed_memberships::unexpired_members(org, group, draft.later(0)).next().is_some() {
+        draft.warn(format!(
+            "user group `{group}` also has placed members, whom setting its members does not \
+             replace: remove them by name if they should leave"
+        ));
+    }
 }
 
 /// Limits the number of users whose membership one change sets or ends.
@@ -399,8 +427,8 @@ pub(super) fn remove_member(draft: &mut Draft<'_>, user: &User, group: &UserGrou
     draft.put(Stored::User(Arc::new(user.with_more(more))));
 }
 
-/// Removes a group. A group with members needs `force`, which also ends the memberships in the same
-/// entry (AC-21).
+/// Removes a group. A group in use needs `force`, which also removes its memberships, its rules and
+/// the rights to assign it in the same entry (AC-21).
 pub(super) fn remove(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -411,8 +439,11 @@ pub(super) fn remove(
     if !state.user_groups.contains_key(id) {
         return Err(not_found::user_group(id.as_str()));
     }
-    let members = state.group_users.get(id).into_iter().flatten().filter(|_| force);
-    let members: Vec<&Arc<User>> = members.filter_map(|user| state.users.get(user)).collect();
+    if !force {
+        return Ok(());
+    }
+
+    let members = state.members_of(id);
     if members.len() > MEMBERS_MAX {
         let message = format!(
             "user group `{id}` has {} members, but one change can remove at most {MEMBERS_MAX}: \
@@ -421,15 +452,29 @@ pub(super) fn remove(
         );
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
-    members.into_iter().for_each(|user| remove_member(draft, user, id));
+
+    for user in members.iter().filter_map(|user| state.users.get(user)) {
+        remove_member(draft, user, id);
+        placed_memberships::end(draft, state, &user.id, |it| it.group == *id);
+    }
+    rules::forget_group(draft, state, id);
+    may_assign::forget_group(draft, state, id);
     Ok(())
 }
 
-/// A group has no members.
+/// Checks that nothing refers to a removed group.
 pub(super) fn unused(org: &OrgState, id: &UserGroupId) -> Result<(), Rejection> {
-    let members = org.group_users.get(id).into_iter().flatten();
     let message = format!("user group `{id}` has members: remove them first, or force the removal");
-    Rejection::new(RejectionCode::UserGroupInUse, message).if_any(members)
+    Rejection::new(RejectionCode::UserGroupInUse, message).if_any(org.members_of(id))?;
+
+    let message = format!("user group `{id}` has rules: remove them first, or force the removal");
+    let rules = org.rules.of_group(id).map(|rule| format!("rule:{}", rule.id));
+    Rejection::new(RejectionCode::UserGroupInUse, message).if_any(rules)?;
+
+    let message = format!(
+        "other groups may assign user group `{id}`: take that right away first, or force the removal"
+    );
+    Rejection::new(RejectionCode::UserGroupInUse, message).if_any(may_assign::assigners(org, id))
 }
 
 /// The scopes that the access controls of a group have together.
@@ -457,9 +502,10 @@ pub(super) fn check_member_count(org: Transition<'_>) -> Result<(), Rejection> {
         return Err(Rejection::new(RejectionCode::TooMany, message));
     }
     let all = |of: &OrgState| -> usize {
-        let each = of.group_users.iter().filter_map(|(id, users)| {
-            Some(users.len() * scopes_of(&org.after.platform, of, of.user_groups.get(id)?))
-        });
+        let groups = of.user_groups.values().map(|group| (group, of.membership_count(&group.id)));
+        let each = groups
+            .filter(|(_, members)| *members > 0)
+            .map(|(group, members)| members * scopes_of(&org.after.platform, of, group));
         each.sum()
     };
     let scopes = all(org.new);

@@ -274,18 +274,7 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
     for membership in
         more.groups.iter().filter(|membership| had.groups.binary_search(membership).is_err())
     {
-        let group = new
-            .user_groups
-            .get(&membership.group)
-            .ok_or_else(|| not_found::user_group(membership.group.as_str()))?;
-        if group.audience != more.audience {
-            let message = format!(
-                "user group `{}` is for the {} audience, but `user:{}` has a different audience",
-                group.name, group.audience, user.id
-            );
-            return no(RejectionCode::AudienceMismatch, message);
-        }
-        validate_bounds(membership.bounds)?;
+        validate_membership(new, user, &membership.group, membership.bounds)?;
     }
     for grant in more.roles.iter().filter(|grant| !had.roles.contains(grant)) {
         if !state.platform.role(grant.role.as_str()).is_some_and(|role| role.internal) {
@@ -299,6 +288,24 @@ pub(super) fn validate(org: Transition<'_>, user: &User) -> Result<(), Rejection
         validate_bounds(grant.bounds)?;
     }
     Ok(())
+}
+
+/// Validates a new membership of either kind.
+pub(super) fn validate_membership(
+    org: &OrgState,
+    user: &User,
+    group: &UserGroupId,
+    bounds: Bounds,
+) -> Result<(), Rejection> {
+    let group = org.user_groups.get(group).ok_or_else(|| not_found::user_group(group.as_str()))?;
+    if group.audience != user.audience() {
+        let message = format!(
+            "user group `{}` is for the {} audience, but `user:{}` has a different audience",
+            group.name, group.audience, user.id
+        );
+        return Err(Rejection::new(RejectionCode::AudienceMismatch, message));
+    }
+    validate_bounds(bounds)
 }
 
 /// Returns the org's settings, to be changed.

@@ -209,26 +209,24 @@ fn assignments_in(
     period: Bounds,
     now: Tick,
 ) -> Vec<PlaceSource> {
-    // Roles, and access controls without places, apply wherever the user acts.
+    // Roles, and access controls and rules without places, apply wherever the user acts.
     let applies = |places: &[Place], bounds: Bounds| {
         !area.is_empty()
             && has_time_left(tighter(bounds, period), now)
             && (places.is_empty() || places.iter().any(|place| area.may_meet(place)))
     };
     let mut all = Vec::new();
-    for held in org.sets_of(user).filter(|held| applies(&held.grant.places, held.bounds)) {
-        all.push(match held.group {
-            Some(group) => PlaceSource::UserGroup(group.clone()),
-            None => PlaceSource::Set(held.grant.set.clone()),
-        });
-    }
+    let sets = user.more().sets.iter().filter(|grant| applies(&grant.places, grant.bounds));
+    all.extend(sets.map(|grant| PlaceSource::Set(grant.set.clone())));
+
+    // Placed memberships do not depend on the user's own places.
     for membership in &user.more().groups {
-        let Some(group) = org.user_groups.get(&membership.group) else { continue };
-        let mut controls = group.controls.iter();
-        if controls.any(|it| applies(&it.places, tighter(it.bounds, membership.bounds))) {
-            all.push(PlaceSource::UserGroup(group.id.clone()));
+        let mut granted = org.places_granted_by(&membership.group);
+        if granted.any(|(places, bounds)| applies(places, tighter(bounds, membership.bounds))) {
+            all.push(PlaceSource::UserGroup(membership.group.clone()));
         }
     }
+
     let roles = user.more().roles.iter().filter(|grant| applies(&[], grant.bounds));
     all.extend(roles.map(|grant| PlaceSource::Role(grant.role.clone())));
     all

@@ -15,7 +15,7 @@ use crate::model::stored::Stored;
 use crate::model::temporary_places::has_time_left;
 use crate::plan::draft::Draft;
 use crate::plan::temporary_places::warn;
-use crate::plan::users;
+use crate::plan::{placed_memberships, users};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,
@@ -80,6 +80,10 @@ fn assignments(
     let (linked, groups): (Vec<_>, Vec<_>) = groups.partition(is_linked);
     let linked = linked.iter().map(|it| it.group.to_string()).collect();
     warn(draft, "user groups that a directory manages are not copied", &linked);
+
+    let placed = placed_memberships::unexpired(org, &original.id, now);
+    let placed = placed.map(|it| format!("{} at {}", it.group, it.place)).collect();
+    warn(draft, "placed memberships are not copied", &placed);
 
     let roles = original.more().roles.iter().filter(|it| has_time_left(it.bounds, now));
     Ok(UserMore {

@@ -1,15 +1,17 @@
-//! Moves users to another place, with the permission sets that they have there (UM-39).
+//! Moves users to another place, with the permission sets and placed memberships that they have
+//! there (UM-39).
 
 use std::sync::Arc;
 
 use super::PlacedSets;
+use crate::model::memberships::PlacedMembership;
 use crate::model::object::{User, UserMore, UserType};
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::{Place, cover};
 use crate::model::state::OrgState;
 use crate::model::stored::Stored;
 use crate::plan::draft::Draft;
-use crate::plan::{temporary_places, users};
+use crate::plan::{placed_memberships, temporary_places, users};
 
 pub(super) fn plan(
     draft: &mut Draft<'_>,
@@ -55,7 +57,14 @@ fn move_user(
         place == from || (is_own && place.covers(org, from) && !place.covers(org, to))
     };
     let (mut sets, taken) = PlacedSets::partition(&user.more().sets, now, |_, at| is_left(at));
+    let has_memberships = placed_memberships::replace(draft, org, &user.id, |old| {
+        (old.place == *from).then(|| PlacedMembership { place: to.clone(), ..old.clone() })
+    });
     if !is_own && taken.is_empty() {
+        // Making the new host an own place would activate the user's other groups there.
+        if has_memberships {
+            return Ok(());
+        }
         let message = format!(
             "`{holder}` neither acts at {from} nor has a permission set there: specify one of the \
              user's places"

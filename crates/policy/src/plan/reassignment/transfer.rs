@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::Arc;
 
+use imbl::OrdSet;
+
 use super::{PlacedSets, merged_period};
 use crate::model::command::Reference;
 use crate::model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
+use crate::model::memberships::PlacedMembership;
 use crate::model::object::{Application, Membership, RoleGrant, SetGrant, User, UserMore};
 use crate::model::outcome::{NewerCode, Rejection, RejectionCode};
 use crate::model::place::Bounds;
@@ -15,7 +18,9 @@ use crate::model::state::OrgState;
 use crate::model::stored::Stored;
 use crate::model::temporary_places::{PlaceSource, has_time_left};
 use crate::plan::draft::Draft;
-use crate::plan::{group_sets, roles, rows, sets, temporary_places, user_groups};
+use crate::plan::{
+    group_sets, may_assign, placed_memberships, roles, rows, sets, temporary_places, user_groups,
+};
 
 /// The old bundle and the new one.
 enum Exchange {
@@ -49,14 +54,15 @@ pub(super) fn plan<'a>(
 
     let is_for_all = named.is_empty();
     let users = if is_for_all {
-        exchange.users(org).filter_map(|id| org.users.get(id)).collect()
+        exchange.users(org).iter().filter_map(|id| org.users.get(id)).collect()
     } else {
         named
     };
     let mut without = BTreeSet::new();
     for user in users {
         let more = exchange.applied_to(user, draft.later(0))?;
-        if more == *user.more() && !is_for_all {
+        let has_placed = exchange.transfer_placed(draft, org, &user.id);
+        if more == *user.more() && !has_placed && !is_for_all {
             without.insert(format!("user:{}", user.id));
         }
         draft.put(Stored::User(Arc::new(user.with_more(more))));
@@ -74,6 +80,9 @@ pub(super) fn plan<'a>(
         return Err(Rejection::new(NewerCode::RightNotHeld, format!("`{old}` has no holders")));
     }
     warn_of_exclusions(draft, org, &exchange);
+    if let Exchange::Groups(from, to) = &exchange {
+        warn_of_group_rights(draft, org, from, to);
+    }
     rows::bounded(draft.changes().len())
 }
 
@@ -88,6 +97,28 @@ fn warn_of_exclusions(draft: &mut Draft<'_>, org: &OrgState, exchange: &Exchange
             ));
         }
     }
+}
+
+/// Rules and the rights to assign stay with the old group.
+fn warn_of_group_rights(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    from: &UserGroupId,
+    to: &UserGroupId,
+) {
+    let rules = org.rules.of_group(from).map(|rule| rule.id.to_string()).collect();
+    let message =
+        format!("these rules stay with user group `{from}`, so its former members lose them");
+    temporary_places::warn(draft, &message, &rules);
+
+    let lost = org.attachments.may_assign(from).difference(org.attachments.may_assign(to));
+    let message = format!("user group `{from}` may assign these groups, but `{to}` may not");
+    temporary_places::warn(draft, &message, &lost.map(ToString::to_string).collect());
+
+    let assigners = may_assign::assigners(org, from);
+    let lacking = assigners.filter(|group| !org.attachments.may_assign(group).contains(to));
+    let message = format!("these groups may assign user group `{from}`, but not `{to}`");
+    temporary_places::warn(draft, &message, &lacking.map(ToString::to_string).collect());
 }
 
 impl Exchange {
@@ -110,13 +141,20 @@ impl Exchange {
     }
 
     /// The users who have the old bundle directly.
-    fn users<'a>(&self, org: &'a OrgState) -> impl Iterator<Item = &'a UserId> + use<'a> {
-        let users = match self {
-            Self::Sets(from, _) => org.set_users.get(from),
-            Self::Groups(from, _) => org.group_users.get(from),
-            Self::Roles(from, _) => org.role_users.get(from),
-        };
-        users.into_iter().flatten()
+    fn users(&self, org: &OrgState) -> OrdSet<UserId> {
+        match self {
+            Self::Sets(from, _) => org.set_users.get(from).cloned().unwrap_or_default(),
+            Self::Groups(from, _) => org.members_of(from),
+            Self::Roles(from, _) => org.role_users.get(from).cloned().unwrap_or_default(),
+        }
+    }
+
+    /// Transfers a user's placed memberships, and returns whether there were any.
+    fn transfer_placed(&self, draft: &mut Draft<'_>, org: &OrgState, user: &UserId) -> bool {
+        let Self::Groups(from, to) = self else { return false };
+        placed_memberships::replace(draft, org, user, |old| {
+            (old.group == *from).then(|| PlacedMembership { group: to.clone(), ..old.clone() })
+        })
     }
 
     fn applied_to(&self, user: &User, now: Tick) -> Result<UserMore, Rejection> {

@@ -1,0 +1,356 @@
+//! Adds and ends placed memberships, and keeps them consistent with other changes (UM-42 to UM-45).
+
+mod validation;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+pub(super) use self::validation::{check, validate};
+use super::draft::Draft;
+use super::objects::list_items;
+use super::temporary_places::warn;
+use super::{org as org_of, periods, user_groups, users};
+use crate::limits::PLACED_MEMBERSHIPS_MAX;
+use crate::model::ids::{ObjectId, OrgCode, Tick, UserGroupId, UserId};
+use crate::model::memberships::{PlaceMembers, PlacedMembership, PlacedMemberships, Placement};
+use crate::model::object::User;
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::place::{Bounds, Place, cover};
+use crate::model::reach::Reach;
+use crate::model::state::OrgState;
+use crate::model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
+use crate::model::temporary_places::{has_time_left, lasts_for};
+
+pub(super) fn plan(
+    draft: &mut Draft<'_>,
+    code: &OrgCode,
+    request: &PlaceMembers,
+) -> Result<(), Rejection> {
+    let org = org_of(draft.state, code)?;
+    let group = &user_groups::known(org, &request.group)?.id;
+
+    if request.users.is_empty() {
+        return Err(Rejection::new(RejectionCode::NothingNamed, "no users specified"));
+    }
+    let members = user_groups::known_users(org, &request.users)?;
+    user_groups::check_batch_size(members.len())?;
+
+    let places = BTreeSet::from_iter(&request.places);
+    check_place_count(places.len())?;
+
+    let batch = Batch { org, group, members, places };
+    match request.change {
+        Placement::Add(bounds) => batch.add(draft, bounds),
+        Placement::Remove => {
+            batch.remove(draft);
+            Ok(())
+        }
+    }
+}
+
+/// Replaces a user's placed memberships.
+pub(super) fn put(draft: &mut Draft<'_>, org: &OrgCode, user: &UserId, all: PlacedMemberships) {
+    match entry(draft, org, user, all) {
+        (_, Some(object)) => draft.put(object),
+        (id, None) => draft.remove(&id),
+    }
+}
+
+/// The ID under which a user's placed memberships are stored, and the object unless there are none.
+pub(super) fn entry(
+    draft: &Draft<'_>,
+    org: &OrgCode,
+    user: &UserId,
+    all: PlacedMemberships,
+) -> (ObjectId, Option<Stored>) {
+    let target = ObjectId::User(org.clone(), user.clone());
+    let id = AttachmentKind::PlacedMemberships.id(org, &target);
+    if all.is_empty() {
+        return (id, None);
+    }
+
+    let value = AttachmentValue::PlacedMemberships(all);
+    (id, Some(Attachment { org: org.clone(), target, value, meta: draft.new_meta() }.into()))
+}
+
+/// Removes some of a user's placed memberships.
+pub(super) fn end(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &UserId,
+    is_ended: impl Fn(&PlacedMembership) -> bool,
+) {
+    let held = org.attachments.placed_memberships(user);
+    if held.iter().any(&is_ended) {
+        let kept = held.iter().filter(|it| !is_ended(it)).cloned().collect();
+        put(draft, &org.org.org, user, kept);
+    }
+}
+
+/// Exchanges each unexpired membership of a user for its replacement, if it has one. Returns
+/// whether any had.
+pub(super) fn replace(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    user: &UserId,
+    replacement: impl Fn(&PlacedMembership) -> Option<PlacedMembership>,
+) -> bool {
+    let now = draft.later(0);
+    let mut all = org.attachments.placed_memberships(user).clone();
+    let mut added = Vec::new();
+    for old in unexpired(org, user, now) {
+        if let Some(new) = replacement(old) {
+            all.remove(old);
+            added.push(new);
+        }
+    }
+    if added.is_empty() {
+        return false;
+    }
+
+    added.into_iter().for_each(|new| unite(&mut all, new, now));
+    put(draft, &org.org.org, user, all);
+    true
+}
+
+/// A user's placed memberships that hold now or later.
+pub(super) fn unexpired<'a>(
+    org: &'a OrgState,
+    user: &UserId,
+    now: Tick,
+) -> impl Iterator<Item = &'a PlacedMembership> + use<'a> {
+    org.attachments.placed_memberships(user).iter().filter(move |it| has_time_left(it.bounds, now))
+}
+
+/// The users with a placed membership of a group that holds now or later.
+pub(super) fn unexpired_members<'a>(
+    org: &'a OrgState,
+    group: &'a UserGroupId,
+    now: Tick,
+) -> impl Iterator<Item = &'a UserId> {
+    let members = org.attachments.placed_members(group);
+    members.filter(move |user| unexpired(org, user, now).any(|it| it.group == *group))
+}
+
+/// Completes any plan: a user who leaves a linked group also leaves it at every place, because its
+/// directory cannot see placed memberships.
+pub(super) fn follow(draft: &mut Draft<'_>) {
+    let state = draft.state;
+    let planned: BTreeMap<&UserId, Option<&PlacedMemberships>> =
+        draft.changes().iter().filter_map(planned_memberships).collect();
+
+    let mut results = BTreeMap::new();
+    for (old, new) in draft.changes().iter().filter_map(edited_user) {
+        let Some(org) = state.orgs.get(&new.org) else { continue };
+        let stored = org.attachments.placed_memberships(&new.id);
+        let Some(held) = planned.get(&new.id).copied().unwrap_or(Some(stored)) else { continue };
+
+        let mut kept = held.clone();
+        kept.retain(|it| !leaves_linked_group(org, old, new, &it.group));
+        if kept != *held {
+            results.extend([entry(draft, &new.org, &new.id, kept)]);
+        }
+    }
+
+    if !results.is_empty() {
+        draft.rewrite(results);
+        draft.warn("users who leave a linked group also lose their placed memberships of it");
+    }
+}
+
+/// Warns of the placed memberships that remain where users have lost their own places.
+pub(super) fn warn_of_kept(
+    old: &OrgState,
+    new: &OrgState,
+    changes: &[Delta],
+    now: Tick,
+) -> Option<Arc<str>> {
+    let mut kept = BTreeSet::new();
+    for (before, user) in changes.iter().filter_map(edited_user) {
+        let own = &user.more().places;
+        if before.more().places == *own {
+            continue;
+        }
+
+        let mut lost = old.permanent_places(before);
+        lost.retain(|place| place.is_known(new) && !cover(own, new, place));
+        for PlacedMembership { group, place, .. } in unexpired(new, &user.id, now) {
+            if !cover(own, new, place) && lost.iter().any(|it| it.may_meet(new, place)) {
+                kept.insert(describe(&user.id, group, place));
+            }
+        }
+    }
+
+    let message = "placed memberships do not depend on a user's own places, so these remain";
+    (!kept.is_empty()).then(|| format!("{message}: {}", list_items(&kept)).into())
+}
+
+pub(super) fn describe(user: &UserId, group: &UserGroupId, place: &Place) -> String {
+    format!("user:{user} in {group} at {place}")
+}
+
+/// The memberships that one command names: those of each user at each place.
+struct Batch<'a> {
+    org: &'a OrgState,
+    group: &'a UserGroupId,
+    members: BTreeSet<&'a UserId>,
+    places: BTreeSet<&'a Place>,
+}
+
+impl Batch<'_> {
+    fn add(&self, draft: &mut Draft<'_>, bounds: Bounds) -> Result<(), Rejection> {
+        let Self { org, group, .. } = *self;
+        users::places_known(org, self.places.iter().copied())?;
+        user_groups::check_future_bounds(draft, bounds)?;
+        draft.read(ObjectId::UserGroup(org.org.org.clone(), group.clone()));
+
+        let now = draft.later(0);
+        let mut longer = BTreeSet::new();
+        for &user in &self.members {
+            let mut all = org.attachments.placed_memberships(user).clone();
+            for &place in &self.places {
+                let added = PlacedMembership { group: group.clone(), place: place.clone(), bounds };
+                if periods_like(&all, &added).any(|held| ends_later(held, bounds)) {
+                    longer.insert(describe(user, group, place));
+                }
+                unite(&mut all, added, now);
+            }
+
+            if all.len() > PLACED_MEMBERSHIPS_MAX {
+                all.retain(|it| has_time_left(it.bounds, now));
+            }
+            put(draft, &org.org.org, user, all);
+        }
+
+        warn(
+            draft,
+            "these memberships already end later; to shorten one, remove it first",
+            &longer,
+        );
+        self.warn_of_idle_places(draft);
+        Ok(())
+    }
+
+    /// An unknown place is no error, because the actor may not be allowed to see the host.
+    fn remove(&self, draft: &mut Draft<'_>) {
+        let Self { org, group, .. } = *self;
+        let now = draft.later(0);
+
+        let mut missing = BTreeSet::new();
+        let mut remaining = BTreeSet::new();
+        for user in self.members.iter().filter_map(|id| org.users.get(*id)) {
+            let held = org.attachments.placed_memberships(&user.id);
+            let kept = self.remaining_reach(user, now);
+            for &place in &self.places {
+                if !held.iter().any(|it| it.group == *group && it.place == *place) {
+                    missing.insert(describe(&user.id, group, place));
+                } else if kept.covers(org, place) {
+                    remaining.insert(describe(&user.id, group, place));
+                }
+            }
+            end(draft, org, &user.id, |it| it.group == *group && self.places.contains(&it.place));
+        }
+
+        warn(draft, "these placed memberships do not exist, so they are not removed", &missing);
+        warn(draft, "another membership of the same group still covers these", &remaining);
+    }
+
+    /// Where a user is a member of the group apart from this batch.
+    fn remaining_reach(&self, user: &User, now: Tick) -> Reach {
+        self.org
+            .memberships_of(user)
+            .filter(|it| it.group == self.group && has_time_left(it.bounds, now))
+            .filter(|it| it.place.is_none_or(|place| !self.places.contains(place)))
+            .fold(Reach::At(Vec::new()), |reach, it| reach.or(it.reach(user)))
+    }
+
+    /// Warns if the group's assignments and rules all apply elsewhere.
+    fn warn_of_idle_places(&self, draft: &mut Draft<'_>) {
+        let Self { org, group, .. } = *self;
+        let reaches = org.places_granted_by(group).map(|(places, _)| Reach::of_grant(places));
+        let Some(granted) = reaches.reduce(Reach::or) else { return };
+
+        let mut idle = BTreeSet::new();
+        for &place in &self.places {
+            if !granted.may_meet(org, &Reach::of_places(std::slice::from_ref(place))) {
+                idle.insert(place.to_string());
+            }
+        }
+        warn(draft, &format!("user group `{group}` grants nothing at these places"), &idle);
+    }
+}
+
+fn check_place_count(count: usize) -> Result<(), Rejection> {
+    if count == 0 {
+        let message = "no places specified: name the places of the membership";
+        return Err(Rejection::new(RejectionCode::PlaceRequired, message));
+    }
+    if count > PLACED_MEMBERSHIPS_MAX {
+        let message = format!(
+            "too many places ({count}): a user can have at most {PLACED_MEMBERSHIPS_MAX} placed \
+             memberships; use zones or concepts instead of stores"
+        );
+        return Err(Rejection::new(RejectionCode::TooMany, message));
+    }
+    Ok(())
+}
+
+/// Adds a membership without shortening another. Periods of the same group and place merge unless a
+/// gap separates them, and expired ones are dropped.
+fn unite(all: &mut PlacedMemberships, mut added: PlacedMembership, now: Tick) {
+    let held: Vec<Bounds> = periods_like(all, &added).collect();
+    if held.iter().any(|period| lasts_for(*period, added.bounds, now)) {
+        return;
+    }
+
+    for bounds in held {
+        if has_time_left(bounds, now) {
+            let Some(united) = periods::union(bounds, added.bounds) else { continue };
+            added.bounds = united;
+        }
+        all.remove(&PlacedMembership { bounds, ..added.clone() });
+    }
+    all.insert(added);
+}
+
+/// The periods of the memberships with the same group and place as another.
+fn periods_like(all: &PlacedMemberships, other: &PlacedMembership) -> impl Iterator<Item = Bounds> {
+    let first = PlacedMembership { bounds: Bounds::ALWAYS, ..other.clone() };
+    let same =
+        all.range(first..).take_while(|it| it.group == other.group && it.place == other.place);
+    same.map(|it| it.bounds)
+}
+
+/// Whether a period is still running when another ends.
+fn ends_later(period: Bounds, other: Bounds) -> bool {
+    other.not_after.is_some_and(|end| period.hold(end))
+}
+
+/// The user whose placed memberships a change concerns, and those that it leaves.
+fn planned_memberships(change: &Delta) -> Option<(&UserId, Option<&PlacedMemberships>)> {
+    let Grants::PlacedMemberships(user, all) = change.object()?.attached_grants() else {
+        return None;
+    };
+    Some((user, change.after.is_some().then_some(all)))
+}
+
+fn edited_user(change: &Delta) -> Option<(&User, &User)> {
+    match (&change.before, &change.after) {
+        (Some(Stored::User(old)), Some(Stored::User(new))) => Some((old, new)),
+        _other => None,
+    }
+}
+
+fn leaves_linked_group(org: &OrgState, old: &User, new: &User, group: &UserGroupId) -> bool {
+    ordinary_period(old, group).is_some()
+        && ordinary_period(new, group).is_none()
+        && is_linked(org, group)
+}
+
+fn ordinary_period(user: &User, group: &UserGroupId) -> Option<Bounds> {
+    user.more().groups.iter().find(|it| it.group == *group).map(|it| it.bounds)
+}
+
+fn is_linked(org: &OrgState, group: &UserGroupId) -> bool {
+    org.attachments.link(&ObjectId::UserGroup(org.org.org.clone(), group.clone())).is_some()
+}

@@ -1,0 +1,203 @@
+//! Sets, edits and removes rules, also together with their groups and places (AC-24, AC-27).
+
+mod validation;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+pub(super) use self::validation::{check, check_member_count, check_types, validate};
+use super::draft::Draft;
+use super::invariants::Transition;
+use super::objects::list_items;
+use super::temporary_places::warn;
+use super::user_groups::{check_future_bounds, whole_or_sorted};
+use super::{org as org_of, periods, user_groups, users};
+use crate::authority::visibility::Viewer;
+use crate::model::access_rule::{
+    AccessRule, RuleAction, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
+};
+use crate::model::command::{Actor, Reference};
+use crate::model::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
+use crate::model::outcome::Rejection;
+use crate::model::place::{Bounds, Place};
+use crate::model::place_set::PlaceSet;
+use crate::model::state::OrgState;
+use crate::model::stored::{Delta, Stored};
+use crate::model::{not_found, rule_lint};
+
+pub(super) fn plan(
+    draft: &mut Draft<'_>,
+    code: &OrgCode,
+    id: &RuleId,
+    request: &RuleCommand,
+) -> Result<(), Rejection> {
+    let org = org_of(draft.state, code)?;
+    let old = org.rules.get(id.as_str()).map(|rule| &rule.terms);
+
+    let mut terms = match (request, old) {
+        (RuleCommand::Set(terms), _) => resolve(org, terms)?,
+        (RuleCommand::Edit(edit), Some(old)) => apply_edit(org, old, edit)?,
+        (RuleCommand::Remove, Some(_)) => {
+            draft.remove(&AccessRule::object_id(code, id));
+            return Ok(());
+        }
+        (RuleCommand::Edit(_) | RuleCommand::Remove, None) => return Err(not_found::rule(id)),
+    };
+
+    users::places_known(org, &terms.at)?;
+    terms.at = whole_or_sorted(&terms.at);
+    terms.except.sort();
+    terms.except.dedup();
+    if old.is_none_or(|old| old.bounds != terms.bounds) {
+        check_future_bounds(draft, terms.bounds)?;
+    }
+
+    if let Some(old) = old {
+        warn_of_replaced(draft, id, old, &terms);
+    }
+    draft.read(ObjectId::UserGroup(code.clone(), terms.group.clone()));
+    draft.put(
+        AccessRule { org: code.clone(), id: id.clone(), terms, meta: draft.new_meta() }.into(),
+    );
+    Ok(())
+}
+
+/// The rules that apply at one of the places, or except it, by name.
+pub(super) fn naming<'a>(
+    org: &'a OrgState,
+    places: &'a BTreeSet<Place>,
+) -> impl Iterator<Item = &'a Arc<AccessRule>> {
+    org.rules.iter().filter(move |rule| {
+        rule.terms.at.iter().chain(&rule.terms.except).any(|place| places.contains(place))
+    })
+}
+
+/// Removes a place from every rule. A rule that has no other place is removed, since it would
+/// otherwise apply everywhere.
+pub(super) fn forget_place(draft: &mut Draft<'_>, org: &OrgState, place: &Place) {
+    let mut removed = BTreeSet::new();
+    for old in naming(org, &BTreeSet::from([place.clone()])) {
+        let mut rule = (**old).clone();
+        rule.terms.at.retain(|other| other != place);
+        rule.terms.except.retain(|other| other != place);
+
+        if rule.terms.at.is_empty() && !old.terms.at.is_empty() {
+            draft.remove(&AccessRule::object_id(&rule.org, &rule.id));
+            removed.insert(rule.id.to_string());
+        } else {
+            draft.put(rule.into());
+        }
+    }
+    warn(draft, &format!("these rules apply only at {place}, so they are removed too"), &removed);
+}
+
+/// Removes the rules of a user group.
+pub(super) fn forget_group(draft: &mut Draft<'_>, org: &OrgState, group: &UserGroupId) {
+    let mut removed = BTreeSet::new();
+    for rule in org.rules.of_group(group) {
+        draft.remove(&AccessRule::object_id(&rule.org, &rule.id));
+        removed.insert(rule.id.to_string());
+    }
+    warn(draft, &format!("the rules of user group `{group}` are removed too"), &removed);
+}
+
+/// Warns of probable mistakes in rules. Only owners can correct them, and others may not see rules.
+pub(super) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
+    let is_owner = |viewer: Viewer| viewer.sees_all(org.after, org.new.org.org.as_str());
+    if org.new.rules.is_empty() || !Viewer::of_actor(org.after, actor).is_some_and(is_owner) {
+        return Vec::new();
+    }
+
+    let mut warnings = rule_lint::warnings(org.after, changes);
+    for rule in written(changes) {
+        warnings.extend(warn_of_exceptions(org.new, rule));
+        warnings.extend(warn_of_letter_case(org.old, rule));
+    }
+    warnings
+}
+
+/// The rules that some changes create or edit.
+fn written(changes: &[Delta]) -> impl Iterator<Item = &AccessRule> {
+    changes.iter().filter_map(|change| match &change.after {
+        Some(Stored::Rule(rule)) => Some(&**rule),
+        _other => None,
+    })
+}
+
+fn resolve(org: &OrgState, terms: &RuleTerms<Reference>) -> Result<RuleTerms, Rejection> {
+    let RuleTerms { group, allow, tests, at, except, bounds } = terms.clone();
+    let group = user_groups::known(org, &group)?.id.clone();
+    Ok(RuleTerms { group, allow, tests, at, except, bounds })
+}
+
+fn apply_edit(org: &OrgState, old: &RuleTerms, edit: &RuleEdit) -> Result<RuleTerms, Rejection> {
+    let RuleEdit { group, allow, tests, at, except, from, until } = edit.clone();
+    let old = old.clone();
+    Ok(RuleTerms {
+        group: match group {
+            Some(group) => user_groups::known(org, &group)?.id.clone(),
+            None => old.group,
+        },
+        allow: allow.unwrap_or(old.allow),
+        tests: tests.unwrap_or(old.tests),
+        at: at.unwrap_or(old.at),
+        except: except.unwrap_or(old.except),
+        bounds: Bounds {
+            not_before: from.map_or(old.bounds.not_before, TimeLimit::tick),
+            not_after: until.map_or(old.bounds.not_after, TimeLimit::tick),
+        },
+    })
+}
+
+/// Warns of the restrictions that a command drops by not repeating them.
+fn warn_of_replaced(draft: &mut Draft<'_>, id: &RuleId, old: &RuleTerms, new: &RuleTerms) {
+    if new.at.is_empty() {
+        let places = old.at.iter().map(Place::to_string).collect();
+        warn(draft, &format!("rule `{id}` is no longer limited to these places"), &places);
+    }
+
+    let dropped = old.except.iter().filter(|place| new.except.binary_search(place).is_err());
+    let dropped = dropped.map(Place::to_string).collect();
+    warn(draft, &format!("rule `{id}` no longer excepts these places"), &dropped);
+
+    if !old.bounds.is_always() {
+        periods::warn_of_replaced(draft, &format!("rule `{id}`"), old.bounds, new.bounds);
+    }
+}
+
+/// Warns of exceptions that exclude all of a rule's places, or none.
+fn warn_of_exceptions(org: &OrgState, rule: &AccessRule) -> Option<Arc<str>> {
+    let RuleTerms { at, except, .. } = &rule.terms;
+    if at.is_empty() {
+        return None;
+    }
+
+    let excepted = PlaceSet::new(org, except);
+    if at.iter().all(|place| excepted.covers(place)) {
+        let problem = "permits nothing, because its exceptions cover all of its places";
+        return Some(format!("rule `{}` {problem}", rule.id).into());
+    }
+
+    let included = PlaceSet::new(org, at);
+    let idle: Vec<&Place> = except.iter().filter(|place| !included.may_meet(place)).collect();
+    let problem = "has exceptions without effect, because they lie outside its places";
+    (!idle.is_empty()).then(|| format!("rule `{}` {problem}: {}", rule.id, list_items(idle)).into())
+}
+
+/// Warns of a new action that differs from that of an existing rule only in letter case.
+fn warn_of_letter_case(old: &OrgState, rule: &AccessRule) -> Option<Arc<str>> {
+    let RuleAction { entity, action } = &rule.terms.allow;
+    if old.rules.of_action(entity, action).next().is_some() {
+        return None;
+    }
+
+    let mut known = old.rules.iter().filter(|it| it.id != rule.id).map(|it| &it.terms.allow);
+    let similar = known.find(|it| {
+        it.entity.eq_ignore_ascii_case(entity) && it.action.eq_ignore_ascii_case(action)
+    })?;
+    let warning = format!(
+        "rule `{}` allows `{}`, which is another action than `{similar}`: names are case-sensitive",
+        rule.id, rule.terms.allow
+    );
+    Some(warning.into())
+}
