@@ -6,7 +6,7 @@ use crate::model::action_table::STAND_IN_PREFIX;
 use crate::model::ids::{EntityId, ObjectId};
 use crate::model::outcome::{Rejection, RejectionCode};
 use crate::model::state::OrgState;
-use crate::model::stored::Delta;
+use crate::model::stored::{Delta, Stored};
 
 /// Checks the plan of a user other than an owner. `new` is their organisation after the plan.
 pub(super) fn check(
@@ -58,14 +58,23 @@ fn check_time_zones(old: &OrgState, new: &OrgState, changes: &[Delta]) -> Result
     Rejection::new(RejectionCode::OwnerOnly, message).if_any(stores.filter_map(Delta::id))
 }
 
-/// Whether a store code gets another time zone, or can get one afterwards. An undo frees a code or
-/// uses it again, and its sender chooses the contents of the store.
-fn may_change_time_zone(old: &OrgState, new: &OrgState, change: &Delta) -> bool {
-    let Some(id) = change.id() else { return false };
-    let ObjectId::Store(_, code) = &id else { return false };
+/// Whether a store code gets another time zone, or can get one afterwards.
+pub(super) fn may_change_time_zone(old: &OrgState, new: &OrgState, change: &Delta) -> bool {
+    match (&change.before, &change.after) {
+        (Some(_), Some(Stored::Store(store))) => {
+            old.time_zone(store.code.as_str()) != new.time_zone(store.code.as_str())
+        }
+        _other => recycles_store_code(old, new, change),
+    }
+}
+
+/// Whether an undo frees the code of a store or uses it again. Its sender then chooses the contents
+/// of the store.
+pub(super) fn recycles_store_code(old: &OrgState, new: &OrgState, change: &Delta) -> bool {
+    let Some(id @ ObjectId::Store(..)) = change.id() else { return false };
 
     match (&change.before, &change.after) {
-        (Some(_), Some(_)) => old.time_zone(code.as_str()) != new.time_zone(code.as_str()),
+        (Some(_), Some(_)) => false,
         (None, _) => old.is_retired(&id),
         (Some(_), None) => !new.is_retired(&id),
     }

@@ -70,6 +70,15 @@ pub(super) fn may_label(rights: &AdminRights<'_>, target: &ObjectId) -> bool {
         }
 }
 
+/// Whether the `may-assign` of a user group changes only because some of its targets are removed.
+fn only_drops_removed_groups(before: &State, after: &State, target: &ObjectId) -> bool {
+    let ObjectId::UserGroup(code, group) = target else { return false };
+    let Some((old, new)) = before.orgs.get(code).zip(after.orgs.get(code)) else { return false };
+
+    let targets = old.attachments.may_assign(group).iter();
+    targets.filter(|it| new.user_groups.contains_key(*it)).eq(new.attachments.may_assign(group))
+}
+
 /// Whether a user other than an owner may change an attachment. `delegation` then checks what an
 /// external ID gives access to.
 fn is_delegated(
@@ -85,8 +94,9 @@ fn is_delegated(
                     && rights.holds(AdminModule::Applications, Action::Edit, &Place::Org))
         }
         AttachmentKind::Labels => may_label(rights, target),
-        // `group_sets` has the rules for these.
-        AttachmentKind::PermissionSets => true,
+        // `group_sets` and `placed_memberships` have the rules for these.
+        AttachmentKind::PermissionSets | AttachmentKind::PlacedMemberships => true,
+        AttachmentKind::MayAssign => only_drops_removed_groups(rights.state, after, target),
         // These only accompany another change.
         AttachmentKind::Author | AttachmentKind::Intent | AttachmentKind::ProviderSessions => true,
         AttachmentKind::TemporaryPlaces => temporary_places::may_change(rights, after, target),

@@ -290,13 +290,7 @@ impl Authorizer<'_> {
         let Some(record) = self.rights.org.users.get(user) else {
             return Err(not_found::user(user));
         };
-        let places = &record.more().places;
-        let held = |sub: AdminModule| {
-            !places.is_empty() && places.iter().all(|place| self.rights.holds(sub, Edit, place))
-        };
-        if self.rights.manages(record)
-            || (record.user_type == UserType::Standard && or.is_some_and(held))
-        {
+        if self.rights.manages(record) || or.is_some_and(|sub| self.rights.edits_for(sub, record)) {
             return Ok(());
         }
         let id = crate::model::ids::ObjectId::User(self.rights.org.org.org.clone(), user.clone());
@@ -407,7 +401,9 @@ pub(crate) fn check_plan(
     Authorizer { state, rights, name: submission.mutation.operation().name }
         .holds(&of_changes(after, org, changes))?;
     super::action_tables::check(&rights, org, changes)?;
+    super::rules::check(&rights, org, changes)?;
     super::group_sets::check(&rights, org, changes)?;
+    super::placed_memberships::check(&rights, org, changes)?;
     super::delegation::check(&rights, after, changes)
 }
 

@@ -120,11 +120,7 @@ impl Scope<'_> {
             return true;
         }
         if let Some((kind, target)) = change.attachment_key() {
-            let is_removed = self.after.get(&target).is_none();
-            // Temporary places end with the membership that they belong to.
-            let is_its_kind =
-                matches!(kind, AttachmentKind::Link | AttachmentKind::TemporaryPlaces);
-            return self.owns(&target) && (is_its_kind || is_removed);
+            return self.allows_attachment(kind, &target);
         }
         let is_owned = change.id().is_some_and(|id| self.owns(&id));
         match (&change.before, &change.after) {
@@ -146,6 +142,31 @@ impl Scope<'_> {
             (Some(_), Some(Stored::Credential(credential))) => credential.revoked,
             _other => false,
         }
+    }
+
+    fn allows_attachment(&self, kind: AttachmentKind, target: &ObjectId) -> bool {
+        if self.after.get(target).is_none() {
+            return self.owns(target);
+        }
+        match kind {
+            // Temporary places end with the membership that they belong to.
+            AttachmentKind::Link | AttachmentKind::TemporaryPlaces => self.owns(target),
+            AttachmentKind::PlacedMemberships => self.only_ends_own_memberships(target),
+            _other => false,
+        }
+    }
+
+    /// Whether a user gains no placed membership, and loses only some of the directory's groups.
+    fn only_ends_own_memberships(&self, target: &ObjectId) -> bool {
+        let ObjectId::User(code, user) = target else { return false };
+        let Some((old, new)) = self.state.orgs.get(code).zip(self.after.orgs.get(code)) else {
+            return false;
+        };
+
+        let [had, has] = [old, new].map(|org| org.attachments.placed_memberships(user));
+        let mut ended = had.difference(has);
+        has.is_subset(had)
+            && ended.all(|it| self.owns(&ObjectId::UserGroup(code.clone(), it.group.clone())))
     }
 
     /// Whether a user's access changes at most by membership of the directory's groups.

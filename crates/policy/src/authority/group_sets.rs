@@ -79,8 +79,8 @@ fn check_sets(
     if changed.is_empty() {
         return Ok(());
     }
-    let members = rights.org.group_users.get(group).into_iter().flatten();
-    let mut members = members.filter_map(|member| rights.org.users.get(member));
+    let members = rights.org.members_of(group);
+    let mut members = members.iter().filter_map(|member| rights.org.users.get(member));
     if !rights.is_admin() || !members.all(|member| rights.manages(member)) {
         let message = format!(
             "changing the permission sets of user group `{group}` requires an owner, or an admin \
@@ -106,7 +106,7 @@ fn entries(sets: &[SetGrant]) -> BTreeSet<(&SetId, &Place, Bounds)> {
         .collect()
 }
 
-fn refusal(rights: &AdminRights<'_>, message: String) -> Rejection {
+pub(super) fn refusal(rights: &AdminRights<'_>, message: String) -> Rejection {
     let code = if rights.is_admin() { RejectionCode::OwnerOnly } else { RejectionCode::Forbidden };
     Rejection::new(code, message)
 }

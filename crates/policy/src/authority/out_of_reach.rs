@@ -116,7 +116,11 @@ pub(crate) fn warn_of_lost_places(
                 && places.iter().any(|place| lost_set.may_meet(place) && !kept.covers(place))
                 && !destinations.iter().any(|to| places.iter().any(|at| at.covers(org, to)))
         };
-        let sets = org.sets_of(new).filter(|set| stops(&set.grant.places, set.bounds));
+        // A placed membership does not depend on the user's own places.
+        let sets = org.sets_of(new).filter(|set| set.member_at.is_none());
+        let sets = sets.filter(|set| stops(&set.grant.places, set.bounds));
+        let rules = org.rules_of(new).filter(|held| held.member_at().is_none());
+        let rules = rules.filter(|held| stops(&held.rule.terms.reach().places(org), held.bounds));
         let groups = new.more().groups.iter().filter_map(|it| org.user_groups.get(&it.group));
         let controls = groups.flat_map(|group| group.controls.iter()).filter(|grant| {
             stops(if grant.places.is_empty() { &[Place::Org] } else { &grant.places }, grant.bounds)
@@ -124,6 +128,7 @@ pub(crate) fn warn_of_lost_places(
         let rights: BTreeSet<String> = sets
             .map(|set| format!("permission set `{}`", set.grant.set))
             .chain(controls.map(|grant| format!("access control `{}`", grant.control)))
+            .chain(rules.map(|held| format!("rule `{}`", held.rule.id)))
             .collect();
         (!rights.is_empty()).then(|| {
             let (lost, rights) = (first_few(lost), first_few(rights));

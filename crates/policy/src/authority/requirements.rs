@@ -11,14 +11,15 @@ use crate::authority::rights::AdminModule;
 use crate::model::command::{Command, PutMode, UserRow, Verb};
 use crate::model::credential::Principal;
 use crate::model::ids::*;
+use crate::model::memberships::Placement;
 use crate::model::mutation::Mutation;
 use crate::model::object::{ControlGrant, CredentialKind, User, UserGroup};
 use crate::model::permission::Action;
 use crate::model::place::{Place, cover};
 use crate::model::reassignment::{Reassignment, Transferable};
 use crate::model::scopes::{self, tighter};
-use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
+use crate::model::state::{OrgState, State, USER_GROUP};
+use crate::model::stored::{Attachment, AttachmentKind, Delta, Stored};
 use crate::model::temporary_places::{self, Widening, without_temporary};
 
 /// What a command needs of its actor.
@@ -93,7 +94,19 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
         }
         Mutation::Apply { .. }
         | Mutation::SetUsersActive { active: true, .. }
-        | Mutation::EraseUser { .. } => Requirements::Owner,
+        | Mutation::EraseUser { .. }
+        | Mutation::Rule { .. }
+        | Mutation::Hours { .. }
+        | Mutation::MayAssign { .. } => Requirements::Owner,
+        Mutation::PlaceMembers { request, .. } => match request.change {
+            Placement::Add(_) => Requirements::All(vec![
+                Requirements::Manages(request.users.iter().collect(), None),
+                Requirements::AdminAt(request.places.clone()),
+            ]),
+            Placement::Remove => {
+                assigns_members(org, &request.group.0, Verb::Remove, &request.users)
+            }
+        },
         Mutation::Revert { changes, .. } => reverts_all(changes),
         Mutation::AssignGroupSets { request, .. } => {
             Requirements::AdminAt(request.sets.iter().flat_map(|set| set.places.clone()).collect())
@@ -137,7 +150,7 @@ pub(crate) fn of_any_outcome<'a>(org: &'a OrgState, mutation: &'a Mutation) -> R
                 request.verb == Verb::Set || request.sets.iter().any(|set| set.places.is_empty());
             Requirements::All(vec![
                 Requirements::AdminAt(if is_everywhere { vec![Place::Org] } else { Vec::new() }),
-                Requirements::Manages(members(org, &request.group.0).collect(), None),
+                Requirements::Manages(all_members(org, &request.group.0), None),
             ])
         }
         Mutation::Basic(Command::AssignControls { verb, controls, .. }) => {
@@ -396,14 +409,20 @@ fn assigns_members<'a>(
     Requirements::Manages(all.into_iter().collect(), Some(AdminModule::UserGroups))
 }
 
-/// The members of the user group with this ID or name.
+/// The ordinary members of the user group with this ID or name.
 fn members<'a>(org: &'a OrgState, group: &str) -> impl Iterator<Item = &'a UserId> + use<'a> {
-    let id = org
-        .user_groups
-        .contains_key(group)
-        .then_some(group)
-        .or_else(|| org.named(crate::model::state::USER_GROUP, group).map(|id| &**id));
-    id.and_then(|id| org.group_users.get(id)).into_iter().flatten()
+    user_group(org, group).and_then(|id| org.group_users.get(id)).into_iter().flatten()
+}
+
+/// Like [`members`], with the placed ones.
+fn all_members<'a>(org: &'a OrgState, group: &str) -> Vec<&'a UserId> {
+    let placed = user_group(org, group).map(|id| org.attachments.placed_members(id));
+    members(org, group).chain(placed.into_iter().flatten()).collect()
+}
+
+fn user_group<'a>(org: &'a OrgState, reference: &str) -> Option<&'a UserGroupId> {
+    let by_name = || org.user_groups.get(&**org.named(USER_GROUP, reference)?);
+    org.user_groups.get(reference).or_else(by_name).map(|group| &group.id)
 }
 
 fn makes_credential<'a>(kind: &CredentialKind) -> Requirements<'a> {
@@ -581,14 +600,11 @@ fn reverts(change: &Delta) -> Requirements<'_> {
         (_, Some(Stored::Tombstone(_))) | (Some(Stored::Tombstone(_)), _) => {
             Requirements::Holds(Vec::new())
         }
-        // Whether the undo of one exclusion or module conflicts would reveal that entry.
-        _ if matches!(change.attachment_key(), Some((_, ObjectId::Org(_)))) => Requirements::Owner,
-        // `attachments::check` authorizes attachments, and planning refuses to undo the others.
-        _ if matches!(
-            change.object(),
-            Some(Stored::Attachment(_) | Stored::Record(_) | Stored::Erasure(_))
-        ) =>
-        {
+        (_, Some(Stored::Attachment(it))) | (Some(Stored::Attachment(it)), None) => {
+            reverts_attachment(it)
+        }
+        // Planning refuses to undo these.
+        _ if matches!(change.object(), Some(Stored::Record(_) | Stored::Erasure(_))) => {
             Requirements::Holds(Vec::new())
         }
         (_, Some(_)) | (Some(_), None) => match removes_owned(&id, action) {
@@ -596,6 +612,19 @@ fn reverts(change: &Delta) -> Requirements<'_> {
             None => Requirements::Owner,
         },
         (None, None) => Requirements::Owner,
+    }
+}
+
+/// `attachments::check` also authorizes the change of any attachment, once it is planned.
+fn reverts_attachment(attachment: &Attachment) -> Requirements<'_> {
+    match (attachment.value.kind(), &attachment.target) {
+        // Whether the undo of one exclusion or module conflicts would reveal that entry.
+        (_, ObjectId::Org(_)) => Requirements::Owner,
+        (AttachmentKind::MayAssign, _) => Requirements::Owner,
+        (AttachmentKind::PlacedMemberships, ObjectId::User(_, user)) => {
+            Requirements::Manages(vec![user], Some(AdminModule::UserGroups))
+        }
+        _other => Requirements::Holds(Vec::new()),
     }
 }
 

@@ -4,6 +4,7 @@
 //! decisions.
 
 use crate::model::bundles::{grants_of_set, set_grants};
+use crate::model::group_sets::EffectiveSet;
 use crate::model::ids::{ModuleId, ScopeId};
 use crate::model::object::{SetGrant, User, UserType};
 use crate::model::outcome::{Rejection, RejectionCode};
@@ -98,17 +99,20 @@ pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
         .find(|module| reserved(module))
 }
 
+/// Whether grants include a sub-module of *Administration*.
+pub(crate) fn is_administrative(grants: &[ModuleGrant]) -> bool {
+    let is_granted = |sub: &AdminModule| grants.iter().any(|it| it.module.as_str() == sub.module());
+    AdminModule::ALL.iter().any(is_granted)
+}
+
 /// Whether a user administers anything, or can come to without a new assignment. Unlike
 /// [`AdminRights::administers`], it includes suspended users and assignments that start later.
 pub(crate) fn can_administer(state: &State, org: &OrgState, user: &User) -> bool {
-    let is_administrative = |grant: &ModuleGrant| {
-        AdminModule::ALL.iter().any(|sub| sub.module() == grant.module.as_str())
-    };
     user.user_type != UserType::Standard
         || org
             .sets_of(user)
             .filter(|set| set.bounds.not_after.is_none_or(|end| state.clock < end))
-            .any(|set| grants_of_set(state, org, &set.grant.set).iter().any(is_administrative))
+            .any(|set| is_administrative(grants_of_set(state, org, &set.grant.set)))
 }
 
 /// The administrative rights of a user, computed from the state.
@@ -131,8 +135,7 @@ impl<'a> AdminRights<'a> {
     /// Returns whether these are the same rights as at another moment.
     pub fn equals(&self, other: &Self) -> bool {
         let sets = |of: &Self| -> Vec<(SetGrant, Vec<ModuleGrant>)> {
-            let in_force = of.org.sets_in_force(of.user, of.state.clock);
-            in_force
+            of.sets()
                 .map(|set| {
                     let grants = grants_of_set(of.state, of.org, &set.grant.set).to_vec();
                     (SetGrant { bounds: set.bounds, ..set.grant.clone() }, grants)
@@ -167,13 +170,19 @@ impl<'a> AdminRights<'a> {
                 && self.grants(permission).any(|places| cover(places, self.org, place)))
     }
 
+    /// The permission sets in force at the user's own places. A placed membership never grants
+    /// administration (UM-26).
+    fn sets(&self) -> impl Iterator<Item = EffectiveSet<'a>> + use<'a> {
+        self.org.sets_in_force(self.user, self.state.clock).filter(|set| set.member_at.is_none())
+    }
+
     /// Returns the places of each permission set in force that grants a permission.
     fn grants<'p>(
         &self,
         permission: &'p Permission,
     ) -> impl Iterator<Item = &'a [Place]> + use<'a, 'p> {
-        let Self { state, org, user } = *self;
-        org.sets_in_force(user, state.clock)
+        let Self { state, org, .. } = *self;
+        self.sets()
             .map(|set| set.grant)
             .filter(move |grant| set_grants(state, org, grant, permission))
             .map(|grant| grant.places.as_slice())
@@ -245,6 +254,14 @@ impl<'a> AdminRights<'a> {
                 && other.more().places.iter().all(|place| self.reaches(place))
         };
         self.is_owner() || (self.is_admin() && other.user_type == UserType::Standard && within())
+    }
+
+    /// Returns whether this user may edit a sub-module at all places of a standard user.
+    pub(super) fn edits_for(&self, sub: AdminModule, other: &User) -> bool {
+        let places = &other.more().places;
+        other.user_type == UserType::Standard
+            && !places.is_empty()
+            && places.iter().all(|place| self.holds(sub, Action::Edit, place))
     }
 
     /// The refusal of a change that is reserved for owners. `what` is the subject of its sentence.

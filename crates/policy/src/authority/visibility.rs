@@ -21,7 +21,7 @@ use crate::model::outcome::AuditRow;
 use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::reach::{Reach, stores_in};
-use crate::model::state::{OrgState, State};
+use crate::model::state::{OrgState, Rules, State};
 use crate::model::stored::{AttachmentKind, Delta, RecordId, RecordValue, Stored};
 
 /// An authenticated credential on whose behalf something is read.
@@ -346,11 +346,23 @@ pub(crate) fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
                     || rights.holds_anywhere(AdminModule::PermissionSets, Action::View)
             }
             IdKind::Attachment(_, target) => sees(rights, &target),
+            IdKind::Rule(_) => bundle(AdminModule::UserGroups),
+            IdKind::Hours(place, _) => sees_hours(rights, &place),
             IdKind::Tombstone(_) | IdKind::Erasure(_) | IdKind::AuditRetention | IdKind::Object => {
                 false
             }
         },
     }
+}
+
+/// Hours are visible with their place, and to those who see a store that inherits them.
+fn sees_hours(rights: &AdminRights<'_>, place: &Place) -> bool {
+    let inherits_them = |own: &Place| {
+        place.covers(rights.org, own)
+            && (rights.is_admin() || rights.holds(AdminModule::Stores, Action::View, own))
+    };
+    sees(rights, &place.id(&rights.org.org.org))
+        || rights.user.more().places.iter().any(inherits_them)
 }
 
 fn sees_record(rights: &AdminRights<'_>, id: &RecordId) -> bool {
@@ -517,7 +529,8 @@ impl<'a> Sight<'a> {
     }
 }
 
-/// Returns the state for a user who doesn't see everything. Stores and users aren't filtered yet.
+/// Returns the state for a user who doesn't see everything. Stores, their hours and users aren't
+/// filtered yet.
 fn shared(rights: &AdminRights<'_>) -> State {
     /// Removes all objects of a kind that a viewer sees either completely or not at all, if the
     /// viewer doesn't see the first one.
@@ -544,6 +557,7 @@ fn shared(rights: &AdminRights<'_>) -> State {
     keep_if_visible(rights, &mut org.applications, ObjectId::Application);
     if org.user_groups.is_empty() {
         org.control_groups = OrdMap::new();
+        org.rules = Rules::default();
     }
     if org.applications.is_empty() {
         org.role_applications = OrdMap::new();
@@ -711,6 +725,7 @@ fn audits(rights: &AdminRights<'_>, change: &Delta) -> bool {
         }
         Stored::Till(o) => holds(&Place::Store(o.store.clone())),
         Stored::Override(o) => holds(&Place::Store(o.store.clone())),
+        Stored::Hours(o) => holds(&o.place),
         Stored::User(o) => !o.more().places.is_empty() && o.more().places.iter().all(holds),
         Stored::Org(_)
         | Stored::Resource(_)
@@ -729,6 +744,7 @@ fn audits(rights: &AdminRights<'_>, change: &Delta) -> bool {
         | Stored::Set(_)
         | Stored::Role(_)
         | Stored::Application(_)
+        | Stored::Rule(_)
         | Stored::Proposal(_)
         | Stored::Settings(_) => holds(&Place::Org),
         Stored::Cluster(_) | Stored::Platform(_) | Stored::Clock(_) => false,

@@ -11,14 +11,14 @@ use crate::authority::visibility::{Viewer, visible};
 use crate::limits::EXAMPLES_MAX;
 use crate::model::command::Actor;
 use crate::model::group_sets::{group_of_sets, stored_sets};
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, UserId};
+use crate::model::ids::{CredentialId, ObjectId, OrgCode, UserGroupId, UserId};
 use crate::model::name::Name;
 use crate::model::not_found;
 use crate::model::object::*;
 use crate::model::outcome::{Rejection, RejectionCode};
-use crate::model::place::Bounds;
+use crate::model::place::{Bounds, Place};
 use crate::model::state::{OrgState, State};
-use crate::model::stored::{Delta, Stored};
+use crate::model::stored::{Delta, Grants, Stored};
 
 /// Users whose credentials a warning names. Of the others it says how many they are.
 const USERS_NAMED: usize = 5;
@@ -359,12 +359,15 @@ pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>, actor: &Actor) {
                 && groups(new).is_subset(&groups(old))
                 && roles(new).is_subset(&roles(old)))
         }
-        _other => false,
+        (before, after) => {
+            !placed_groups(after.as_ref()).is_subset(&placed_groups(before.as_ref()))
+        }
     };
     let (state, by) = (draft.state, draft.new_meta().created_by);
     let gaining = draft.changes().iter().filter(|change| gains(change)).filter_map(Delta::id);
     let members = draft.changes().iter().flat_map(|change| members_gaining_sets(state, change));
     let open = gaining
+        .map(ObjectId::subject)
         .chain(members)
         .flat_map(|user| state.credentials_of(user))
         .filter(|one| is_open_invitation(one) && one.bounds.hold(state.clock));
@@ -390,6 +393,16 @@ pub(super) fn warn_of_open_invitations(draft: &mut Draft<'_>, actor: &Actor) {
     }
 }
 
+/// The groups and places of the placed memberships in a stored object.
+fn placed_groups(object: Option<&Stored>) -> BTreeSet<(&UserGroupId, &Place)> {
+    match object.map(Stored::attached_grants) {
+        Some(Grants::PlacedMemberships(_, all)) => {
+            all.iter().map(|membership| (&membership.group, &membership.place)).collect()
+        }
+        _other => BTreeSet::new(),
+    }
+}
+
 /// The members of the user group to which a change gives another permission set.
 fn members_gaining_sets(state: &State, change: &Delta) -> Vec<ObjectId> {
     let Some(group) = change.after.as_ref().and_then(group_of_sets) else { return Vec::new() };
@@ -397,8 +410,8 @@ fn members_gaining_sets(state: &State, change: &Delta) -> Vec<ObjectId> {
     let had = org.attachments.group_sets(&group);
     let sets = stored_sets(change.after.as_ref());
     let gains = sets.iter().any(|grant| had.iter().all(|old| old.set != grant.set));
-    let members = org.group_users.get(&group).filter(|_| gains).into_iter().flatten();
-    members.map(|user| ObjectId::User(org.org.org.clone(), user.clone())).collect()
+    let members = gains.then(|| org.members_of(&group)).into_iter().flatten();
+    members.map(|user| ObjectId::User(org.org.org.clone(), user)).collect()
 }
 
 /// Whether a credential is an invitation that hasn't been used.

@@ -19,31 +19,26 @@ const EXCESS_MAX: usize = 100;
 
 /// Describes the rights of `recipient` that are covered neither by `giver` nor by the recipient's
 /// earlier rights. `previous` builds those, and is called only if the giver's rights fall short.
+/// A user with placed memberships consists of several holders, any of which can cover a grant.
 pub(super) fn find_excess<'p>(
-    giver: &Holder<'_>,
+    giver: &[Holder<'_>],
     recipient: &Holder<'_>,
-    previous: impl FnOnce() -> Option<Holder<'p>>,
+    previous: impl FnOnce() -> Vec<Holder<'p>>,
     now: Tick,
 ) -> Vec<String> {
     let mut excess = Vec::new();
-    let mut by_giver = Coverage::new(giver, recipient, now);
+    let mut coverages = Vec::from_iter(giver.iter().map(|it| Coverage::new(it, recipient, now)));
     let mut grants = recipient.unexpired_grants(now);
-    if grants.all(|(right, grant)| by_giver.uncovered(right, grant).is_empty()) {
+    if grants.all(|(right, grant)| uncovered_by_all(&mut coverages, right, grant).is_empty()) {
         return excess;
     }
 
     let previous = previous();
-    let mut by_previous = previous.as_ref().map(|holder| Coverage::new(holder, recipient, now));
+    let holders = previous.iter().chain(giver);
+    let mut coverages = Vec::from_iter(holders.map(|it| Coverage::new(it, recipient, now)));
     for (right, grant) in recipient.unexpired_grants(now) {
-        let uncovered = by_giver.uncovered(right, grant);
-        if uncovered.is_empty() {
-            continue;
-        }
-        let gained: Vec<&usize> = match &mut by_previous {
-            Some(previous) => uncovered.intersection(previous.uncovered(right, grant)).collect(),
-            None => uncovered.iter().collect(),
-        };
-        for place in gained.into_iter().filter_map(|index| grant.list.places.get(*index)) {
+        let gained = uncovered_by_all(&mut coverages, right, grant);
+        for place in gained.into_iter().filter_map(|index| grant.list.places.get(index)) {
             for overlap in overlaps(recipient, place) {
                 excess.push(right.describe_at(overlap));
                 if excess.len() == EXCESS_MAX {
@@ -55,9 +50,18 @@ pub(super) fn find_excess<'p>(
     excess
 }
 
+/// Returns the indexes of the places of `grant` that no holder covers.
+fn uncovered_by_all(coverages: &mut [Coverage<'_>], right: &Right, grant: Grant<'_>) -> Vec<usize> {
+    let all = Vec::from_iter(coverages.iter_mut().map(|it| it.uncovered(right, grant)));
+    let Some(fewest) = all.iter().min_by_key(|uncovered| uncovered.len()) else {
+        return (0..grant.list.places.len()).collect();
+    };
+    fewest.iter().copied().filter(|index| all.iter().all(|it| it.contains(index))).collect()
+}
+
 /// Names each overlap of `granted` with one of the recipient's own places: by the own place if it
 /// lies within `granted`, and otherwise by `granted`.
-fn overlaps<'a>(recipient: &Holder<'a>, granted: &'a Place) -> impl Iterator<Item = &'a Place> {
+fn overlaps<'a>(recipient: &'a Holder<'a>, granted: &'a Place) -> impl Iterator<Item = &'a Place> {
     let area = PlaceSet::new(recipient.org(), [granted]);
     recipient.own_places.iter().filter_map(move |own| {
         if area.covers(own) {
@@ -94,7 +98,7 @@ struct CacheKey {
 
 impl<'a> Coverage<'a> {
     fn new(holder: &'a Holder<'a>, recipient: &'a Holder<'a>, now: Tick) -> Self {
-        let reach = PlaceSet::new(holder.org(), holder.own_places);
+        let reach = PlaceSet::new(holder.org(), holder.own_places.iter());
         Self { holder, reach, recipient, now, cache: BTreeMap::new() }
     }
 
@@ -139,6 +143,9 @@ fn uncovered_places(
     uncovered
 }
 
-fn own_places_where<'a>(holder: &Holder<'a>, condition: impl Fn(&Place) -> bool) -> PlaceSet<'a> {
+fn own_places_where<'a>(
+    holder: &'a Holder<'a>,
+    condition: impl Fn(&Place) -> bool,
+) -> PlaceSet<'a> {
     PlaceSet::new(holder.org(), holder.own_places.iter().filter(|place| condition(place)))
 }

@@ -35,7 +35,7 @@ impl Delegation<'_> {
             after: self.after,
             old_templates: Templates::read(&self.before.state.platform, self.before.org),
             new_templates: Templates::read(&self.after.state.platform, self.after.org),
-            giver_rights: self.giver_rights().unrestricted_rights(self.after.state.clock),
+            giver_rights: self.unrestricted_giver_rights(),
             protected_groups: if self.giver_edits_access_groups(&Place::Org) {
                 Vec::new()
             } else {

@@ -7,7 +7,7 @@ use super::holder::{Holder, Right};
 use crate::authority::rights::{AdminRights, reserved};
 use crate::model::bundles::grants_of_set;
 use crate::model::ids::{ControlId, RoleId, SetId};
-use crate::model::object::{RoleGrant, SetGrant, User, UserGroup, UserMore};
+use crate::model::object::{RoleGrant, SetGrant, User, UserGroup, UserMore, UserType};
 use crate::model::place::{Bounds, Place};
 use crate::model::scopes;
 
@@ -22,9 +22,10 @@ pub(crate) struct Giver<'a> {
 impl<'a> Giver<'a> {
     pub fn new(giver: &AdminRights<'a>) -> Self {
         let snapshot = Snapshot { state: giver.state, org: giver.org };
-        let holder = Holder::from_user(snapshot, giver.user);
-        let rights = holder.unexpired_grants(giver.state.clock).map(|(right, _)| right.clone());
-        Self { snapshot, user: giver.user, rights: rights.collect() }
+        let holders = Holder::all_of_user(snapshot, giver.user);
+        let grants = holders.iter().flat_map(|holder| holder.unexpired_grants(giver.state.clock));
+        let rights = grants.map(|(right, _)| right.clone()).collect();
+        Self { snapshot, user: giver.user, rights }
     }
 
     /// Only owners assign sets to admins, so a set that is reserved for admins doesn't count.
@@ -47,8 +48,11 @@ impl<'a> Giver<'a> {
         all.all(|scope| self.rights.contains(&Right::Scope(scope)))
     }
 
+    /// A group that the user may assign counts as held.
     pub fn holds_user_group(&self, group: &UserGroup) -> bool {
-        self.holds_all(&Holder::from_user_group(self.snapshot, group))
+        let may_assign = self.user.user_type == UserType::Admin
+            && self.rights.contains(&Right::Assign(group.id.clone()));
+        may_assign || self.holds_all(&Holder::from_user_group(self.snapshot, group))
     }
 
     fn holds_assignments(&self, assignments: UserMore) -> bool {

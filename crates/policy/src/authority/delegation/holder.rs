@@ -1,14 +1,16 @@
 //! Expands the assignments of a user, user group or application into individual rights.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Snapshot;
 use crate::model::bundles::{grants_of_set, rights_of_role, set_grants};
-use crate::model::ids::{PrivilegeId, ScopeId, Tick};
+use crate::model::ids::{PrivilegeId, RuleId, ScopeId, Tick, UserGroupId};
+use crate::model::memberships::PlacedMembership;
 use crate::model::object::{Application, RoleGrant, SetGrant, User, UserGroup};
 use crate::model::permission::Permission;
 use crate::model::place::{Bounds, Place};
-use crate::model::scopes::{self, tighter};
+use crate::model::scopes::{self, overlap, tighter};
 use crate::model::state::OrgState;
 use crate::model::temporary_places::{TemporaryPlace, has_time_left, lasts_for};
 
@@ -16,7 +18,7 @@ use crate::model::temporary_places::{TemporaryPlace, has_time_left, lasts_for};
 pub(super) struct Holder<'a> {
     snapshot: Snapshot<'a>,
     /// Where the holder acts. A right is usable only where these and its grant's places overlap.
-    pub own_places: &'a [Place],
+    pub own_places: Cow<'a, [Place]>,
     /// The periods of the own places that are temporary, including those that start later.
     temporary_places: &'a [TemporaryPlace],
     rights: BTreeMap<Right, Vec<Grant<'a>>>,
@@ -30,6 +32,10 @@ pub(super) enum Right {
     Scope(ScopeId),
     Permission(Permission),
     Privilege(PrivilegeId),
+    /// Its tests and exceptions are the same for every holder.
+    Rule(RuleId),
+    /// Lets an admin assign this user group without holding its rights.
+    Assign(UserGroupId),
 }
 
 /// Where and when one assignment grants a right.
@@ -57,18 +63,28 @@ impl PlaceList<'_> {
 }
 
 impl<'a> Holder<'a> {
-    /// Collects what a user holds through permission sets, user groups and roles.
+    /// Collects all that a user holds: first at their own places, and then through each placed
+    /// membership.
+    pub fn all_of_user(snapshot: Snapshot<'a>, user: &'a User) -> Vec<Self> {
+        let mut all = vec![Self::from_user(snapshot, user)];
+        let placed = snapshot.org.attachments.placed_memberships(&user.id);
+        for ((group, period), places) in places_by_membership(placed) {
+            all.push(Self::from_membership(snapshot, group, places, period));
+        }
+        all
+    }
+
+    /// Collects what a user holds at their own places, through permission sets, user groups and
+    /// roles.
     pub fn from_user(snapshot: Snapshot<'a>, user: &'a User) -> Self {
         let assigned = user.more();
         let mut holder = Self::new(snapshot, &assigned.places);
         holder.temporary_places = snapshot.org.temporary_places(&user.id);
-        for set in snapshot.org.sets_of(user) {
-            holder.add_set(set.grant, set.bounds);
+        for assignment in &assigned.sets {
+            holder.add_set(assignment, assignment.bounds);
         }
         for membership in &assigned.groups {
-            if let Some(group) = snapshot.org.user_groups.get(&membership.group) {
-                holder.add_controls(group, membership.bounds);
-            }
+            holder.add_group(&membership.group, membership.bounds);
         }
         for assignment in &assigned.roles {
             holder.add_role(assignment);
@@ -78,11 +94,30 @@ impl<'a> Holder<'a> {
 
     /// Collects what a user group grants to a permanent member who acts everywhere.
     pub fn from_user_group(snapshot: Snapshot<'a>, group: &'a UserGroup) -> Self {
-        let mut holder = Self::new(snapshot, PlaceList::EVERYWHERE.places);
-        holder.add_controls(group, Bounds::ALWAYS);
-        for assignment in snapshot.org.attachments.group_sets(&group.id) {
-            holder.add_set(assignment, assignment.bounds);
-        }
+        Self::from_membership(snapshot, &group.id, vec![Place::Org], Bounds::ALWAYS)
+    }
+
+    /// Collects what a user group grants to a member at some places.
+    pub fn from_membership(
+        snapshot: Snapshot<'a>,
+        group: &UserGroupId,
+        places: Vec<Place>,
+        period: Bounds,
+    ) -> Self {
+        let mut holder = Self::new(snapshot, places);
+        holder.add_group(group, period);
+        holder
+    }
+
+    /// A holder of a single right.
+    pub fn from_right(
+        snapshot: Snapshot<'a>,
+        right: Right,
+        places: &'a [Place],
+        period: Bounds,
+    ) -> Self {
+        let mut holder = Self::new(snapshot, places);
+        holder.add(right, Grant { list: PlaceList::EVERYWHERE, bounds: period });
         holder
     }
 
@@ -102,7 +137,8 @@ impl<'a> Holder<'a> {
 
     /// Limits a user to some of their own places, and to the period in which they have those.
     pub fn limited_to(mut self, places: &'a [Place], period: Bounds) -> Self {
-        (self.own_places, self.temporary_places) = (places, &[]);
+        self.own_places = places.into();
+        self.temporary_places = &[];
         if !period.is_always() {
             let now = self.snapshot.state.clock;
             for grants in self.rights.values_mut() {
@@ -119,12 +155,9 @@ impl<'a> Holder<'a> {
 
     /// Returns the own places that the holder has for the rest of `period`. A temporary place
     /// without an end lasts like an assignment without one.
-    pub fn places_lasting(
-        &self,
-        period: Bounds,
-        now: Tick,
-    ) -> impl Iterator<Item = &'a Place> + use<'a> {
-        let (own, temporary) = (self.own_places, self.temporary_places);
+    pub fn places_lasting(&self, period: Bounds, now: Tick) -> impl Iterator<Item = &Place> {
+        let own = &*self.own_places;
+        let temporary = self.temporary_places;
         let limited: BTreeSet<&Place> = temporary.iter().map(|it| &it.place).collect();
         let lasting = temporary.iter().filter(move |it| lasts_for(it.bounds, period, now));
         own.iter().filter(move |place| !limited.contains(place)).chain(lasting.map(|it| &it.place))
@@ -168,13 +201,19 @@ impl<'a> Holder<'a> {
         rights
     }
 
-    fn new(snapshot: Snapshot<'a>, own_places: &'a [Place]) -> Self {
+    fn new(snapshot: Snapshot<'a>, own_places: impl Into<Cow<'a, [Place]>>) -> Self {
+        let own_places = own_places.into();
         Self { snapshot, own_places, temporary_places: &[], rights: BTreeMap::new(), list_count: 0 }
     }
 
     fn new_list(&mut self, places: &'a [Place]) -> PlaceList<'a> {
         self.list_count += 1;
         PlaceList { id: ListId(self.list_count), places }
+    }
+
+    /// The list of an access control or a rule, which applies everywhere if it has no places.
+    fn list_or_everywhere(&mut self, places: &'a [Place]) -> PlaceList<'a> {
+        if places.is_empty() { PlaceList::EVERYWHERE } else { self.new_list(places) }
     }
 
     fn add(&mut self, right: Right, grant: Grant<'a>) {
@@ -194,16 +233,37 @@ impl<'a> Holder<'a> {
         }
     }
 
+    /// Adds all that a user group grants, for the period of a membership.
+    fn add_group(&mut self, id: &UserGroupId, membership: Bounds) {
+        let org = self.snapshot.org;
+        let Some(group) = org.user_groups.get(id) else { return };
+        self.add_controls(group, membership);
+
+        for assignment in org.attachments.group_sets(id) {
+            if let Some(bounds) = overlap(assignment.bounds, membership) {
+                self.add_set(assignment, bounds);
+            }
+        }
+
+        for rule in org.rules.of_group(id) {
+            if let Some(bounds) = overlap(rule.terms.bounds, membership) {
+                let list = self.list_or_everywhere(&rule.terms.at);
+                self.add(Right::Rule(rule.id.clone()), Grant { list, bounds });
+            }
+        }
+
+        let everywhere = Grant { list: PlaceList::EVERYWHERE, bounds: membership };
+        for target in org.attachments.may_assign(id) {
+            self.add(Right::Assign(target.clone()), everywhere);
+        }
+    }
+
     /// Adds the scopes of a group's access controls, and the scopes that those imply, for the
     /// period of a membership.
     fn add_controls(&mut self, group: &'a UserGroup, membership: Bounds) {
         let Snapshot { state, org } = self.snapshot;
         for assignment in group.controls.iter() {
-            let list = if assignment.places.is_empty() {
-                PlaceList::EVERYWHERE
-            } else {
-                self.new_list(&assignment.places)
-            };
+            let list = self.list_or_everywhere(&assignment.places);
             let grant = Grant { list, bounds: tighter(assignment.bounds, membership) };
             let listed =
                 scopes::of_control(&state.platform, org, &assignment.control).unwrap_or_default();
@@ -244,6 +304,19 @@ impl Right {
             Self::Scope(scope) => format!("{scope} at {place}"),
             Self::Permission(permission) => format!("{permission} at {place}"),
             Self::Privilege(privilege) => format!("privilege {privilege}"),
+            Self::Rule(rule) => format!("rule:{rule} at {place}"),
+            Self::Assign(group) => format!("may-assign user-group:{group} at {place}"),
         }
     }
+}
+
+/// Groups the places of placed memberships by user group and period.
+pub(super) fn places_by_membership<'a>(
+    memberships: impl IntoIterator<Item = &'a PlacedMembership>,
+) -> BTreeMap<(&'a UserGroupId, Bounds), Vec<Place>> {
+    let mut all: BTreeMap<_, Vec<Place>> = BTreeMap::new();
+    for PlacedMembership { group, place, bounds } in memberships {
+        all.entry((group, *bounds)).or_default().push(place.clone());
+    }
+    all
 }

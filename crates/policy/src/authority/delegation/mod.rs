@@ -24,19 +24,21 @@
 //!
 //! This file routes each changed object to its check. `holder` expands assignments into rights,
 //! `coverage` compares the rights of two holders, and `users` and `endpoints` have the rules that
-//! are specific to those objects.
+//! are specific to those objects. `may_assign` exempts some memberships.
 
 mod coverage;
 mod endpoints;
 mod giver;
 mod holder;
+mod may_assign;
 mod users;
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 pub(crate) use self::giver::Giver;
-use self::holder::Holder;
+use self::holder::{Holder, Right};
+use self::may_assign::Exemption;
 use crate::authority::rights::{AdminModule, AdminRights};
 use crate::model::ids::{ApplicationId, GroupId, ObjectId, UserGroupId, UserId};
 use crate::model::object::{
@@ -68,9 +70,11 @@ pub(crate) fn check(
     Err(Rejection::new(RejectionCode::DelegationExceedsOwn, message).with_examples(excess))
 }
 
-/// Describes the access of `user` that `giver` could not grant now. Used by the lint.
+/// Describes the access of `user` that `giver` could not grant now. Used by the lint. Placed
+/// memberships are left out, because they have their own author.
 pub(crate) fn exceeds_now(giver: &AdminRights<'_>, user: &User) -> Vec<String> {
-    Delegation::new(giver, giver.state, giver.org, &[]).user_excess(None, user)
+    let delegation = Delegation::new(giver, giver.state, giver.org, &[]);
+    delegation.with_may_assign(user, |exemption| delegation.ordinary_excess(None, user, exemption))
 }
 
 /// An organisation at one revision, with the state that contains it.
@@ -89,7 +93,7 @@ struct Delegation<'a> {
     /// The objects that the plan changes. Every other bundle grants the same as before.
     changed: BTreeSet<ObjectId>,
     /// The giver's rights before the plan. Most plans never need them.
-    giver_rights: OnceCell<Holder<'a>>,
+    giver_rights: OnceCell<Vec<Holder<'a>>>,
     /// The giver's own places before the plan.
     giver_places: OnceCell<PlaceSet<'a>>,
 }
@@ -125,8 +129,8 @@ impl<'a> Delegation<'a> {
         let mut recipients = Recipients::default();
         let mut excess = BTreeSet::new();
         for change in changes {
-            // Only two removals can grant access: that of an endpoint, which is checked below, and
-            // that of an action table, which is reserved for owners.
+            // The removal of an endpoint is checked below. The others that can grant access are
+            // reserved for owners: those of action tables, opening hours and excepted places.
             let Some(object) = &change.after else { continue };
             // A new name or description grants nothing, however many hold the object.
             if change.is_relabelling() && self.after.state.cluster_version >= ClusterVersion::V2 {
@@ -150,7 +154,7 @@ impl<'a> Delegation<'a> {
                     Grants::GroupSets(group, _) => {
                         recipients.groups.extend(org.user_groups.get(group).map(|it| &it.id))
                     }
-                    Grants::TemporaryPlaces(user, _) => {
+                    Grants::TemporaryPlaces(user, _) | Grants::PlacedMemberships(user, _) => {
                         recipients.users.extend(org.users.get(user).map(|it| &it.id))
                     }
                     Grants::Identity(_) => {
@@ -182,6 +186,8 @@ impl<'a> Delegation<'a> {
                 Stored::Endpoint(_) => {}
                 // A proposal is checked with its author's rights when it is approved.
                 Stored::Proposal(_) => {}
+                // Others than owners can only take a removed place out of a rule.
+                Stored::Rule(_) | Stored::Hours(_) => {}
                 // These grant nothing by themselves.
                 Stored::Tombstone(_)
                 | Stored::Record(_)
@@ -210,7 +216,7 @@ impl<'a> Delegation<'a> {
         let mut excess = Vec::new();
         for user in recipients.users.into_iter().filter_map(|id| after.users.get(id)) {
             let old = before.users.get(&user.id).map(AsRef::as_ref);
-            excess.extend(self.user_excess(old, user));
+            excess.extend(self.with_may_assign(user, |it| self.user_excess(old, user, it)));
         }
         for group in recipients.groups.into_iter().filter_map(|id| after.user_groups.get(id)) {
             let old = before.user_groups.get(&group.id).map(AsRef::as_ref);
@@ -227,13 +233,13 @@ impl<'a> Delegation<'a> {
 
     fn user_group_excess(&self, old: Option<&UserGroup>, group: &UserGroup) -> Vec<String> {
         self.rights_excess(&Holder::from_user_group(self.after, group), || {
-            old.map(|old| Holder::from_user_group(self.before, old))
+            Vec::from_iter(old.map(|old| Holder::from_user_group(self.before, old)))
         })
     }
 
     fn application_excess(&self, old: Option<&Application>, new: &Application) -> Vec<String> {
         let mut excess = self.rights_excess(&Holder::from_application(self.after, new), || {
-            old.map(|old| Holder::from_application(self.before, old))
+            Vec::from_iter(old.map(|old| Holder::from_application(self.before, old)))
         });
         if let Some(group) = &new.group
             && old.and_then(|old| old.group.as_ref()) != Some(group)
@@ -270,7 +276,7 @@ impl<'a> Delegation<'a> {
         match self.after.state.get(subject) {
             Some(Stored::Application(application)) => self.application_excess(None, &application),
             Some(Stored::User(user)) if user.id != self.giver.user.id => {
-                self.user_excess(None, &user)
+                self.user_excess(None, &user, Exemption::None)
             }
             _other => Vec::new(),
         }
@@ -318,13 +324,18 @@ impl<'a> Delegation<'a> {
     fn rights_excess<'h>(
         &self,
         recipient: &Holder<'_>,
-        previous: impl FnOnce() -> Option<Holder<'h>>,
+        previous: impl FnOnce() -> Vec<Holder<'h>>,
     ) -> Vec<String> {
         coverage::find_excess(self.giver_rights(), recipient, previous, self.after.state.clock)
     }
 
-    fn giver_rights(&self) -> &Holder<'a> {
-        self.giver_rights.get_or_init(|| Holder::from_user(self.before, self.giver.user))
+    fn giver_rights(&self) -> &[Holder<'a>] {
+        self.giver_rights.get_or_init(|| Holder::all_of_user(self.before, self.giver.user))
+    }
+
+    fn unrestricted_giver_rights(&self) -> BTreeSet<&Right> {
+        let holders = self.giver_rights().iter();
+        holders.flat_map(|holder| holder.unrestricted_rights(self.after.state.clock)).collect()
     }
 
     fn giver_edits_access_groups(&self, place: &Place) -> bool {

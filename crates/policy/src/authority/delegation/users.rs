@@ -1,28 +1,52 @@
 //! The delegation rule for one user: their rights, their places and their type.
 
 use std::collections::BTreeMap;
+use std::slice::from_ref;
 
 use super::Delegation;
-use super::holder::Holder;
+use super::holder::{Holder, places_by_membership};
+use super::may_assign::Exemption;
+use crate::authority::placed_memberships::includes;
 use crate::model::ids::{ObjectId, UserGroupId};
 use crate::model::object::{SetGrant, User, UserMore, UserType};
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
-use crate::model::scopes::tighter;
+use crate::model::scopes::{overlap, tighter};
 
 impl Delegation<'_> {
     /// Checks what `user` has gained since `old`. Without `old`, all of the user's access counts.
-    pub(super) fn user_excess(&self, old: Option<&User>, user: &User) -> Vec<String> {
+    pub(super) fn user_excess(
+        &self,
+        old: Option<&User>,
+        user: &User,
+        exemption: Exemption,
+    ) -> Vec<String> {
+        let mut excess = self.ordinary_excess(old, user, exemption);
+        excess.extend(self.placed_excess(old, user, exemption));
+        excess
+    }
+
+    /// Checks everything but the placed memberships.
+    pub(super) fn ordinary_excess(
+        &self,
+        old: Option<&User>,
+        user: &User,
+        exemption: Exemption,
+    ) -> Vec<String> {
         let nothing = UserMore::default();
         let before = old.map_or(&nothing, User::more);
-        let changed = user.with_more(self.changed_assignments(before, user));
+        let changed = self.changed_assignments(before, user);
 
-        let mut excess = self.sets_out_of_reach(before, &changed.more().sets);
-        excess.extend(self.dormant_sets_excess(before, user));
+        let mut excess = self.sets_out_of_reach(before, &changed.sets);
+        excess.extend(self.dormant_sets_excess(before, user, exemption));
         for (period, places) in self.places_by_period(user) {
-            let recipient = Holder::from_user(self.after, &changed).limited_to(&places, period);
-            let previous = || old.map(|old| Holder::from_user(self.before, old));
-            excess.extend(self.rights_excess(&recipient, previous));
+            let mut checked = changed.clone();
+            checked.groups.retain(|it| {
+                !self.is_exempt(exemption, &it.group, &places, tighter(it.bounds, period))
+            });
+            let checked = user.with_more(checked);
+            let recipient = Holder::from_user(self.after, &checked).limited_to(&places, period);
+            excess.extend(self.rights_excess(&recipient, || self.previous_rights(old)));
         }
         for place in &user.more().places {
             if !self.giver_reaches(place) && !before.places.contains(place) {
@@ -36,6 +60,29 @@ impl Delegation<'_> {
             excess.push(user.user_type.to_string());
         }
         excess
+    }
+
+    fn placed_excess(&self, old: Option<&User>, user: &User, exemption: Exemption) -> Vec<String> {
+        let [had, has] =
+            [self.before, self.after].map(|it| it.org.attachments.placed_memberships(&user.id));
+        let now = self.after.state.clock;
+        let added = has.iter().filter(|it| old.is_none() || !includes(had, it, now));
+
+        let mut excess = Vec::new();
+        for ((group, period), mut places) in places_by_membership(added) {
+            places.retain(|place| !self.is_exempt(exemption, group, from_ref(place), period));
+            if places.is_empty() {
+                continue;
+            }
+            excess.extend(self.sets_excess(user, self.sets_elsewhere(group, &places, period)));
+            let recipient = Holder::from_membership(self.after, group, places, period);
+            excess.extend(self.rights_excess(&recipient, || self.previous_rights(old)));
+        }
+        excess
+    }
+
+    fn previous_rights<'u>(&'u self, old: Option<&'u User>) -> Vec<Holder<'u>> {
+        old.map(|old| Holder::all_of_user(self.before, old)).unwrap_or_default()
     }
 
     /// Groups a user's own places by when the user has them, including those that start later.
@@ -85,13 +132,21 @@ impl Delegation<'_> {
 
     /// Checks permission sets at places where the user does not act, as if the user did. Such an
     /// assignment takes effect as soon as a store or zone is moved, which needs different rights.
-    fn dormant_sets_excess(&self, before: &UserMore, user: &User) -> Vec<String> {
+    fn dormant_sets_excess(
+        &self,
+        before: &UserMore,
+        user: &User,
+        exemption: Exemption,
+    ) -> Vec<String> {
         let permanent = self.after.org.permanent_places(user);
         let own_places = PlaceSet::new(self.after.org, &permanent);
-        let mut dormant = UserMore::default();
-        for set in self.after.org.sets_of(user) {
+        let mut dormant = Vec::new();
+        for set in self.after.org.sets_of(user).filter(|set| set.member_at.is_none()) {
             // A change of a user group is checked once, with the group as the recipient.
             if set.group.is_some_and(|group| was_member_as_long(before, group, set.bounds)) {
+                continue;
+            }
+            if set.group.is_some_and(|it| self.is_exempt(exemption, it, &permanent, set.bounds)) {
                 continue;
             }
             let assignment = &SetGrant { bounds: set.bounds, ..set.grant.clone() };
@@ -101,15 +156,39 @@ impl Delegation<'_> {
                 !own_places.may_meet(place)
                     && (set_changed || !was_assigned_as_long(before, assignment, place))
             });
-            if !places.is_empty() {
-                dormant.places.extend(places.iter().cloned());
-                dormant.sets.push(SetGrant { places, ..assignment.clone() });
-            }
+            dormant.push(SetGrant { places, ..assignment.clone() });
         }
-        if dormant.sets.is_empty() {
+        self.sets_excess(user, dormant)
+    }
+
+    /// The permission sets of a group that are dormant for a member at some places.
+    fn sets_elsewhere(
+        &self,
+        group: &UserGroupId,
+        places: &[Place],
+        period: Bounds,
+    ) -> Vec<SetGrant> {
+        let area = PlaceSet::new(self.after.org, places);
+        let mut dormant = Vec::new();
+        for assignment in self.after.org.attachments.group_sets(group) {
+            let Some(bounds) = overlap(assignment.bounds, period) else { continue };
+            let places =
+                assignment.places.iter().filter(|it| !area.may_meet(it)).cloned().collect();
+            dormant.push(SetGrant { set: assignment.set.clone(), places, bounds });
+        }
+        dormant
+    }
+
+    /// Checks permission sets as if the user acted at all of their places.
+    fn sets_excess(&self, user: &User, mut sets: Vec<SetGrant>) -> Vec<String> {
+        sets.retain(|assignment| !assignment.places.is_empty());
+        if sets.is_empty() {
             return Vec::new();
         }
-        self.rights_excess(&Holder::from_user(self.after, &user.with_more(dormant)), || None)
+
+        let places = sets.iter().flat_map(|assignment| assignment.places.clone()).collect();
+        let user = user.with_more(UserMore { places, sets, ..UserMore::default() });
+        self.rights_excess(&Holder::from_user(self.after, &user), Vec::new)
     }
 
     /// Returns whether the plan changes the permission set that `assignment` refers to.

@@ -1,0 +1,155 @@
+//! Only owners change rules and opening hours (UM-4), or how they apply to a store.
+//!
+//! A place that leaves an exception, or gets longer hours, gains access that nobody held there, so
+//! no other user can grant it. The places of a rule are ignored here: a store could otherwise make
+//! the same move in two steps, by way of a zone where the rule does not apply.
+
+use std::collections::BTreeSet;
+
+use super::action_tables::{may_change_time_zone, recycles_store_code};
+use super::rights::AdminRights;
+use crate::model::access_rule::RuleTerms;
+use crate::model::hours::opens_beyond;
+use crate::model::ids::Tick;
+use crate::model::outcome::{Rejection, RejectionCode};
+use crate::model::place::Place;
+use crate::model::place_set::PlaceSet;
+use crate::model::state::OrgState;
+use crate::model::stored::{Delta, Stored};
+use crate::model::temporary_places::has_time_left;
+
+/// Checks the plan of a user other than an owner. `new` is their organisation after the plan.
+pub(super) fn check(
+    rights: &AdminRights<'_>,
+    new: &OrgState,
+    changes: &[Delta],
+) -> Result<(), Rejection> {
+    changes.iter().try_for_each(|change| check_follows_removal(rights, new, change))?;
+
+    let old = rights.org;
+    let moved = Vec::from_iter(changes.iter().filter_map(moved_place));
+    if moved.is_empty() && !changes.iter().any(|it| may_change_time_zone(old, new, it)) {
+        return Ok(());
+    }
+
+    let now = rights.state.clock;
+    let mut rules = Vec::from_iter(new.rules.iter().map(|rule| &rule.terms));
+    rules.retain(|terms| has_time_left(terms.bounds, now));
+    let guard = PlaceGuard { old, new, now, rules };
+    guard.check_time_zones(changes)?;
+    guard.check_store_codes(changes)?;
+    guard.check_exceptions(&moved)?;
+    guard.check_hours(&moved)
+}
+
+/// A rule or some hours may change only because their place or their user group is removed.
+fn check_follows_removal(
+    rights: &AdminRights<'_>,
+    new: &OrgState,
+    change: &Delta,
+) -> Result<(), Rejection> {
+    let follows_removal = match (&change.before, &change.after) {
+        (Some(Stored::Rule(before)), Some(Stored::Rule(after))) => {
+            let removed = before.terms.except.iter().filter(|place| !place.is_known(new));
+            let message = "removing a place that a rule excepts can grant access: ask an owner to \
+                           make the change";
+            Rejection::new(RejectionCode::DelegationExceedsOwn, message).if_any(removed)?;
+
+            remainder(new, &before.terms).as_ref() == Some(&after.terms)
+        }
+        (Some(Stored::Rule(rule)), None) => remainder(new, &rule.terms).is_none(),
+        (Some(Stored::Hours(hours)), None) => !hours.place.is_known(new),
+        (_, after) => !matches!(after, Some(Stored::Rule(_) | Stored::Hours(_))),
+    };
+    if follows_removal { Ok(()) } else { Err(rights.owner_required("changing rules or hours")) }
+}
+
+/// What remains of a rule without the places and user groups that no longer exist.
+fn remainder(org: &OrgState, terms: &RuleTerms) -> Option<RuleTerms> {
+    let at = Vec::from_iter(terms.at.iter().filter(|place| place.is_known(org)).cloned());
+    let applies_somewhere = terms.at.is_empty() || !at.is_empty();
+    let remains = applies_somewhere && org.user_groups.contains_key(&terms.group);
+    remains.then(|| RuleTerms { at, ..terms.clone() })
+}
+
+fn moved_place(change: &Delta) -> Option<Place> {
+    match (change.before.as_ref()?, change.after.as_ref()?) {
+        (Stored::Store(old), Stored::Store(new)) => {
+            let has_moved = old.zone != new.zone || old.concept != new.concept;
+            has_moved.then(|| Place::Store(new.code.clone()))
+        }
+        (Stored::Zone(old), Stored::Zone(new)) => {
+            (old.parent != new.parent).then(|| Place::Zone(new.code.clone()))
+        }
+        (Stored::Concept(old), Stored::Concept(new)) => {
+            (old.parent != new.parent).then(|| Place::Concept(new.code.clone()))
+        }
+        _other => None,
+    }
+}
+
+/// Checks changes of places. Its messages name no rule, because the actor may not see rules.
+struct PlaceGuard<'a> {
+    old: &'a OrgState,
+    new: &'a OrgState,
+    now: Tick,
+    /// The rules that are in force or start later.
+    rules: Vec<&'a RuleTerms>,
+}
+
+impl PlaceGuard<'_> {
+    fn check_time_zones(&self, changes: &[Delta]) -> Result<(), Rejection> {
+        if !self.rules.iter().any(|terms| terms.reads_time()) {
+            return Ok(());
+        }
+
+        let stores = changes.iter().filter(|it| may_change_time_zone(self.old, self.new, it));
+        let message = "a rule depends on the local time, so changing the time zone of a store, or \
+                       undoing its creation or removal, requires an owner";
+        Rejection::new(RejectionCode::OwnerOnly, message).if_any(stores.filter_map(Delta::id))
+    }
+
+    /// A store that is removed and restored could come back outside an exception.
+    fn check_store_codes(&self, changes: &[Delta]) -> Result<(), Rejection> {
+        if self.rules.iter().all(|terms| terms.except.is_empty()) {
+            return Ok(());
+        }
+
+        let stores = changes.iter().filter(|it| recycles_store_code(self.old, self.new, it));
+        let message = "a rule has an exception, so undoing the creation or removal of a store \
+                       requires an owner";
+        Rejection::new(RejectionCode::OwnerOnly, message).if_any(stores.filter_map(Delta::id))
+    }
+
+    fn check_exceptions(&self, moved: &[Place]) -> Result<(), Rejection> {
+        let mut leaving = BTreeSet::<&Place>::new();
+        for except in BTreeSet::from_iter(self.rules.iter().map(|terms| &terms.except)) {
+            let [before, after] = [self.old, self.new].map(|org| PlaceSet::new(org, except));
+            leaving.extend(moved.iter().filter(|it| before.covers(it) && !after.covers(it)));
+        }
+
+        let message = "moving a place out of the exception of a rule grants access there: ask an \
+                       owner to make the change";
+        Rejection::new(RejectionCode::DelegationExceedsOwn, message).if_any(leaving)
+    }
+
+    fn check_hours(&self, moved: &[Place]) -> Result<(), Rejection> {
+        if !self.rules.iter().any(|terms| terms.reads_hours()) {
+            return Ok(());
+        }
+
+        let changed = moved.iter().filter(|place| self.may_open_longer(place));
+        let message = "the move changes opening hours that a rule depends on, so it can grant \
+                       access: ask an owner to make the change";
+        Rejection::new(RejectionCode::DelegationExceedsOwn, message).if_any(changed)
+    }
+
+    /// Any difference counts for a zone, because its stores combine its entries with their own.
+    fn may_open_longer(&self, place: &Place) -> bool {
+        let [before, after] = [self.old, self.new].map(|org| org.effective_hours(place));
+        let is_same = before.iter().map(|it| &it.opening).eq(after.iter().map(|it| &it.opening));
+        let is_store = matches!(place, Place::Store(_));
+
+        !is_same && (!is_store || opens_beyond(&after, &before, self.now))
+    }
+}
