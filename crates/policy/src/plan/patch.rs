@@ -8,6 +8,7 @@
 //! authorized and validated. `assignments` then checks that the result grants nothing unintended.
 
 mod assignments;
+mod memberships;
 mod merge;
 
 use std::collections::BTreeMap;
@@ -229,8 +230,7 @@ fn merged(
     {
         return Ok(replanned.after.clone());
     }
-    let attachment = replanned.attachment_key();
-    if let Some((AttachmentKind::TemporaryPlaces, user)) = &attachment {
+    if let Some((AttachmentKind::TemporaryPlaces, user)) = &replanned.attachment_key() {
         return Ok(merged_temporary_places(draft, patch, user, replanned));
     }
     let temporary = match id {
@@ -250,37 +250,9 @@ fn merged(
         return Ok(if was_shown { &proposed.after } else { &replanned.after }.clone());
     }
     let sides = [&proposed.before, &proposed.after, &replanned.before];
-    let stored = replanned.object().and_then(Stored::attachment);
-    match attachment {
-        Some((AttachmentKind::IssuerOptions, ObjectId::Settings(org))) => {
-            let [base, wanted, current] =
-                sides.map(|side| issuer_options::stored_options(side.as_ref()));
-            let all = merge::by_id(&Versions { base, wanted, current })?;
-            return Ok(Attachment::of_issuer_options(&org, all, draft.new_meta()).map(Stored::from));
-        }
-        Some((AttachmentKind::PermissionSets, ObjectId::UserGroup(org, group))) => {
-            let [base, wanted, current] = sides.map(|side| stored_sets(side.as_ref()));
-            let sets = merge::set_grants(Versions { base, wanted, current })?;
-            return Ok(group_sets::stored(draft, &org, &group, sets));
-        }
-        Some((AttachmentKind::Labels, target)) => {
-            let [base, wanted, current] = sides.map(|side| labels::stored_labels(side.as_ref()));
-            let all = edited(&current, &difference(&base, &wanted));
-            return Ok(id
-                .org()
-                .and_then(|org| labels::to_stored(org, &target, all, draft.new_meta())));
-        }
-        Some((AttachmentKind::Exclusions, _)) => {
-            let [base, wanted, current] = sides.map(|side| collections::exclusions(side.as_ref()));
-            let all = merge::by_id(&Versions { base, wanted, current })?;
-            return Ok(stored.and_then(|stored| collections::of_exclusions(stored, all)));
-        }
-        Some((AttachmentKind::Modules, _)) => {
-            let [base, wanted, current] = sides.map(|side| collections::modules(side.as_ref()));
-            let all = merge::by_id(&Versions { base, wanted, current })?;
-            return Ok(stored.and_then(|stored| collections::of_modules(stored, all)));
-        }
-        _other => {}
+    if let Some(stored) = replanned.object().and_then(Stored::attachment) {
+        let [base, wanted, current] = sides.map(Option::as_ref);
+        return merged_attachment(draft, stored, Versions { base, wanted, current });
     }
     // Only permanent places are merged. The temporary ones follow from the merged result.
     if let Some(temporary) = temporary
@@ -304,6 +276,42 @@ fn merged(
         // The object has been created or removed since.
         _ => Err(Conflict),
     }
+}
+
+/// Merges an attachment that consists of entries. `stored` is any version of it.
+fn merged_attachment(
+    draft: &Draft<'_>,
+    stored: &Attachment,
+    versions: Versions<Option<&Stored>>,
+) -> Result<Option<Stored>, Conflict> {
+    let Attachment { org, target, .. } = stored;
+    let with_value = |value| Stored::from(Attachment { value, ..stored.clone() });
+
+    Ok(match (stored.value.kind(), target) {
+        (AttachmentKind::IssuerOptions, _) => {
+            let all = merge::by_id(&versions.map(issuer_options::stored_options))?;
+            Attachment::of_issuer_options(org, all, draft.new_meta()).map(Stored::from)
+        }
+        (AttachmentKind::PermissionSets, ObjectId::UserGroup(_, group)) => {
+            group_sets::stored(draft, org, group, merge::set_grants(versions.map(stored_sets))?)
+        }
+        (AttachmentKind::Labels, _) => {
+            let Versions { base, wanted, current } = versions.map(labels::stored_labels);
+            let all = edited(&current, &difference(&base, &wanted));
+            labels::to_stored(org, target, all, draft.new_meta())
+        }
+        (AttachmentKind::Exclusions, _) => {
+            let all = merge::by_id(&versions.map(collections::exclusions))?;
+            collections::of_exclusions(stored, all)
+        }
+        (AttachmentKind::Modules, _) => {
+            let all = merge::by_id(&versions.map(collections::modules))?;
+            collections::of_modules(stored, all)
+        }
+        (AttachmentKind::PlacedMemberships, _) => memberships::placed(versions)?.map(with_value),
+        (AttachmentKind::MayAssign, _) => memberships::may_assign(versions).map(with_value),
+        _indivisible => return Err(Conflict),
+    })
 }
 
 /// Returns the temporary places that the approval leaves to a user.

@@ -42,6 +42,7 @@ fn asks_for_access(mutation: &Mutation) -> bool {
         )
         | Mutation::Reassign { request: Reassignment::Move { .. }, .. }
         | Mutation::Widen { .. } => true,
+        Mutation::PlaceMembers { request, .. } => request.change.verb() == Verb::Add,
         Mutation::Compound { parts, edits, .. } => {
             edits.is_empty() && parts.iter().all(asks_for_access)
         }
@@ -62,11 +63,15 @@ pub(super) fn loses_origin(requested: &Mutation, before: &State, after: &State) 
     }
 }
 
-/// Whether a user acts at a place, or has a permission set there.
+/// Whether a user acts at a place, or has a permission set or a placed membership there.
 fn has_place(state: &State, org: &OrgCode, user: &UserId, place: &Place) -> bool {
-    let Some(user) = state.orgs.get(org).and_then(|org| org.users.get(user)) else { return false };
+    let Some(org) = state.orgs.get(org) else { return false };
+    let Some(user) = org.users.get(user) else { return false };
+
     let more = user.more();
-    more.places.contains(place) || more.sets.iter().any(|grant| grant.places.contains(place))
+    more.places.contains(place)
+        || more.sets.iter().any(|grant| grant.places.contains(place))
+        || org.attachments.placed_memberships(&user.id).iter().any(|it| it.place == *place)
 }
 
 /// The intent of a new request.

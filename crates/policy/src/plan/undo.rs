@@ -249,6 +249,8 @@ fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
             | Stored::Override(_)
             | Stored::Settings(_)
             | Stored::Attachment(_)
+            | Stored::Rule(_)
+            | Stored::Hours(_)
             | Stored::Tombstone(_),
         )
         | None => Ok(()),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::Pending;
+use crate::model::access_rule::RuleCommand;
 use crate::model::command::{Assign, Command, GroupRef, Reference};
 use crate::model::intent::{BundleKind, Intent, ResolvedReference};
 use crate::model::mutation::Mutation;
@@ -81,6 +82,15 @@ fn of_mutation(mutation: &Mutation) -> References {
             &one(BundleKind::UserGroup, &request.group)
                 | &assigned(BundleKind::PermissionSet, &request.sets)
         }
+        Mutation::Rule { request, .. } => match request {
+            RuleCommand::Set(terms) => user_groups([&terms.group]),
+            RuleCommand::Edit(edit) => user_groups(&edit.group),
+            RuleCommand::Remove => References::new(),
+        },
+        Mutation::PlaceMembers { request, .. } => user_groups([&request.group]),
+        Mutation::MayAssign { request, .. } => {
+            user_groups(request.targets.iter().chain([&request.group]))
+        }
         Mutation::Widen { org, request } => of_command(&request.assignment(org)),
         Mutation::Reassign { request: Reassignment::Transfer { kind, from, to, .. }, .. } => {
             let kind = kind_of(*kind);
@@ -90,6 +100,7 @@ fn of_mutation(mutation: &Mutation) -> References {
             request: Reassignment::Move { .. } | Reassignment::Copy { .. },
             ..
         }
+        | Mutation::Hours { .. }
         | Mutation::Apply { .. }
         | Mutation::Revert { .. }
         | Mutation::Provision { .. }
@@ -159,4 +170,8 @@ fn assigned(kind: BundleKind, all: &[Assign]) -> References {
 
 fn access_groups<'a>(all: impl IntoIterator<Item = &'a GroupRef>) -> References {
     all.into_iter().map(|group| (BundleKind::AccessGroup, group.0.clone())).collect()
+}
+
+fn user_groups<'a>(all: impl IntoIterator<Item = &'a Reference>) -> References {
+    all.into_iter().map(|group| (BundleKind::UserGroup, group.0.clone())).collect()
 }

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::references;
+use crate::model::access_rule::AccessRule;
 use crate::model::command::Command;
+use crate::model::hours::{Hours, HoursCommand};
 use crate::model::ids::{ObjectId, StoreCode, UserId};
 use crate::model::intent::BundleKind;
 use crate::model::mutation::Mutation;
@@ -44,6 +46,21 @@ impl Finder<'_> {
             }
             Mutation::Widen { org, request } => self.of_command(&request.assignment(org)),
             Mutation::Reassign { request, .. } => self.of_reassignment(request),
+            Mutation::Rule { org, id, .. } => vec![AccessRule::object_id(org, id)],
+            Mutation::Hours { org, place, request } => {
+                let date = match request {
+                    HoursCommand::Set(opening) => opening.date(),
+                    HoursCommand::Remove { date } => *date,
+                };
+                vec![Hours::object_id(org, place, date), place.id(org)]
+            }
+            Mutation::PlaceMembers { request, .. } => {
+                let group = self.bundle(BundleKind::UserGroup, &request.group.0);
+                [group, self.users(&request.users)].concat()
+            }
+            Mutation::MayAssign { request, .. } => {
+                self.bundle(BundleKind::UserGroup, &request.group.0)
+            }
             // These cannot be scheduled.
             Mutation::Revert { .. }
             | Mutation::Propose { .. }

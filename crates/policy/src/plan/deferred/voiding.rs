@@ -13,6 +13,7 @@ use crate::model::schedule::Failure;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::{Delta, Stored};
 use crate::model::version::ClusterVersion;
+use crate::plan::credentials::is_open_invitation;
 use crate::plan::draft::Draft;
 use crate::plan::objects::list_names;
 use crate::plan::requests;
@@ -89,8 +90,9 @@ pub(in crate::plan) fn warn_of_voided(
     if work.is_empty() {
         return Vec::new();
     }
-    let changed: BTreeSet<ObjectId> =
+    let mut changed: BTreeSet<ObjectId> =
         plan.changes.iter().filter_map(Delta::id).map(ObjectId::subject).collect();
+    changed.extend(plan.changes.iter().filter_map(invited_user));
     let affects_any = plan.changes.iter().any(|change| !affects_only_itself(change));
     let is_named = |work: &Pending<'_>| {
         work.intent(state).is_some_and(|intent| !intent.objects.is_disjoint(&changed))
@@ -143,6 +145,12 @@ fn would_succeed(work: Pending<'_>, state: &State, actor: &Actor, now: Tick) -> 
     // actor nothing that a preview would not.
     if work.is_request(&state) { work.plan_as(&state, actor, now) } else { work.plan(&state, now) }
         .is_ok()
+}
+
+/// Whoever invites a user can no longer assign them a group through `may-assign`.
+fn invited_user(change: &Delta) -> Option<ObjectId> {
+    let Some(Stored::Credential(credential)) = &change.after else { return None };
+    is_open_invitation(credential).then(|| credential.kind.holder())
 }
 
 fn stops_user(change: &Delta) -> bool {

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Patch;
+use super::memberships::periods_by_key;
 use crate::model::group_sets::stored_sets;
 use crate::model::ids::{ControlId, ObjectId, RoleId, SetId, Tick, UserGroupId};
 use crate::model::object::{RoleGrant, SetGrant};
@@ -64,7 +65,11 @@ impl Run<'_> {
 
     fn assignments_after(&self, changes: &Patch<'_>, holder: &ObjectId) -> Vec<Assignment> {
         let attachment = attachment_id(holder).and_then(|id| self.object_after(changes, &id));
-        assignments(self.object_after(changes, holder).as_ref(), attachment.as_ref())
+        let mut all = assignments(self.object_after(changes, holder).as_ref(), attachment.as_ref());
+
+        let placed = placed_id(holder).and_then(|id| self.object_after(changes, &id));
+        add_placed(&mut all, placed.as_ref());
+        all
     }
 
     fn reviewed_assignments(&self, holder: &ObjectId) -> Vec<Assignment> {
@@ -77,6 +82,9 @@ impl Run<'_> {
                 let attachment = attachment.and_then(|change| change.after.as_ref());
                 all.extend(assignments(self.object_after(patch, holder).as_ref(), attachment));
             }
+
+            let placed = placed_id(holder).and_then(|id| patch.get(&id));
+            add_placed(&mut all, placed.and_then(|change| change.after.as_ref()));
         }
         all
     }
@@ -93,6 +101,8 @@ enum Bundle {
     OwnPlace,
     Set(SetId),
     UserGroup(UserGroupId),
+    /// A placed membership. An ordinary one does not include it, because it needs an own place.
+    PlacedGroup(UserGroupId),
     Role(RoleId),
     Control(ControlId),
 }
@@ -147,6 +157,12 @@ fn attachment_id(holder: &ObjectId) -> Option<ObjectId> {
     }
 }
 
+/// The ID of the attachment that stores a user's placed memberships.
+fn placed_id(holder: &ObjectId) -> Option<ObjectId> {
+    let ObjectId::User(org, _) = holder else { return None };
+    Some(AttachmentKind::PlacedMemberships.id(org, holder))
+}
+
 /// The assignments of one version of a holder and of its attachment.
 fn assignments(holder: Option<&Stored>, attachment: Option<&Stored>) -> Vec<Assignment> {
     let mut all = Vec::new();
@@ -176,6 +192,14 @@ fn assignments(holder: Option<&Stored>, attachment: Option<&Stored>) -> Vec<Assi
         _other => {}
     }
     all
+}
+
+fn add_placed(all: &mut Vec<Assignment>, attachment: Option<&Stored>) {
+    for ((group, place), periods) in periods_by_key(attachment) {
+        for period in periods {
+            add(all, &Bundle::PlacedGroup(group.clone()), std::slice::from_ref(place), period);
+        }
+    }
 }
 
 fn add_sets(all: &mut Vec<Assignment>, sets: &[SetGrant]) {

@@ -27,7 +27,8 @@ pub(super) struct Versions<T> {
     pub(super) current: T,
 }
 
-/// Merges an object that a command can edit.
+/// Merges an object that a command can edit. Rules and opening hours are indivisible, so they
+/// conflict.
 pub(super) fn object(versions: Versions<&Stored>) -> Result<Stored, Conflict> {
     macro_rules! by_kind {
         ($($kind:ident => $merge:expr,)*) => {
@@ -70,7 +71,7 @@ impl<T> Versions<T> {
         Versions { base: part(self.base), wanted: part(self.wanted), current: part(self.current) }
     }
 
-    fn as_ref(&self) -> Versions<&T> {
+    pub(super) fn as_ref(&self) -> Versions<&T> {
         Versions { base: &self.base, wanted: &self.wanted, current: &self.current }
     }
 }
@@ -83,7 +84,7 @@ impl<'a, T> Versions<&'a T> {
     }
 
     /// Merges a sorted list: adds and removes the items that the proposal adds and removes.
-    fn items<U: Clone + Ord + 'a>(self, field: impl Fn(&'a T) -> &'a [U]) -> Vec<U> {
+    pub(super) fn items<U: Clone + Ord + 'a>(self, field: impl Fn(&'a T) -> &'a [U]) -> Vec<U> {
         let Versions { base, wanted, current } = self.map(field).map(BTreeSet::from_iter);
         let mut all = &current | &(&wanted - &base);
         all.retain(|item| wanted.contains(item) || !base.contains(item));
@@ -399,7 +400,7 @@ fn application(applications: Versions<&Application>) -> Result<Application, Conf
     })
 }
 
-/// Merges exclusions, custom modules or the options of issuers, each of them as a whole.
+/// Merges the entries of a map, such as exclusions, each of them as a whole.
 pub(super) fn by_id<K: Ord + Clone, V: Clone + PartialEq>(
     versions: &Versions<BTreeMap<K, V>>,
 ) -> Result<BTreeMap<K, V>, Conflict> {
