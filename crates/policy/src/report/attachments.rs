@@ -93,6 +93,8 @@ pub(super) fn describe_change(change: &Delta) -> Option<(&'static str, &'static 
         (AttachmentKind::Labels, true) => ("changed the labels of", ""),
         (AttachmentKind::Labels, false) => ("removed all labels of", ""),
         (AttachmentKind::TemporaryPlaces, _) => ("changed the temporary places of", ""),
+        (AttachmentKind::PlacedMemberships, _) => ("changed the placed memberships of", ""),
+        (AttachmentKind::MayAssign, _) => ("changed what", " may assign"),
         (AttachmentKind::Exclusions, _) => ("changed the exclusions of", ""),
         (AttachmentKind::Modules, _) => ("changed the custom modules of", ""),
         (AttachmentKind::Follower, _) => ("changed the follower settings of", ""),

@@ -7,11 +7,10 @@ mod wording;
 use std::collections::BTreeSet;
 
 pub use self::history::{HistoryEvent, ObjectHistory};
-use crate::model::group_sets::stored_sets;
-use crate::model::ids::{ObjectId, OrgCode};
+use crate::model::ids::{ObjectId, OrgCode, Revision};
 use crate::model::object::{RoleGrant, SetGrant};
 use crate::model::place::{Bounds, Place};
-use crate::model::stored::{AttachmentKind, Delta, Stored};
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// The objects whose relations a change adds, removes or alters.
 ///
@@ -40,6 +39,8 @@ struct Terms {
     bounds: Bounds,
     /// Whether an access group only observes, or a till is suspended.
     is_inactive: bool,
+    /// The version of a rule or of opening hours, every edit of which concerns its target.
+    version: Option<Revision>,
 }
 
 impl Relation {
@@ -54,6 +55,11 @@ impl Relation {
 
     fn inactive_if(mut self, is_inactive: bool) -> Self {
         self.terms.is_inactive = is_inactive;
+        self
+    }
+
+    fn with_version(mut self, version: Revision) -> Self {
+        self.terms.version = Some(version);
         self
     }
 
@@ -112,10 +118,33 @@ fn relations_of(object: &Stored) -> Vec<Relation> {
             let store = ObjectId::Store(org.clone(), till.store.clone());
             all.push(Relation::to(store).inactive_if(!till.active));
         }
-        Stored::Attachment(_) => all.extend(sets(org, stored_sets(Some(object)))),
+        Stored::Rule(rule) => {
+            let group = Relation::to(ObjectId::UserGroup(org.clone(), rule.terms.group.clone()));
+            all.push(group.within(rule.terms.bounds).with_version(rule.meta.revision));
+        }
+        Stored::Hours(hours) => {
+            all.push(Relation::to(hours.place.id(org)).with_version(hours.meta.revision));
+        }
+        Stored::Attachment(attachment) => all.extend(attached(org, &attachment.value)),
         _other => {}
     }
     all
+}
+
+fn attached(org: &OrgCode, value: &AttachmentValue) -> Vec<Relation> {
+    let user_group = |id| Relation::to(ObjectId::UserGroup(org.clone(), id));
+    match value {
+        AttachmentValue::PermissionSets(grants) => sets(org, grants),
+        AttachmentValue::MayAssign(groups) => groups.iter().cloned().map(user_group).collect(),
+        AttachmentValue::PlacedMemberships(memberships) => memberships
+            .iter()
+            .map(|membership| Relation {
+                place: Some(membership.place.clone()),
+                ..user_group(membership.group.clone()).within(membership.bounds)
+            })
+            .collect(),
+        _other => Vec::new(),
+    }
 }
 
 fn sets(org: &OrgCode, grants: &[SetGrant]) -> Vec<Relation> {

@@ -3,6 +3,7 @@
 
 mod attachments;
 mod kind;
+mod rules;
 
 use std::fmt::Display;
 
@@ -11,6 +12,7 @@ use self::kind::Kind;
 use super::attachments::subjects;
 use super::impact::counted;
 use crate::model::access::Grant;
+use crate::model::codec::IdKind;
 use crate::model::command::{Assign, Command, Field, GroupRef, PutMode, Verb};
 use crate::model::credential::Principal;
 use crate::model::ids::{ObjectId, OrgCode, RequestId, StoreCode, Tick, UserId};
@@ -111,6 +113,10 @@ impl Writer<'_> {
                 format!("{}, and let them act{there}", self.basic(&request.assignment(org)))
             }
             Mutation::Reassign { org, request } => self.reassignment(org, request),
+            Mutation::Rule { id, request, .. } => self.rule(id, request),
+            Mutation::Hours { place, request, .. } => self.hours(place, request),
+            Mutation::PlaceMembers { request, .. } => self.placed_members(request),
+            Mutation::MayAssign { request, .. } => self.may_assign(request),
             Mutation::Schedule { scheduled, due, time_zone, .. } => {
                 let due = self.vocabulary.due_time(*due, time_zone.as_deref());
                 format!("{} on {due}", self.mutation(&scheduled.mutation))
@@ -379,6 +385,10 @@ impl Writer<'_> {
 
     /// An object with its kind.
     fn object(&self, id: &ObjectId) -> String {
+        if let IdKind::Hours(place, date) = id.classify() {
+            return self.hours_of(&place, date);
+        }
+
         let text = id.to_string();
         let key = text.split_once(':').map_or("", |(_, key)| key);
         let noun = if self.vocabulary.is_directory(id) { "directory".to_owned() } else { noun(id) };

@@ -92,6 +92,11 @@ pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
                     });
                     (names.user_group(group.as_str()), sets.collect())
                 }
+                Grants::PlacedMemberships(user, memberships) => {
+                    let memberships =
+                        memberships.iter().map(|it| (it.bounds, names.placed_membership(it)));
+                    (names.user(user), memberships.collect())
+                }
                 Grants::Nothing
                 | Grants::Actions(_)
                 | Grants::Modules(_)
@@ -99,6 +104,12 @@ pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
                 | Grants::Tokens(_) => return None,
             };
             Some((attachment.target.clone(), name, held))
+        }
+        Stored::Rule(rule) => {
+            let terms = &rule.terms;
+            let holder = ObjectId::UserGroup(rule.org.clone(), terms.group.clone());
+            let what = names.at(format!("rule {} for {}", rule.id, terms.allow), &terms.at);
+            Some((holder, names.user_group(terms.group.as_str()), vec![(terms.bounds, what)]))
         }
         Stored::Application(application) => {
             let roles = application

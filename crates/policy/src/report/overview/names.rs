@@ -4,6 +4,7 @@ use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Sight, sees};
 use crate::model::command::Command;
 use crate::model::ids::*;
+use crate::model::memberships::PlacedMembership;
 use crate::model::name::Name;
 use crate::model::place::Place;
 use crate::model::state::{OrgState, shown_name};
@@ -116,6 +117,12 @@ impl<'a> Names<'a> {
             }
             _ => format!("{bundle} at {} places", places.len()),
         }
+    }
+
+    /// `membership of Cashiers at Leeds Briggate`.
+    pub fn placed_membership(&self, membership: &PlacedMembership) -> String {
+        let group = self.user_group(membership.group.as_str());
+        self.at(format!("membership of {group}"), std::slice::from_ref(&membership.place))
     }
 
     fn is_hidden_from_reader(&self, place: &Place) -> bool {

@@ -7,18 +7,21 @@ use serde::{Deserialize, Serialize};
 use super::names::Names;
 use super::{DAY_MS, directories, schedules};
 use crate::authority::visibility::{Sight, Viewer};
+use crate::model::codec::IdKind;
 use crate::model::credential::Principal;
 use crate::model::ids::{ObjectId, OrgCode, Revision, Tick};
+use crate::model::memberships::PlacedMemberships;
 use crate::model::mutation::EntryKind;
 use crate::model::object::{Credential, Org, Store, User};
 use crate::model::outcome::AuditRow;
 use crate::model::place::Bounds;
 use crate::model::state::State;
-use crate::model::stored::{AttachmentKind, Delta, Stored};
+use crate::model::stored::{AttachmentKind, Delta, Grants, Stored};
 use crate::report::attachments::{changed_object, describe_change};
 use crate::report::audit::{undoes, who};
 use crate::report::history::audit_part;
 use crate::report::impact::counted;
+use crate::report::sentence::describe_object;
 
 /// An audit log entry as a sentence: the actor, followed by what they did.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -73,7 +76,9 @@ fn main_changes(row: &AuditRow) -> Vec<&Delta> {
     let is_main_attachment = |change: &Delta| {
         change.attachment_key().is_some_and(|(_, target)| !changed.contains(&target))
     };
+    let is_removal = row.changes.iter().any(removes_group_or_place);
     let rank = |change: &Delta| match change.object() {
+        Some(Stored::Rule(_) | Stored::Hours(_)) if is_removal => 2,
         Some(Stored::Org(_)) if change.before.is_none() => 0,
         Some(Stored::Attachment(_)) if is_main_attachment(change) => 1,
         Some(Stored::Override(_)) => 0,
@@ -93,6 +98,16 @@ fn main_changes(row: &AuditRow) -> Vec<&Delta> {
     };
     let main = row.changes.iter().map(rank).min();
     row.changes.iter().filter(|change| Some(rank(change)) == main).collect()
+}
+
+fn removes_group_or_place(change: &Delta) -> bool {
+    matches!(
+        (&change.before, &change.after),
+        (
+            Some(Stored::UserGroup(_) | Stored::Store(_) | Stored::Zone(_) | Stored::Concept(_)),
+            None
+        )
+    )
 }
 
 fn describe_new_followers(row: &AuditRow) -> String {
@@ -151,6 +166,9 @@ fn describe_changes(changes: &[&Delta], at: Tick, names: &Names<'_>) -> Option<S
 }
 
 fn phrase_of(change: &Delta, at: Tick, names: &Names<'_>) -> Phrase {
+    if let Some(phrase) = placement_phrase(change, at, names) {
+        return phrase;
+    }
     if let Some((before, after)) = describe_change(change) {
         return Phrase(before.to_owned(), after.to_owned());
     }
@@ -164,6 +182,7 @@ fn phrase_of(change: &Delta, at: Tick, names: &Names<'_>) -> Phrase {
         (_, Some(Stored::Credential(new))) if new.revoked => Some(Phrase::verb("revoked")),
         (_, Some(Stored::Settings(_) | Stored::Platform(_))) => None,
         (_, Some(Stored::Clock(_))) => Some(Phrase::verb("applied")),
+        (_, Some(Stored::Hours(_))) => Some(Phrase::verb("set")),
         (None, _) => Some(Phrase::verb("created")),
         (_, None) => Some(Phrase::verb("removed")),
         (Some(Stored::Org(old)), Some(Stored::Org(new))) => org_phrase(old, new, names),
@@ -239,8 +258,35 @@ fn user_phrase(old: &User, new: &User, at: Tick, names: &Names<'_>) -> Option<Ph
         }
         grants
     };
-    let (gained, bounds): (Vec<String>, Vec<Bounds>) = only_of(new, old).into_iter().unzip();
-    let lost = only_of(old, new).into_iter().map(|(what, _)| what);
+    let has_moved = old.more().places != new.more().places;
+
+    grant_phrase(only_of(new, old), only_of(old, new), at)
+        .or_else(|| has_moved.then(|| Phrase::verb("changed the places of")))
+}
+
+/// Returns `None` unless the change is to a user's placed memberships.
+fn placement_phrase(change: &Delta, at: Tick, names: &Names<'_>) -> Option<Phrase> {
+    let none = PlacedMemberships::new();
+    let [old, new] = [&change.before, &change.after].map(|side| {
+        match side.as_ref().map(Stored::attached_grants) {
+            Some(Grants::PlacedMemberships(_, memberships)) => memberships,
+            _other => &none,
+        }
+    });
+    let only_of = |one: &PlacedMemberships, other: &PlacedMemberships| {
+        Vec::from_iter(one.difference(other).map(|it| (names.placed_membership(it), it.bounds)))
+    };
+
+    grant_phrase(only_of(new, old), only_of(old, new), at)
+}
+
+fn grant_phrase(
+    gained: Vec<(String, Bounds)>,
+    lost: Vec<(String, Bounds)>,
+    at: Tick,
+) -> Option<Phrase> {
+    let (gained, bounds): (Vec<String>, Vec<Bounds>) = gained.into_iter().unzip();
+    let lost = lost.into_iter().map(|(what, _)| what);
     let duration = match bounds.as_slice() {
         [first, rest @ ..] if rest.iter().all(|other| other == first) => duration(*first, at),
         _ => String::new(),
@@ -249,9 +295,6 @@ fn user_phrase(old: &User, new: &User, at: Tick, names: &Names<'_>) -> Option<Ph
         (Some(gained), None) => Some(Phrase(format!("gave {gained} to"), duration)),
         (None, Some(lost)) => Some(Phrase::verb(&format!("took {lost} from"))),
         (Some(_), Some(_)) => Some(Phrase::verb("changed the access of")),
-        (None, None) if old.more().places != new.more().places => {
-            Some(Phrase::verb("changed the places of"))
-        }
         (None, None) => None,
     }
 }
@@ -285,6 +328,7 @@ fn noun(id: &ObjectId) -> &'static str {
         ObjectId::Set(..) => "permission set",
         ObjectId::Entity(..) => "entity type",
         ObjectId::Override(..) => "store",
+        _ if matches!(id.classify(), IdKind::Hours(..)) => "opening time",
         _ => id.kind(),
     }
 }
@@ -305,6 +349,7 @@ fn name(object: &Stored, names: &Names<'_>) -> String {
             return format!("endpoint {} {}", endpoint.method, endpoint.template);
         }
         Stored::Application(it) if names.is_directory(&it.id) => return names.directory(&it.id),
+        Stored::Rule(_) | Stored::Hours(_) => return describe_object(&object.id(), names),
         Stored::Cluster(_)
         | Stored::Tombstone(_)
         | Stored::Attachment(_)

@@ -187,7 +187,8 @@ impl<'a> ObjectHistory<'a> {
                 Action::Removed => (row.revision, row.at),
                 Action::Expired => (row.revision, terms.bounds.not_after.unwrap_or(row.at)),
             };
-            if carrier.is_some_and(|carrier| !carrier.has_set(revision, at)) {
+            let is_member = matches!(holder.id, ObjectId::User(..));
+            if carrier.is_some_and(|carrier| !is_member || !carrier.has_set(revision, at)) {
                 continue;
             }
             let through = carrier.map(|_| target);
@@ -220,8 +221,16 @@ impl<'a> ObjectHistory<'a> {
 
     fn find_expired(&mut self, org: &OrgState) {
         let users = org.users.values().cloned().map(Stored::User);
-        let holders: Vec<Stored> = match self.object {
-            ObjectId::UserGroup(..) => users.collect(),
+        let placed = org.attachments.all_placed_memberships().filter_map(|(user, _)| {
+            let user = ObjectId::User(org.org.org.clone(), user.clone());
+            org.attachments.get(&user, AttachmentKind::PlacedMemberships).cloned().map(Stored::from)
+        });
+
+        let holders: Vec<Stored> = match &self.object {
+            ObjectId::UserGroup(_, group) => {
+                let rules = org.rules.of_group(group).cloned().map(Stored::Rule);
+                users.chain(placed).chain(rules).collect()
+            }
             ObjectId::Control(..) => {
                 org.user_groups.values().cloned().map(Stored::UserGroup).collect()
             }
@@ -231,7 +240,7 @@ impl<'a> ObjectHistory<'a> {
             ObjectId::Set(..) => {
                 let of_group = |id| org.attachments.get(id, AttachmentKind::PermissionSets);
                 let groups = self.carriers.keys().filter_map(of_group);
-                users.chain(groups.cloned().map(Stored::from)).collect()
+                users.chain(placed).chain(groups.cloned().map(Stored::from)).collect()
             }
             _ => Vec::new(),
         };

@@ -67,6 +67,10 @@ pub(super) struct Difference<'a> {
 /// Describes a difference made at a time.
 pub(super) fn describe(holder: &Holder, difference: &Difference<'_>, at: Tick) -> String {
     let predicate = match difference.object {
+        _ if difference.terms.version.is_some() => of_rule_or_hours(holder, difference),
+        ObjectId::UserGroup(..) if matches!(holder.id, ObjectId::UserGroup(..)) => {
+            of_may_assign(difference).to_owned()
+        }
         ObjectId::Store(..) => of_till(difference).to_owned(),
         ObjectId::Zone(..) | ObjectId::Concept(..) => of_place(holder, difference),
         ObjectId::Group(..) => of_allocation(holder, difference),
@@ -88,6 +92,21 @@ fn label(id: &ObjectId, object: Option<&Stored>) -> String {
         _other => None,
     };
     name.map_or_else(|| id.to_string(), |name| format!("{name} ({id})"))
+}
+
+fn of_rule_or_hours(holder: &Holder, difference: &Difference<'_>) -> String {
+    match difference.action {
+        Action::Changed(_) => "was changed".to_owned(),
+        Action::Expired => "expired".to_owned(),
+        Action::Added | Action::Removed => of_place(holder, difference),
+    }
+}
+
+fn of_may_assign(difference: &Difference<'_>) -> &'static str {
+    match difference.action {
+        Action::Added | Action::Changed(_) => "may now assign the group",
+        Action::Removed | Action::Expired => "may no longer assign the group",
+    }
 }
 
 fn of_till(difference: &Difference<'_>) -> &'static str {
@@ -139,14 +158,13 @@ fn of_assignment(holder: &Holder, difference: &Difference<'_>, at: Tick) -> Stri
         _ => None,
     };
     let places: Vec<String> = places.iter().map(ToString::to_string).collect();
-    let scope = match through {
-        Some(group) => format!(" through {group}"),
-        None if places.is_empty() => String::new(),
-        None => format!(" at {}", places.join(", ")),
-    };
+    let mut scope = through.map(|group| format!(" through {group}")).unwrap_or_default();
+    if !places.is_empty() {
+        scope = format!("{scope} at {}", places.join(", "));
+    }
     let [gained, has, lost] = match noun {
         Some(noun) => ["got", "now has", "lost"].map(|verb| format!("{verb} {noun}{scope}")),
-        None => ["joined", "is now a member", "left"].map(str::to_owned),
+        None => ["joined", "is now a member", "left"].map(|verb| format!("{verb}{scope}")),
     };
     let lost = if holder.is_deleted { format!("was removed, and {lost}") } else { lost };
     match (action, terms.bounds.not_after) {

@@ -20,6 +20,12 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentValue::TemporaryPlaces(_) => {
                 format!("replace the temporary places of {target}")
             }
+            AttachmentValue::PlacedMemberships(_) => {
+                format!("replace the placed memberships of {target}")
+            }
+            AttachmentValue::MayAssign(_) => {
+                format!("replace the user groups that {target} may assign")
+            }
             AttachmentValue::SignIn(_) => format!("make {target} a sign-in"),
             AttachmentValue::SearchRight => format!("allow {target} to search"),
             AttachmentValue::Directory(_) => format!("set the places for new users of {target}"),
@@ -55,6 +61,8 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentKind::TemporaryPlaces => {
                 format!("make the temporary places of {target} permanent")
             }
+            AttachmentKind::PlacedMemberships => format!("end all placed memberships of {target}"),
+            AttachmentKind::MayAssign => format!("clear the user groups that {target} may assign"),
             AttachmentKind::SignIn => format!("make {target} an ordinary credential"),
             AttachmentKind::SearchRight => format!("forbid {target} to search"),
             AttachmentKind::Directory => format!("clear the directory settings of {target}"),
