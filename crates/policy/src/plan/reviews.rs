@@ -8,11 +8,12 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::quotas;
-use super::{Origin, compound, org as org_of};
+use super::{Origin, compound, org as org_of, placed_memberships};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX};
 use crate::model::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use crate::model::ids::{OrgCode, ReviewId, Tick, UserId};
+use crate::model::memberships::{PlaceMembers, PlacedMemberships, Placement};
 use crate::model::moment::moment;
 use crate::model::mutation::{Mutation, Submission};
 use crate::model::name::{Name, check_text};
@@ -168,7 +169,14 @@ impl<'a> Request<'a> {
             comment: comment.cloned(),
         };
         let (mut removals, mut records) = (Vec::new(), Vec::new());
+        let mut remaining_memberships = BTreeMap::new();
         for (user, seen) in by_user {
+            if verdict == Verdict::Revoked {
+                let remaining = self.remaining_memberships(&scope, user, &seen);
+                let (id, object) = placed_memberships::entry(draft, &user.org, &user.id, remaining);
+                remaining_memberships.insert(id, object);
+            }
+
             let items = scope.items(&user.id);
             let mut stored = scope.stored(&user.id).map(|it| it.rights.clone()).unwrap_or_default();
             for seen in seen.into_values() {
@@ -177,7 +185,7 @@ impl<'a> Request<'a> {
                     continue;
                 }
                 if verdict == Verdict::Revoked {
-                    removals.push(Mutation::Basic(removal(&scope, user, &item.key)));
+                    removals.push(removal(&scope, user, &item.key));
                 }
                 let (last_use, decision) = (seen.last_use, Some(decision.clone()));
                 stored.retain(|right| right.key != item.key);
@@ -187,8 +195,25 @@ impl<'a> Request<'a> {
             records.push(record(id, &user.id, user.name.as_str().into(), stored));
         }
         compound::plan_in_order(draft, self.submission, &removals)?;
+        // Removing an ordinary member also ends their placed memberships outside the review.
+        draft.rewrite(remaining_memberships);
         records.into_iter().for_each(|record| self.put(draft, record));
         Ok(())
+    }
+
+    /// The placed memberships that a user keeps when some rights are revoked.
+    fn remaining_memberships(
+        &self,
+        scope: &ReviewScope<'_>,
+        user: &User,
+        revoked: &ByKey<'_>,
+    ) -> PlacedMemberships {
+        let mut remaining = self.org.attachments.placed_memberships(&user.id).clone();
+        remaining.retain(|membership| {
+            let key = RightKey { kind: RightKind::UserGroup, id: membership.group.clone().into() };
+            !revoked.contains_key(&key) || !scope.overlaps(&membership.place)
+        });
+        remaining
     }
 
     /// Owners can close a review, and so can the admin who opened it.
@@ -360,15 +385,22 @@ fn current<'i>(
 }
 
 /// The ordinary command that takes a right away. A permission set stays at its other places.
-fn removal(scope: &ReviewScope<'_>, holder: &User, right: &RightKey) -> Command {
+fn removal(scope: &ReviewScope<'_>, holder: &User, right: &RightKey) -> Mutation {
     let (org, user, verb) = (holder.org.clone(), holder.id.clone(), Verb::Remove);
     let bundle = Assign::new(right.id.clone());
-    match right.kind {
+    let assignments = scope.held(holder).remove(right).unwrap_or_default();
+    let places: BTreeSet<Place> = assignments.into_iter().flat_map(|(places, _)| places).collect();
+    let places = Vec::from_iter(places);
+
+    if scope.covers_only_placed(holder, right) {
+        let group = bundle.bundle;
+        let request = PlaceMembers { group, users: vec![user], places, change: Placement::Remove };
+        return Mutation::PlaceMembers { org, request };
+    }
+
+    Mutation::Basic(match right.kind {
         RightKind::PermissionSet => {
-            let assignments = scope.held(holder).remove(right).unwrap_or_default();
-            let places: BTreeSet<Place> =
-                assignments.into_iter().flat_map(|(places, _)| places).collect();
-            let sets = vec![bundle.at(places.into_iter().collect())];
+            let sets = vec![bundle.at(places)];
             Command::AssignSets { org, user, verb, sets, permissions: Vec::new() }
         }
         RightKind::UserGroup => Command::AssignMembers {
@@ -388,7 +420,7 @@ fn removal(scope: &ReviewScope<'_>, holder: &User, right: &RightKey) -> Command 
             }
             Command::PutUsers { org, mode: PutMode::Edit, rows: vec![row] }
         }
-    }
+    })
 }
 
 fn record(id: &ReviewId, user: &UserId, name: Arc<str>, rights: Vec<ReviewedRight>) -> RecordValue {

@@ -20,6 +20,7 @@ use crate::authority::visibility::Viewer;
 use crate::limits::REVIEW_PAGE_PLACES_MAX;
 use crate::model::credential::Principal;
 use crate::model::ids::{ApplicationId, ObjectId, ReviewId, Revision, Tick, UserId};
+use crate::model::object::User;
 use crate::model::review::{
     Review, ReviewScope, ReviewStatus, ReviewedRight, RightKey, RightKind, SeenRight,
 };
@@ -224,20 +225,22 @@ impl<'a> Reader<'a> {
             user: id.clone(),
             user_name: name.clone(),
             is_own: self.rights.is_some_and(|rights| rights.user.id == *id),
-            directory: user.and_then(|_| self.directory(id, &right.key)),
+            directory: user.and_then(|user| self.directory(user, &right.key)),
             right,
         };
         rights.into_iter().map(item).collect()
     }
 
-    /// A directory owns a membership if both the group and the user are linked to it.
-    fn directory(&self, user: &UserId, right: &RightKey) -> Option<ApplicationId> {
-        if right.kind != RightKind::UserGroup {
+    /// A directory owns an ordinary membership if both the group and the user are linked to it.
+    fn directory(&self, user: &User, right: &RightKey) -> Option<ApplicationId> {
+        if right.kind != RightKind::UserGroup
+            || self.scope.as_ref()?.covers_only_placed(user, right)
+        {
             return None;
         }
         let (org, attachments) = (&self.org.org.org, &self.org.attachments);
         let group = attachments.link(&ObjectId::UserGroup(org.clone(), right.id.parse().ok()?))?;
-        let user = attachments.link(&ObjectId::User(org.clone(), user.clone()))?;
+        let user = attachments.link(&ObjectId::User(org.clone(), user.id.clone()))?;
         (group.directory == user.directory).then(|| group.directory.clone())
     }
 

@@ -11,15 +11,18 @@ use sha2::{Digest, Sha256};
 
 use super::{LastUse, Note, Review, ReviewedRight, ReviewedUser, RightKey, RightKind, Verdict};
 use crate::limits::{REVIEW_DETAILS_CHARS_MAX, REVIEW_PLACES_MAX};
+use crate::model::access_rule::AccessRule;
 use crate::model::bundles::{grants_of_set, rights_of_role};
 use crate::model::condition::Test;
-use crate::model::ids::{ScopeId, UserId};
+use crate::model::ids::{ScopeId, UserGroupId, UserId};
+use crate::model::memberships::PlacedMembership;
 use crate::model::moment::moment;
 use crate::model::name::Name;
 use crate::model::object::{User, UserGroup, UserType};
 use crate::model::place::{Bounds, Place};
 use crate::model::scopes::{closure, of_control, wider};
 use crate::model::state::{OrgState, State};
+use crate::model::temporary_places::has_time_left;
 
 /// An open review in one state.
 pub(crate) struct ReviewScope<'a> {
@@ -78,8 +81,7 @@ impl<'a> ReviewScope<'a> {
                 add(RightKind::PermissionSet, grant.set.clone().into(), places, grant.bounds);
             }
         }
-        let own = if user.user_type == UserType::Owner { &[Place::Org][..] } else { &more.places };
-        if self.review.place == Place::Org || own.iter().any(|place| self.overlaps(place)) {
+        if let Some(own) = self.own_places(user) {
             for member in &more.groups {
                 add(RightKind::UserGroup, member.group.clone().into(), own.to_vec(), member.bounds);
             }
@@ -91,7 +93,36 @@ impl<'a> ReviewScope<'a> {
                 add(RightKind::UserType, id, own.to_vec(), Bounds::ALWAYS);
             }
         }
+        for PlacedMembership { group, place, bounds } in self.placed(&user.id) {
+            add(RightKind::UserGroup, group.clone().into(), vec![place.clone()], *bounds);
+        }
         held
+    }
+
+    /// Whether a right is a membership that the review covers only through placed memberships.
+    pub fn covers_only_placed(&self, user: &User, right: &RightKey) -> bool {
+        let is_group = |group: &UserGroupId| group.as_str() == &*right.id;
+        let covers_ordinary = self.own_places(user).is_some()
+            && user.more().groups.iter().any(|membership| is_group(&membership.group));
+
+        right.kind == RightKind::UserGroup
+            && !covers_ordinary
+            && self.placed(&user.id).iter().any(|membership| is_group(&membership.group))
+    }
+
+    /// The user's placed memberships that the review covers: they are reviewed at their place.
+    fn placed(&self, user: &UserId) -> Vec<&'a PlacedMembership> {
+        let all = self.org.attachments.placed_memberships(user).iter();
+        let unexpired = all.filter(|it| has_time_left(it.bounds, self.state.clock));
+        unexpired.filter(|membership| self.overlaps(&membership.place)).collect()
+    }
+
+    /// The user's own places, if the review covers any.
+    fn own_places<'u>(&self, user: &'u User) -> Option<&'u [Place]> {
+        let is_owner = user.user_type == UserType::Owner;
+        let own = if is_owner { &[Place::Org][..] } else { &user.more().places };
+
+        (self.review.place == Place::Org || own.iter().any(|it| self.overlaps(it))).then_some(own)
     }
 
     /// The users who may have items, sorted by ID and starting at `first`: the current ones, and
@@ -115,7 +146,7 @@ impl<'a> ReviewScope<'a> {
         let mut items = Vec::new();
         for (key, assignments) in held {
             let earlier = stored.remove(&key);
-            items.push(joined(self.describe(key, &assignments), earlier));
+            items.push(joined(self.describe(id, key, &assignments), earlier));
         }
         for gone in stored.into_values() {
             let note = match &gone.decision {
@@ -129,7 +160,7 @@ impl<'a> ReviewScope<'a> {
         items
     }
 
-    fn describe(&self, key: RightKey, assignments: &Assignments) -> ReviewedRight {
+    fn describe(&self, user: &UserId, key: RightKey, assignments: &Assignments) -> ReviewedRight {
         let content = self.content(&key);
         let places: BTreeSet<&Place> = assignments.iter().flat_map(|(places, _)| places).collect();
         let ends: Option<Vec<_>> = assignments.iter().map(|(_, it)| it.not_after).collect();
@@ -139,6 +170,15 @@ impl<'a> ReviewScope<'a> {
         if assignments.len() > 1 || assignments.iter().any(|(_, bounds)| starts_later(bounds)) {
             details.extend(assignments.iter().map(|(places, bounds)| limited("", places, *bounds)));
         }
+
+        // A placed membership differs from an ordinary one at the same place.
+        let mut fingerprint = digest(&(&content.digest, assignments));
+        let mut placed = self.placed(user);
+        placed.retain(|it| key.kind == RightKind::UserGroup && it.group.as_str() == &*key.id);
+        if !placed.is_empty() {
+            fingerprint = digest(&(fingerprint, placed));
+        }
+
         ReviewedRight {
             key,
             name: content.name,
@@ -146,7 +186,7 @@ impl<'a> ReviewScope<'a> {
             places: places.into_iter().take(REVIEW_PLACES_MAX).cloned().collect(),
             until: ends.and_then(|ends| ends.into_iter().max()),
             details: shortened(&details.join("; ")),
-            fingerprint: digest(&(&content.digest, assignments)).into(),
+            fingerprint: fingerprint.into(),
             last_use: LastUse::Unknown,
             decision: None,
             note: None,
@@ -197,12 +237,25 @@ impl<'a> ReviewScope<'a> {
         let scopes: Vec<_> =
             group.controls.iter().map(|it| of_control(&state.platform, org, &it.control)).collect();
         let mut content = digest(&(sets, permissions, group.controls.as_slice(), &scopes));
-        // A group without limits keeps the fingerprint that it has in stored reviews.
+
+        // Each of the following enters only if present, so that stored fingerprints stay valid.
         let limits = self.limits(scopes.iter().flatten().flat_map(|listed| listed.iter()));
         if !limits.is_empty() {
             content = digest(&(content, &limits));
             gives.extend(limits);
         }
+        for rule in org.rules.of_group(&group.id) {
+            content = digest(&(content, &rule.terms));
+            if has_time_left(rule.terms.bounds, state.clock) {
+                gives.push(describe_rule(rule));
+            }
+        }
+        for target in org.attachments.may_assign(&group.id) {
+            content = digest(&(content, target));
+            let name = name_or(org.user_groups.get(target).map(|it| &it.name), target.as_str());
+            gives.push(format!("the right to assign {name}"));
+        }
+
         let gives = if gives.is_empty() { "nothing".to_owned() } else { gives.join("; ") };
         Content {
             name: group.name.as_str().into(),
@@ -267,6 +320,18 @@ fn limited(name: &str, places: &[Place], bounds: Bounds) -> String {
     words.extend(bounds.not_before.map(|from| format!("from {}", moment(from))));
     words.extend(bounds.not_after.map(|until| format!("until {}", moment(until))));
     words.join(" ").trim_start().to_owned()
+}
+
+fn describe_rule(AccessRule { id, terms, .. }: &AccessRule) -> String {
+    let mut words = vec![limited(&terms.allow.to_string(), &terms.at, terms.bounds)];
+    if !terms.except.is_empty() {
+        words.push(limited("except", &terms.except, Bounds::ALWAYS));
+    }
+    if !terms.tests.is_empty() {
+        words.push(format!("if {}", terms.tests.iter().join(" and ")));
+    }
+
+    format!("{} (rule {id})", words.join(" "))
 }
 
 fn shortened(text: &str) -> Arc<str> {
