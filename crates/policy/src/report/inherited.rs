@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use crate::model::ids::{SetId, UserGroupId};
 use crate::model::object::User;
 use crate::model::place::{Bounds, Place};
-use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
 
 /// A permission set that a user has through a user group.
@@ -14,7 +13,7 @@ use crate::model::state::{OrgState, State};
 pub struct InheritedSet {
     pub set: SetId,
     pub group: UserGroupId,
-    /// The places of the group's assignment, limited to the user's own. Never empty.
+    /// The places of the group's assignment, limited to the membership's reach. Never empty.
     pub places: Vec<Place>,
     /// The period in which both the assignment and the membership hold.
     pub bounds: Bounds,
@@ -22,12 +21,11 @@ pub struct InheritedSet {
 
 /// Returns the inherited sets that are in force or start later.
 pub fn inherited_sets(state: &State, org: &OrgState, user: &User) -> Vec<InheritedSet> {
-    let own = Reach::of_user(user);
     org.sets_of(user)
         .filter(|held| held.bounds.not_after.is_none_or(|end| state.clock < end))
         .filter_map(|held| {
             let (set, group) = (held.grant.set.clone(), held.group?.clone());
-            let places = Reach::of_grant(&held.grant.places).and(org, &own).places(org);
+            let places = held.reach(org, user).places(org);
             (!places.is_empty()).then_some(InheritedSet { set, group, places, bounds: held.bounds })
         })
         .collect()

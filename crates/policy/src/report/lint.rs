@@ -25,7 +25,9 @@ use crate::model::path::{self, TemplateNote};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
 use crate::plan::{endpoint_id, unallocated};
+use crate::report::built_ins::UnusedBuiltIns;
 use crate::report::impact::counted;
+use crate::report::matrix::HeadingKind;
 
 pub use applications::applications;
 pub use directories::directories;
@@ -172,12 +174,16 @@ codes! {
         ExclusionViolated = "exclusion_violated",
         /// A user or an application has the rights of two members of an exclusion by other means.
         ExclusionBypassed = "exclusion_bypassed",
-        /// An action table tests the time, but a store has no valid time zone.
+        /// An action table or a rule tests the time, but a store has no valid time zone.
         TimeZoneMissing = "time_zone_missing",
         /// A test compares a property with a text that reads like a person or another property.
         TestMisleading = "test_misleading",
-        /// A row of an action table has an upper limit, and no lower one.
+        /// A rule or a row of an action table has an upper limit, and no lower one.
         LowerLimitMissing = "lower_limit_missing",
+        /// A rule limits nothing, because its group has a wider rule, row or standard action.
+        LimitIneffective = "limit_ineffective",
+        /// A rule tests whether a store is open, but the store has no weekly hours.
+        HoursMissing = "hours_missing",
     }
 }
 
@@ -418,7 +424,14 @@ fn stem(name: &str) -> String {
 /// Returns all findings about an org, its users and its applications, and about the standard
 /// permission sets.
 pub fn all(state: &State, of: &OrgState) -> Vec<Finding> {
-    let mut found = org(of);
+    all_without(state, of, &UnusedBuiltIns::default())
+}
+
+/// Like [`all`], without the findings about unused built-in objects.
+#[doc(hidden)]
+pub fn all_without(state: &State, of: &OrgState, unused: &UnusedBuiltIns) -> Vec<Finding> {
+    let mut found = catalogue_and_places(of);
+    found.extend(groups(of, unused));
     found.extend(names::names(of));
     found.extend(scopes(state, of));
     found.extend(people(state, of));
@@ -426,14 +439,23 @@ pub fn all(state: &State, of: &OrgState) -> Vec<Finding> {
     found.extend(directories(state, of));
     found.extend(issuers(state, of));
     found.extend(conditions::violations(state, of));
-    found.extend(conditions::time_zones(of));
+    found.extend(conditions::time_zones(state, of));
+    found.extend(conditions::missing_hours(state, of));
     found.extend(conditions::flawed_rows(of));
-    found.extend(standard_sets(&state.platform));
+    found.extend(conditions::flawed_rules(state, of));
+
+    let sets = state.platform.sets.iter();
+    let used = sets.filter(|set| !unused.contains(HeadingKind::PermissionSet, set.id.as_str()));
+    found.extend(used.filter_map(people::of_standard_set));
     found
 }
 
 /// Everything odd about an org's stores, access groups and catalogue.
 pub fn org(org: &OrgState) -> Vec<Finding> {
+    [catalogue_and_places(org), groups(org, &UnusedBuiltIns::default())].concat()
+}
+
+fn catalogue_and_places(org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
     for endpoint in org.endpoints.values() {
         let place = format!("endpoint:{}", endpoint.id);
@@ -479,7 +501,6 @@ pub fn org(org: &OrgState) -> Vec<Finding> {
             format!("the place is suspended, which closes {closed}"),
         ));
     }
-    found.extend(groups(org));
     found
 }
 
@@ -516,9 +537,12 @@ fn template(endpoint: &Endpoint) -> Option<(LintCode, String)> {
     })
 }
 
-fn groups(org: &OrgState) -> Vec<Finding> {
+fn groups(org: &OrgState, unused: &UnusedBuiltIns) -> Vec<Finding> {
     let mut found = Vec::new();
     for group in org.groups.values() {
+        if unused.contains(HeadingKind::AccessGroup, group.id.as_str()) {
+            continue;
+        }
         let place = format!("access-group:{}", group.id);
         let custom = group.kind == crate::model::object::GroupKind::Custom;
         let inert = group

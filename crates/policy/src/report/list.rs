@@ -15,6 +15,7 @@ use crate::model::name::{fold, has_words, search_form};
 use crate::model::object::*;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Stored;
+use crate::report::built_ins::UnusedBuiltIns;
 
 mod item;
 mod people;
@@ -79,7 +80,8 @@ pub enum List {
     },
     /// Users of the org. The text also finds a user by address.
     Users,
-    /// Members of a user group.
+    /// Ordinary members of a user group. Released clients write this list back without places,
+    /// so it must not have placed members.
     Members {
         group: UserGroupId,
     },
@@ -275,6 +277,18 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
                 .unwrap_or_else(|| list_of_org(&sight, org, query, &text, limit))
         }),
     }
+}
+
+/// Like [`list`], without unused built-in objects.
+#[doc(hidden)]
+pub fn list_without(
+    state: &State,
+    viewer: &Viewer,
+    query: &ListQuery,
+    unused: &UnusedBuiltIns,
+) -> Window {
+    let limit = query.limit.clamp(1, PAGE_ROWS_MAX);
+    only(state, viewer, query, limit, &query.list, |item| !unused.contains_item(item))
 }
 
 /// Whether a row is an application that is a directory.

@@ -37,6 +37,7 @@ use crate::limits::{MATRIX_FILTER_TERMS_MAX, MATRIX_TOGGLED_ROWS_MAX, TEXT_CHARS
 use crate::model::ids::{OrgCode, Revision, StoreCode};
 use crate::model::place::Place;
 use crate::model::state::State;
+use crate::report::built_ins::UnusedBuiltIns;
 use crate::report::selector::{Selector, SelectorError, select_stores};
 use axis::Grid;
 use layout::Layout;
@@ -110,9 +111,21 @@ pub fn matrix(
     current: Viewpoint<'_>,
     earlier: Option<Viewpoint<'_>>,
 ) -> Result<MatrixWindow, MatrixError> {
+    matrix_without(org, query, current, earlier, &UnusedBuiltIns::default())
+}
+
+/// Like [`matrix`], without the unused built-in objects that no filter asks for.
+#[doc(hidden)]
+pub fn matrix_without(
+    org: &OrgCode,
+    query: &MatrixQuery,
+    current: Viewpoint<'_>,
+    earlier: Option<Viewpoint<'_>>,
+    unused: &UnusedBuiltIns,
+) -> Result<MatrixWindow, MatrixError> {
     let users = users_in_place(org, query, current, earlier);
     with_grid(org, query, current, earlier, users.as_deref(), |grid| {
-        let layout = Layout::new(grid, query);
+        let layout = Layout::new(grid, query, unused);
         let columns = fill::requested_columns(&layout.columns, query);
         fill::window(grid, &layout.branches, columns, layout.columns.len(), query)
     })

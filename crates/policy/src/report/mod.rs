@@ -8,6 +8,8 @@ pub mod assumed;
 pub mod attachments;
 pub mod audit;
 #[doc(hidden)]
+pub mod built_ins;
+#[doc(hidden)]
 pub mod cancel;
 pub mod compare;
 pub mod directories;
@@ -30,8 +32,10 @@ pub mod projection;
 pub mod relations;
 pub mod reviews;
 pub mod rights;
+mod rule_members;
 pub mod selector;
 pub mod sentence;
+mod split;
 pub mod suggest;
 pub mod usage;
 pub mod what_can;

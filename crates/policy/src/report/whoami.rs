@@ -16,7 +16,6 @@ use crate::model::object::{
 use crate::model::permission::{Actions, ModuleGrant};
 use crate::model::place::{Bounds, Place};
 use crate::model::platform::PrivilegeKind;
-use crate::model::reach::Reach;
 use crate::model::scopes::{self, HeldScope};
 use crate::model::state::{OrgState, State};
 
@@ -105,7 +104,8 @@ pub struct HeldSet {
     pub name: Option<Name>,
     /// Where it comes from.
     pub origin: Origin,
-    /// The places where it holds: those of the assignment, limited to the user's own.
+    /// The places where it holds: those of the assignment, limited to the user's own or to the
+    /// place of a placed membership.
     pub places: Vec<Place>,
     /// When it is held.
     pub bounds: Bounds,
@@ -138,7 +138,7 @@ pub struct WhoAmI {
     pub active: bool,
     /// The revision of the state that was read.
     pub revision: Revision,
-    /// Its user groups.
+    /// Its ordinary memberships. Placed ones would appear to hold at the user's own places.
     pub groups: Vec<Membership>,
     /// Its scopes in force, each with the assignment that grants it.
     pub scopes: Vec<HeldScope>,
@@ -164,7 +164,7 @@ pub fn whoami(state: &State, org: &OrgCode, subject: Subject<'_>) -> Option<WhoA
 }
 
 fn of_user(state: &State, org: &OrgState, user: &User) -> WhoAmI {
-    let (more, own) = (user.more(), Reach::of_user(user));
+    let more = user.more();
     let credentials = state
         .valid_credentials_of(ObjectId::User(user.org.clone(), user.id.clone()))
         .map(|one| one.id.clone())
@@ -188,7 +188,7 @@ fn of_user(state: &State, org: &OrgState, user: &User) -> WhoAmI {
         } else {
             scopes::of_user(state, org, user)
         },
-        sets: org.sets_of(user).filter_map(|held| set(state, org, held, &own)).collect(),
+        sets: org.sets_of(user).filter_map(|held| set(state, org, held, user)).collect(),
         roles: more.roles.iter().map(|grant| role(state, org, grant, false)).collect(),
         access_group: None,
         contact: contact(org),
@@ -269,11 +269,10 @@ fn role(state: &State, org: &OrgState, grant: &RoleGrant, inert: bool) -> HeldRo
     }
 }
 
-/// Returns a permission set with those of its places that lie within the user's own; `None` if
-/// there are none.
-fn set(state: &State, org: &OrgState, held: EffectiveSet<'_>, own: &Reach) -> Option<HeldSet> {
+/// Returns a permission set with the places at which the user has it; `None` if there are none.
+fn set(state: &State, org: &OrgState, held: EffectiveSet<'_>, user: &User) -> Option<HeldSet> {
     let EffectiveSet { grant, bounds, .. } = held;
-    let places = Reach::of_grant(&grant.places).and(org, own).places(org);
+    let places = held.reach(org, user).places(org);
     if places.is_empty() {
         return None;
     }

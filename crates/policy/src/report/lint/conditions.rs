@@ -1,10 +1,18 @@
-//! Finds violated exclusions, stores at which opening hours never hold, and rows that permit more
-//! than they appear to.
+//! Finds violated exclusions, stores at which opening hours never hold, and rows and rules that
+//! permit more than they appear to.
+
+use std::collections::BTreeSet;
 
 use super::{Finding, NewerLintCode};
+use crate::model::access_rule::{AccessRule, RuleTerms};
 use crate::model::action_table_lint::RowFlaw;
 use crate::model::condition::is_time_zone;
+use crate::model::place::Place;
+use crate::model::place_set::PlaceSet;
+use crate::model::rule_lint::{self, RuleFlaw};
 use crate::model::state::{OrgState, State};
+use crate::model::temporary_places::has_time_left;
+use crate::report::cancel;
 
 pub(super) fn violations(state: &State, org: &OrgState) -> impl Iterator<Item = Finding> {
     org.violations(org.exclusions(), state.tick).into_iter().map(|(subject, conflict)| {
@@ -13,14 +21,25 @@ pub(super) fn violations(state: &State, org: &OrgState) -> impl Iterator<Item = 
     })
 }
 
-pub(super) fn time_zones(org: &OrgState) -> impl Iterator<Item = Finding> {
-    let stores = org.tables().any(|(_, table)| table.reads_time()).then(|| org.stores.keys());
+pub(super) fn time_zones(state: &State, org: &OrgState) -> impl Iterator<Item = Finding> {
+    let mut stores = if org.tables().any(|(_, table)| table.reads_time()) {
+        org.stores.keys().cloned().map(Place::Store).collect()
+    } else {
+        stores_under_rules(state, org, RuleTerms::reads_time)
+    };
+    stores.retain(|store| !org.time_zone(store.code()).is_some_and(is_time_zone));
+
     let text = "the store has no valid time zone, so no test of the time holds there: set one";
-    (stores
-        .into_iter()
-        .flatten()
-        .filter(|store| !org.time_zone(store.as_str()).is_some_and(is_time_zone)))
-    .map(move |store| NewerLintCode::TimeZoneMissing.at(format!("store:{store}"), text))
+    stores.into_iter().map(move |store| NewerLintCode::TimeZoneMissing.at(store.to_string(), text))
+}
+
+pub(super) fn missing_hours(state: &State, org: &OrgState) -> impl Iterator<Item = Finding> {
+    let mut stores = stores_under_rules(state, org, RuleTerms::reads_hours);
+    stores.retain(|store| org.nearest_hours(store, None).is_none());
+
+    let text = "the store has no weekly hours, so it counts as closed for rules that test `store \
+                is open`: set the hours of the store, its zone or the organisation";
+    stores.into_iter().map(move |store| NewerLintCode::HoursMissing.at(store.to_string(), text))
 }
 
 pub(super) fn flawed_rows(org: &OrgState) -> Vec<Finding> {
@@ -37,4 +56,43 @@ pub(super) fn flawed_rows(org: &OrgState) -> Vec<Finding> {
         }
     }
     found
+}
+
+pub(super) fn flawed_rules(state: &State, org: &OrgState) -> Vec<Finding> {
+    let mut found = Vec::new();
+    for rule in unexpired_rules(state, org) {
+        cancel::checkpoint();
+        for flaw in rule_lint::flaws(state, org, rule) {
+            let code = match flaw {
+                RuleFlaw::LowerLimitMissing(_) => NewerLintCode::LowerLimitMissing,
+                RuleFlaw::Ineffective { .. } => NewerLintCode::LimitIneffective,
+            };
+            found.push(code.at(format!("rule:{}", rule.id), format!("the rule {flaw}")));
+        }
+    }
+    found
+}
+
+/// The stores at which one of the selected rules applies, now or later.
+fn stores_under_rules(
+    state: &State,
+    org: &OrgState,
+    is_selected: fn(&RuleTerms) -> bool,
+) -> BTreeSet<Place> {
+    let selected = unexpired_rules(state, org).map(|rule| &rule.terms).filter(|it| is_selected(it));
+    let extents: BTreeSet<_> = selected.map(|it| (it.reach().places(org), &it.except)).collect();
+
+    let mut stores = BTreeSet::new();
+    for (places, except) in extents {
+        cancel::checkpoint();
+        let except = PlaceSet::new(org, except);
+        let within = places.iter().flat_map(|place| org.stores_in(place)).map(Place::Store);
+        stores.extend(within.filter(|store| !except.covers(store)));
+    }
+    stores
+}
+
+fn unexpired_rules<'a>(state: &State, org: &'a OrgState) -> impl Iterator<Item = &'a AccessRule> {
+    let rules = org.rules.iter().map(|rule| &**rule);
+    rules.filter(move |rule| has_time_left(rule.terms.bounds, state.clock))
 }

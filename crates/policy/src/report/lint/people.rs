@@ -170,15 +170,16 @@ fn of_set(state: &State, org: &OrgState, set: &PermissionSet) -> Vec<Finding> {
 
 /// Returns findings about standard permission sets whose names don't fit what they grant.
 pub fn standard_sets(platform: &Platform) -> Vec<Finding> {
-    let of = |set: &StandardSet| {
-        let text = lie(set.name.as_str(), &set.grants, EDITING)?;
-        Some(finding(
-            LintCode::NameLies,
-            format!("permission-set:{}", set.id),
-            format!("standard set: {text}"),
-        ))
-    };
-    platform.sets.iter().filter_map(of).collect()
+    platform.sets.iter().filter_map(of_standard_set).collect()
+}
+
+pub(super) fn of_standard_set(set: &StandardSet) -> Option<Finding> {
+    let text = lie(set.name.as_str(), &set.grants, EDITING)?;
+    Some(finding(
+        LintCode::NameLies,
+        format!("permission-set:{}", set.id),
+        format!("standard set: {text}"),
+    ))
 }
 
 /// Returns a finding about unknown sub-modules in a permission set of a file. They are probably

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::{Finding, LintCode, dropped, finding};
 use crate::model::access::Level;
 use crate::model::ids::{EntityId, ScopeId};
-use crate::model::object::{Endpoint, Routes};
+use crate::model::object::{Endpoint, Routes, UserGroup};
 use crate::model::platform::ScopeLevel;
 use crate::model::scopes::{find, generated};
 use crate::model::state::{OrgState, State};
@@ -119,21 +119,23 @@ pub fn scopes(state: &State, org: &OrgState) -> Vec<Finding> {
                 text,
             ));
         }
-        let grants =
-            !group.controls.is_empty() || !org.attachments.group_sets(&group.id).is_empty();
-        if grants && !org.group_users.contains_key(&group.id) {
-            found.push(finding(
-                LintCode::UserGroupEmpty,
-                format!("user-group:{}", group.id),
-                if group.controls.is_empty() {
-                    "the user group has permission sets but no members"
-                } else {
-                    "the user group has access controls but no members"
-                },
-            ));
-        }
+        found.extend(without_members(org, group));
     }
     found
+}
+
+/// Reports a user group whose grants reach nobody. Its rules do not count, since owners hold them.
+fn without_members(org: &OrgState, group: &UserGroup) -> Option<Finding> {
+    let has_members = org.group_users.contains_key(&group.id)
+        || org.attachments.placed_members(&group.id).next().is_some();
+    let has_sets = !org.attachments.group_sets(&group.id).is_empty();
+    if has_members || (group.controls.is_empty() && !has_sets) {
+        return None;
+    }
+
+    let grants = if group.controls.is_empty() { "permission sets" } else { "access controls" };
+    let text = format!("the user group has {grants} but no members");
+    Some(finding(LintCode::UserGroupEmpty, format!("user-group:{}", group.id), text))
 }
 
 fn of_routes(

@@ -2,9 +2,10 @@
 
 use std::cmp::Ordering;
 
-use super::axis::{ColumnGrants, Grid};
-use super::filter::Filter;
+use super::axis::{Axis, ColumnGrants, Grid};
+use super::filter::{Filter, terms};
 use super::{HeadingKind, MatrixQuery};
+use crate::report::built_ins::UnusedBuiltIns;
 use crate::report::cancel;
 
 /// The rows and columns that pass the filters and switches, as indices into the grid.
@@ -38,14 +39,33 @@ impl Branch {
 }
 
 impl Layout {
-    pub fn new(grid: &Grid<'_>, query: &MatrixQuery) -> Self {
+    pub fn new(grid: &Grid<'_>, query: &MatrixQuery, unused: &UnusedBuiltIns) -> Self {
         let mut layout =
             Self { columns: matching_columns(grid, query), branches: matching_rows(grid, query) };
+        layout.hide_unused(grid, query, unused);
         if query.granted_only || query.differences_only {
             layout.apply_switches(grid, query);
         }
         grid.columns().sort(&mut layout.columns);
         layout
+    }
+
+    /// Hides unused built-in objects on each axis without a filter. A section stays whole unless
+    /// all of its rows are unused.
+    fn hide_unused(&mut self, grid: &Grid<'_>, query: &MatrixQuery, unused: &UnusedBuiltIns) {
+        let is_used = |axis: Axis<'_, '_>, index: usize| {
+            axis.entry(index).is_some_and(|entry| !unused.contains(entry.kind, &entry.id))
+        };
+        if terms(&query.column_filter).next().is_none() {
+            self.columns.retain(|&column| is_used(grid.columns(), column));
+        }
+
+        // An unused column has grants in unused rows.
+        let are_columns_used = self.columns.iter().all(|&column| is_used(grid.columns(), column));
+        if are_columns_used && terms(&query.row_filter).next().is_none() {
+            self.branches
+                .retain(|branch| branch.deciding_rows().any(|row| is_used(grid.rows(), row)));
+        }
     }
 
     fn apply_switches(&mut self, grid: &Grid<'_>, query: &MatrixQuery) {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use super::{MatrixQuery, NamedPlace, Viewpoint};
 use crate::authority::visibility::{Sight, visible};
+use crate::model::group_sets::EffectiveSet;
 use crate::model::ids::{ObjectId, OrgCode, StoreCode, UserId};
 use crate::model::object::{User, UserType};
 use crate::model::place::{Place, cover};
@@ -114,9 +115,12 @@ impl<'a> Scene<'a> {
         places.iter().any(|place| self.overlaps(place))
     }
 
-    /// The part of an assignment's places that lies within a user's own (UM-2).
-    pub fn within_user_places(&self, assigned: &'a [Place], user: &'a User) -> Cow<'a, [Place]> {
-        let (assigned, own) = (assigned_places(assigned), user_places(user));
+    /// The part of an assignment's places that lies within the user's own, or within the place of a
+    /// placed membership (UM-2).
+    pub fn effective_places(&self, held: EffectiveSet<'a>, user: &'a User) -> Cow<'a, [Place]> {
+        let assigned = assigned_places(&held.grant.places);
+        let own = held.member_at.map_or_else(|| user_places(user), slice::from_ref);
+
         if *own == EVERYWHERE || assigned == own {
             Cow::Borrowed(assigned)
         } else if *assigned == EVERYWHERE {

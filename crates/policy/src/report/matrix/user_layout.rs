@@ -7,6 +7,7 @@ use super::{
     MatrixError, MatrixKind, MatrixQuery, MatrixWindow, Viewpoint, fill, users_in_place, with_grid,
 };
 use crate::model::ids::OrgCode;
+use crate::report::built_ins::UnusedBuiltIns;
 
 /// The rows and columns that a query shows. Computing them reads every user, whereas a window then
 /// reads only its own.
@@ -29,10 +30,11 @@ impl UserLayout {
         query: &MatrixQuery,
         current: Viewpoint<'_>,
         earlier: Option<Viewpoint<'_>>,
+        unused: &UnusedBuiltIns,
     ) -> Result<Self, MatrixError> {
         let users = users_in_place(org, query, current, earlier);
         with_grid(org, query, current, earlier, users.as_deref(), |grid| {
-            let Layout { columns, branches } = Layout::new(grid, query);
+            let Layout { columns, branches } = Layout::new(grid, query, unused);
             let entries = columns.into_iter().filter_map(|column| grid.columns().entry(column));
             Self { users: entries.map(|entry| Arc::<str>::from(&*entry.id)).collect(), branches }
         })

@@ -211,6 +211,7 @@ impl<'a> UserMatcher<'a> {
             Field::InactiveSet => {
                 inactive_sets(self.org, user, clock).iter().map(|it| it.0.to_string()).collect()
             }
+            // A selection can be written back as ordinary members, so placed ones are left out.
             Field::Group => more.groups.iter().map(|it| it.group.to_string()).collect(),
             Field::Role => more.roles.iter().map(|it| it.role.to_string()).collect(),
         };

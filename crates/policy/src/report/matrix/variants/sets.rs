@@ -104,9 +104,9 @@ pub(super) fn by_module<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
 fn assigned_in_place<'a>(scene: &Scene<'a>) -> BTreeSet<&'a SetId> {
     let mut assigned = BTreeSet::new();
     for user in scene.selected_users() {
-        for grant in scene.full_org.sets_of(user).map(|held| held.grant) {
-            if scene.overlaps_any(&scene.within_user_places(&grant.places, user)) {
-                assigned.insert(&grant.set);
+        for held in scene.full_org.sets_of(user) {
+            if scene.overlaps_any(&scene.effective_places(held, user)) {
+                assigned.insert(&held.grant.set);
             }
         }
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::sets::{ModuleTree, all_sets};
 use super::{assignment_access, inactive_reason};
 use crate::model::bundles::grants_of_set;
+use crate::model::group_sets::EffectiveSet;
 use crate::model::ids::{ModuleId, UserGroupId};
 use crate::model::object::{User, UserType};
 use crate::model::permission::{ADMINISTRATION, Actions};
@@ -20,14 +21,24 @@ use crate::report::matrix::{Access, Editability, HeadingKind, InactiveReason};
 fn user_columns<'a>(scene: &Scene<'a>) -> (Vec<&'a User>, Vec<Entry<'a>>) {
     let column = |user: &'a User| Entry {
         description: user.more().email.as_deref().unwrap_or_default(),
-        elsewhere: scene.place.is_some() && !scene.overlaps_any(user_places(user)),
-        rank: u8::from(user.more().sets.is_empty() && user.more().groups.is_empty()),
+        elsewhere: scene.place.is_some() && !acts_in_place(scene, user),
+        rank: u8::from(
+            user.more().sets.is_empty() && scene.full_org.memberships_of(user).next().is_none(),
+        ),
         inactive: !user.active,
         user_type: Some(user.user_type),
         revision: Some(user.meta.revision),
         ..Entry::new(HeadingKind::User, user.id.as_str(), user.name.as_str())
     };
     scene.selected_users().into_iter().map(|user| (user, column(user))).unzip()
+}
+
+fn acts_in_place(scene: &Scene<'_>, user: &User) -> bool {
+    let placed = scene.full_org.attachments.placed_memberships(&user.id).iter();
+    let mut in_force = placed.filter(|membership| membership.bounds.hold(scene.full_state.clock));
+
+    scene.overlaps_any(user_places(user))
+        || in_force.any(|membership| scene.overlaps(&membership.place))
 }
 
 pub(super) fn by_set<'a>(scene: &'a Scene<'a>) -> Sheet<'a> {
@@ -60,7 +71,7 @@ impl<'a> AssignmentCells<'a> {
             if !grants.wants(row) {
                 continue;
             }
-            let places = scene.within_user_places(&held.grant.places, user);
+            let places = scene.effective_places(held, user);
             let places = retain_places(places, |place| scene.overlaps(place));
             if !places.is_empty() {
                 let origin = grants.origin(Origin {
@@ -88,7 +99,7 @@ impl<'a> Cells<'a> for AssignmentCells<'a> {
                 continue;
             }
             let assigned = assigned_places(&grant.places);
-            let effective = scene.within_user_places(&grant.places, user);
+            let effective = scene.effective_places(EffectiveSet::direct(grant), user);
             let outside = unreached_places(scene, assigned, &effective);
             let parts = [
                 (effective, inactive_reason(scene, user.active, grant.bounds)),
@@ -234,7 +245,7 @@ impl<'a> Cells<'a> for RightCells<'a> {
                     None => rights.name.clone(),
                 };
                 let origin = Origin {
-                    places: scene.within_user_places(&grant.places, user),
+                    places: scene.effective_places(held, user),
                     bounds: held.bounds,
                     ..Origin::new(HeadingKind::PermissionSet, grant.set.as_str(), name)
                 };
