@@ -14,14 +14,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::access_rule::AccessRule;
 use crate::model::follower::{Extent, Follower};
-use crate::model::ids::{ObjectId, Revision, Tick};
+use crate::model::hours::Hours;
+use crate::model::ids::{ObjectId, Revision, Tick, UserGroupId};
 use crate::model::issuer::{Issuer, KeySource, PublicKey};
-use crate::model::object::Secret;
+use crate::model::object::{Secret, User};
 use crate::model::place::Place;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::Stored;
-use crate::model::version::VersionRange;
+use crate::model::version::{ClusterVersion, VersionRange};
 
 /// Selects the objects for the followers of one organisation.
 pub struct Projector<'a> {
@@ -96,7 +98,7 @@ impl<'a> Projector<'a> {
         Selection(Part { objects: all, extent: None })
     }
 
-    /// A follower's places, people and enforcement points.
+    /// A follower's places, hours, rules, people and enforcement points.
     pub fn local(&self, follower: &Follower) -> Selection {
         let Self { state, org, .. } = self;
         let places = self.places(follower);
@@ -117,11 +119,20 @@ impl<'a> Projector<'a> {
                 }
             }
         }
-        let groups =
-            BTreeSet::from_iter(users.iter().flat_map(|it| &it.more().groups).map(|it| &it.group));
+
+        let covered = BTreeSet::from_iter(places.into_iter().chain([Place::Org]));
+        let hours = covered.iter().flat_map(|place| self.hours_of(place));
+        all.extend(hours.cloned().map(Stored::Hours));
+
+        // Owners hold the rules of groups without local members too.
+        let rules = Vec::from_iter(org.rules.iter().filter(|rule| applies_within(rule, &covered)));
+        let mut groups = self.groups_of(&users, &covered);
+        groups.extend(rules.iter().map(|rule| &rule.terms.group));
         for group in groups.into_iter().filter_map(|id| org.user_groups.get(id)) {
             self.push(&mut all, Stored::UserGroup(group.clone()));
         }
+        all.extend(rules.into_iter().cloned().map(Stored::Rule));
+
         for &user in &users {
             self.push(&mut all, Stored::User(user.clone()));
         }
@@ -167,11 +178,38 @@ impl<'a> Projector<'a> {
         above.into_iter().chain(stores.into_iter().map(Place::Store)).collect()
     }
 
+    /// A place's own hours, weekly and dated.
+    fn hours_of(&self, place: &Place) -> impl Iterator<Item = &'a Arc<Hours>> {
+        let from = self.org.hours.range((place.clone(), None)..).map(|(_, hours)| hours);
+        from.take_while(move |hours| hours.place == *place)
+    }
+
+    /// The groups of some users, except for those that they have only at other places.
+    fn groups_of(
+        &self,
+        users: &[&'a Arc<User>],
+        places: &BTreeSet<Place>,
+    ) -> BTreeSet<&'a UserGroupId> {
+        let memberships = users.iter().flat_map(|&user| self.org.memberships_of(user));
+        let local = memberships.filter(|it| it.place.is_none_or(|place| places.contains(place)));
+        local.map(|membership| membership.group).collect()
+    }
+
     /// Adds an object with its attachments.
     fn push(&self, all: &mut Vec<Stored>, object: Stored) {
         let attached = self.org.attachments.objects_of(object.id());
         all.push(object);
         all.extend(attached.filter(redact::is_sent));
+    }
+}
+
+impl Part {
+    /// Removes the objects that a follower of an older build could not decode, and returns whether
+    /// there were any. The follower then denies what only they grant.
+    pub fn limit_to(&mut self, version: ClusterVersion) -> bool {
+        let complete = self.objects.len();
+        self.objects.retain(|object| object.feature().is_none_or(|it| it.version <= version));
+        self.objects.len() < complete
     }
 }
 
@@ -186,4 +224,8 @@ pub fn assemble([common, local]: [&Part; 2], revision: Revision, clock: Tick) ->
         Arc::make_mut(org).extent = local.extent.clone().map(Arc::new);
     }
     state
+}
+
+fn applies_within(rule: &AccessRule, places: &BTreeSet<Place>) -> bool {
+    rule.terms.at.is_empty() || rule.terms.at.iter().any(|place| places.contains(place))
 }

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use bailiwick_policy::decide::evaluate::people::places;
-use bailiwick_policy::decide::request::{Context, Request, Subject, Verdict};
+use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::decide::{PolicyView, decide, evaluate, names};
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::object::{Meta, User, UserMore};
+use bailiwick_policy::object::{Meta, User, UserMore, UserType};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reach::Reach;
 use bailiwick_policy::report::projection::{Projector, assemble};
@@ -99,6 +99,29 @@ proptest! {
     }
 
     #[test]
+    fn a_copy_decides_actions_by_the_same_rules_hours_and_exceptions(
+        state in state_with_rules(),
+        place in select(&PLACES),
+    ) {
+        let mut follower = Follower::new(place.parse().unwrap());
+        follower.org_wide_users = true;
+        let copy = copy_of(&state, &follower).state;
+        let org = &state.orgs["acme"];
+
+        let stores = org.stores.keys().cloned().map(Place::Store);
+        for store in stores.map(Some).chain([None]) {
+            let is_local = store.as_ref().is_some_and(|it| follower.place.covers(org, it));
+            let text = store.map(|it| it.to_string());
+            let context = Context { place: text.as_deref(), ..Context::default() };
+            for (user, action) in USERS.into_iter().flat_map(|user| RULE_ACTIONS.map(|it| (user, it))) {
+                let request = Request { org: "acme", subject: Subject::User(user), ask: Ask::Scope { scope: "" }, context };
+                let [own, whole] = [&copy, &state].map(|it| permitted_samples(it, action, &request));
+                prop_assert!(own == whole || !is_local && own.is_subset(&whole), "{}: {:?}", action, request);
+            }
+        }
+    }
+
+    #[test]
     fn a_copy_never_permits_more_and_agrees_at_its_place(
         mut state in state(),
         (place, org_wide_users) in (select(&PLACES), any::<bool>()),
@@ -122,9 +145,13 @@ proptest! {
             }
             for code in &stores {
                 let (store, text) = (Place::Store(code.clone()), format!("store:{code}"));
-                let works_there = |user: &Arc<User>| match Reach::of_user(user) {
+                let reaches_store = |reach| match reach {
                     Reach::Everywhere => org_wide_users,
-                    Reach::At(own) => cover(&own, org, &store),
+                    Reach::At(places) => cover(&places, org, &store),
+                };
+                let works_there = |user: &Arc<User>| {
+                    let is_lent = org.memberships_of(user).any(|it| reaches_store(it.reach(user)));
+                    reaches_store(Reach::of_user(user)) || is_lent && user.user_type != UserType::Owner
                 };
                 let is_included = match request.subject {
                     Subject::User(id) => org.users.get(id).is_some_and(works_there),

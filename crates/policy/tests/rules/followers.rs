@@ -22,7 +22,7 @@ use crate::maker::{approve, checked, two_owners};
 use crate::temporary_places::{advance, hours, promote};
 use crate::world::*;
 
-fn parts(state: &State, follower: &Follower) -> [Part; 2] {
+pub fn parts(state: &State, follower: &Follower) -> [Part; 2] {
     let projector = Projector::new(state, &state.orgs["acme"]);
     [projector.common(|_, _| Vec::new()), projector.local(follower)].map(|it| it.redact())
 }

@@ -40,6 +40,7 @@ pub(super) fn is_sent(object: &Stored) -> bool {
         | AttachmentKind::IssuerOptions
         | AttachmentKind::PermissionSets
         | AttachmentKind::TemporaryPlaces
+        | AttachmentKind::PlacedMemberships
         | AttachmentKind::Modules => true,
         AttachmentKind::ServiceAccount
         | AttachmentKind::SearchRight
@@ -50,6 +51,7 @@ pub(super) fn is_sent(object: &Stored) -> bool {
         | AttachmentKind::Intent
         | AttachmentKind::ProviderSessions
         | AttachmentKind::Exclusions
+        | AttachmentKind::MayAssign
         | AttachmentKind::Follower => false,
     }
 }
@@ -90,7 +92,17 @@ impl Redactor {
             Stored::Till(it) => Arc::make_mut(it).name = None,
             // This also keeps a credential that is bound to a certificate name from matching.
             Stored::Credential(it) => Arc::make_mut(it).label = self.unnamed.clone(),
-            Stored::Override(_) => {}
+            Stored::Override(_) | Stored::Hours(_) => {}
+            Stored::Rule(it) => {
+                let terms = &mut Arc::make_mut(it).terms;
+                if !self.narrow(&mut terms.at) {
+                    return None;
+                }
+                // An exception elsewhere still denies a request that names no store.
+                if !self.narrow(&mut terms.except) {
+                    terms.except.push(self.unknown_store()?);
+                }
+            }
             Stored::Store(it) => {
                 blank!(it);
                 let time_zone = it.details.as_ref().and_then(|it| it.time_zone.clone());
@@ -146,6 +158,10 @@ impl Redactor {
                 !sets.is_empty()
             }
             AttachmentValue::TemporaryPlaces(all) => {
+                all.retain(|it| self.places.contains(&it.place));
+                !all.is_empty()
+            }
+            AttachmentValue::PlacedMemberships(all) => {
                 all.retain(|it| self.places.contains(&it.place));
                 !all.is_empty()
             }

@@ -1,0 +1,83 @@
+//! Rules, opening hours and placed memberships in a follower's copy.
+
+use bailiwick_policy::command::Verb;
+use bailiwick_policy::follower::Follower;
+use bailiwick_policy::report::projection::assemble;
+use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
+
+use crate::chain::*;
+use crate::followers::{copy_of, parts};
+use crate::world::*;
+
+fn york() -> Follower {
+    Follower::new(id("store:york"))
+}
+
+fn deciding_from(state: State) -> World {
+    let mut shop = World::orgs();
+    shop.state = state;
+    shop
+}
+
+#[test]
+fn a_copy_has_inherited_hours_and_names_no_other_place() {
+    let mut world = chain();
+    world.ok(weekly_hours("org", &["Mon-Sun 00:00-24:00"]));
+    world.ok(weekly_hours("store:nice", &[]));
+    world.ok(rule("till", "Cashiers", "refund/issue", &["store is open"]));
+    world.ok(rule_except("till", &["store:nice"]));
+    world.ok(rule("abroad", "Cashiers", "refund/void", &[]));
+    world.ok(rule_at("abroad", &["zone:south"]));
+    world.ok(loan("kim", "Managers", "store:nice", days(0, 7)));
+    world.ok(may_assign("Managers", Verb::Add, &["Cashiers"]));
+
+    let sent = serde_json::to_string(&parts(&world.state, &york())).expect("JSON");
+    for marker in ["store:nice", "zone:south", "abroad", "may-assign"] {
+        assert!(!sent.contains(marker), "{marker}");
+    }
+    assert!(deciding_from(copy_of(&world.state, &york())).allows("kim refund/issue store:york"));
+
+    world.ok(dated_hours("zone:north", "2025-06-15", &[]));
+    assert!(!deciding_from(copy_of(&world.state, &york())).allows("kim refund/issue store:york"));
+}
+
+#[test]
+fn an_owner_has_the_rules_of_other_groups_with_their_exceptions() {
+    let mut world = chain();
+    world.ok(staff_group("Auditors"));
+    world.ok(rule("audit", "Auditors", "refund/audit", &[]));
+    world.ok(rule_except("audit", &["store:nice"]));
+    let mut follower = york();
+    follower.org_wide_users = true;
+
+    let shop = deciding_from(copy_of(&world.state, &follower));
+    assert!(shop.allows("ann refund/audit store:york"));
+    assert!(!shop.allows("ann refund/audit"), "an exception fails without a store");
+}
+
+#[test]
+fn a_future_loan_starts_and_ends_in_an_old_copy() {
+    let mut world = chain();
+    world.ok(rule("till", "Cashiers", "refund/issue", &[]));
+    world.ok(loan("lee", "Cashiers", "store:york", days(2, 4)));
+
+    let mut shop = deciding_from(copy_of(&world.state, &york()));
+    let permits = [1, 3, 5].map(|number| {
+        shop.state.clock = day(number);
+        shop.allows("lee refund/issue store:york")
+    });
+    assert_eq!(permits, [false, true, false]);
+}
+
+#[test]
+fn a_copy_for_an_older_follower_denies_what_only_rules_grant() {
+    let mut world = chain();
+    world.ok(rule("till", "Cashiers", "refund/issue", &[]));
+
+    let mut sent = parts(&world.state, &york());
+    assert_eq!(sent.each_mut().map(|part| part.limit_to(ClusterVersion::V3)), [false, true]);
+    let shop = deciding_from(assemble(sent.each_ref(), world.state.revision, world.state.clock));
+    assert!(world.allows("kim refund/issue store:york"));
+    assert!(!shop.allows("kim refund/issue store:york"));
+}
