@@ -14,6 +14,7 @@ use bailiwick_policy::report::projection::Part;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::usage;
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::Denial;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_storage::codec::strict;
@@ -61,6 +62,8 @@ pub struct Poll {
     pub age_ms: Option<u64>,
     /// Why it could not use or save the last copy.
     pub problem: Option<String>,
+    /// The newest cluster version whose objects it can decode.
+    pub version: Option<ClusterVersion>,
 }
 
 /// The response to a [`Poll`].
@@ -127,6 +130,14 @@ pub struct Report {
 pub struct Packed {
     pub hash: Hash,
     pub bytes: Bytes,
+}
+
+impl Poll {
+    /// The first followers name no version. None gets less than they do, because omitting an older
+    /// object, such as an action table, could widen access.
+    pub fn supported_version(&self) -> ClusterVersion {
+        self.version.unwrap_or_default().max(ClusterVersion::V3)
+    }
 }
 
 impl Position {

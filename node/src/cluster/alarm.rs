@@ -55,6 +55,7 @@ alarm_kinds! {
     IssuerKeys = "issuer_keys",
     ScheduleFailed = "schedule_failed",
     TestMisleading = "test_misleading",
+    FollowerOutdated = "follower_outdated",
     Clock = "clock",
     OpenFiles = "open_files",
     Quota = "quota",

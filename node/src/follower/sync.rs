@@ -9,6 +9,7 @@ use bailiwick_pdp::{Pdp, StateSource};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::issuer::KeySource;
 use bailiwick_policy::limits::FOLLOWER_OFFLINE_MS_MAX;
+use bailiwick_policy::version::VersionRange;
 use tracing::{debug, error, info, warn};
 
 use super::clock::Anchor;
@@ -146,6 +147,7 @@ impl Synchroniser {
             terms: old.as_ref().map(|it| it.terms),
             age_ms: self.source.present().ok().map(|(_, age)| millis_rounded_up(age)),
             problem: self.problem.clone(),
+            version: Some(VersionRange::SUPPORTED.max),
         };
         self.upstream.not_before = old.as_ref().map(|it| it.lease.time).unwrap_or_default();
         let sent = Timestamp::now();

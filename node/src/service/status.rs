@@ -67,6 +67,7 @@ pub(super) fn alarms(service: &Inner) -> Vec<Alarm> {
     alarms.extend(AlarmKind::IssuerKeys.each(service.pdp.key_set_alarms()));
     alarms
         .extend(AlarmKind::CredentialExpiry.each(credential_expiry::alarm(service, wall_clock())));
+    alarms.extend(AlarmKind::FollowerOutdated.each(service.followers.alarm()));
     let view = service.views.policy();
     alarms.extend(AlarmKind::LastOwner.each(service.provisioning.alarm(&view.state)));
     if !view.state.failed_schedules.is_empty() {

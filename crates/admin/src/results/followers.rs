@@ -31,6 +31,8 @@ pub struct FollowerRecord {
     pub problem: Option<String>,
     /// Whether its disk may still hold a user who has been erased.
     pub erasure_pending: bool,
+    /// Whether its build is too old for some of its place's objects, which its copy therefore lacks.
+    pub outdated: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
@@ -56,7 +58,9 @@ impl FollowerRecord {
     /// What needs attention, apart from the status.
     pub fn note(&self) -> String {
         let erasure = self.erasure_pending.then_some("an erasure has not reached it");
-        Vec::from_iter(erasure.into_iter().chain(self.problem.as_deref())).join("; ")
+        let outdated = self.outdated.then_some("upgrade it: it ignores rules, hours and loans");
+        Vec::from_iter(erasure.into_iter().chain(outdated).chain(self.problem.as_deref()))
+            .join("; ")
     }
 }
 
@@ -89,6 +93,7 @@ impl From<&FollowerRow> for FollowerRecord {
             revision: contact.and_then(|it| Some(it.revision?.0)),
             problem: contact.and_then(|it| it.problem.clone()),
             erasure_pending: row.is_erasure_pending,
+            outdated: contact.is_some_and(|it| it.is_outdated),
         }
     }
 }

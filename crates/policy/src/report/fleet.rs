@@ -23,6 +23,8 @@ pub struct Contact {
     pub revision: Option<Revision>,
     /// Why it could not use or save the last copy.
     pub problem: Option<String>,
+    /// Whether its build is too old for some of its place's objects, which its copy therefore lacks.
+    pub is_outdated: bool,
 }
 
 /// Whether changes reach a follower.

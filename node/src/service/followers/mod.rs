@@ -46,6 +46,14 @@ impl Followers {
         let (publisher, contacts, statuses) = Default::default();
         Self { sign, publisher, contacts, statuses }
     }
+
+    /// Every user can read alarms, so this names no follower.
+    pub fn alarm(&self) -> Option<String> {
+        const MESSAGE: &str = "a follower is too old for rules, opening hours or memberships at \
+            places, and denies what only they grant: find it with `bailiwick follower list`, and \
+            upgrade it";
+        (!self.publisher.outdated().is_empty()).then(|| MESSAGE.to_owned())
+    }
 }
 
 impl Service {
@@ -87,7 +95,7 @@ impl Service {
             terms: content.terms(),
         };
         let mut parts = match content {
-            Content::Copy(_, parts) => Vec::from(parts),
+            Content::Copy { parts, .. } => Vec::from(parts),
             Content::Revoked => Vec::new(),
             Content::Failed(message) => return Err(Error::BadRequest(message)),
         };
@@ -109,7 +117,8 @@ impl Service {
         poll: &Poll,
     ) -> Result<Offer, Error> {
         let (org, id) = follower_of(&cx)?;
-        let (mut offers, superseded) = self.0.followers.publisher.subscribe(&org, &id)?;
+        let (mut offers, superseded) =
+            self.0.followers.publisher.subscribe(&org, &id, poll.supported_version())?;
         self.0.pdp.admission().admit_connection(cx.tenant(), connection)?;
         // A follower has only one waiting poll, which therefore needs no memory quota.
         drop(cx);
@@ -170,7 +179,9 @@ impl Service {
 async fn import(cx: Context, body: Vec<u8>) -> Result<(), Error> {
     let (org, id) = follower_of(&cx)?;
     let offer = cx.service.followers.publisher.latest(&org, &id);
-    let Some(Offer { position, clock, content: Content::Copy(_, [common, local]), .. }) = offer
+    let Some(Offer {
+        position, clock, content: Content::Copy { parts: [common, local], .. }, ..
+    }) = offer
     else {
         return Err(Error::Unavailable("poll this node before reporting to it".to_owned()));
     };

@@ -12,6 +12,7 @@ use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
 use bailiwick_policy::report::projection::{Projector, Selection};
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::At;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -43,10 +44,14 @@ pub struct Publisher {
 
 type Fleet = BTreeMap<CredentialId, Subscription>;
 type Offers = watch::Sender<Option<Offer>>;
+/// The newest cluster version that each follower supports.
+type Versions = BTreeMap<CredentialId, ClusterVersion>;
 
+#[derive(Clone)]
 struct Subscription {
     /// Notifies only if the content changes.
     offers: Offers,
+    version: ClusterVersion,
     polled: Instant,
     /// Ends the waiting poll.
     superseded: CancellationToken,
@@ -64,7 +69,12 @@ pub struct Offer {
 
 #[derive(Clone)]
 pub enum Content {
-    Copy(Terms, [Packed; 2]),
+    Copy {
+        terms: Terms,
+        parts: [Packed; 2],
+        /// Whether it omits objects that are too new for the follower.
+        is_partial: bool,
+    },
     Revoked,
     Failed(String),
 }
@@ -73,12 +83,18 @@ pub enum Content {
 #[derive(Default)]
 struct Cache {
     selected: Option<(State, Instant)>,
+    versions: Versions,
     common: Option<CachedPart>,
     local: BTreeMap<CredentialId, CachedPart>,
     contents: BTreeMap<CredentialId, Content>,
 }
 
-struct CachedPart(Selection, Result<Packed, String>);
+struct CachedPart {
+    selection: Selection,
+    version: ClusterVersion,
+    packed: Result<Packed, String>,
+    is_partial: bool,
+}
 
 impl Publisher {
     /// Returns a follower's offers, and a token that its next poll cancels.
@@ -86,6 +102,7 @@ impl Publisher {
         &self,
         org: &OrgCode,
         id: &CredentialId,
+        version: ClusterVersion,
     ) -> Result<(watch::Receiver<Option<Offer>>, CancellationToken), Error> {
         let mut fleets = self.fleets.lock();
         let fleet = fleets.entry(org.clone()).or_insert_with(|| {
@@ -100,15 +117,28 @@ impl Publisher {
                  another node to `upstream`"
             )));
         }
-        let (offers, superseded) =
-            (previous.map(|it| it.offers).unwrap_or_default(), CancellationToken::new());
+
+        // What was offered to another build may be unreadable or incomplete for this one.
+        let previous = previous.filter(|it| it.version == version);
+        let offers = previous.map(|it| it.offers).unwrap_or_default();
+        let superseded = CancellationToken::new();
         let result = (offers.subscribe(), superseded.clone());
-        fleet.insert(id.clone(), Subscription { offers, polled: Instant::now(), superseded });
+        fleet.insert(
+            id.clone(),
+            Subscription { offers, version, polled: Instant::now(), superseded },
+        );
         Ok(result)
     }
 
     pub fn latest(&self, org: &OrgCode, id: &CredentialId) -> Option<Offer> {
         self.fleets.lock().get(org)?.get(id)?.offers.borrow().clone()
+    }
+
+    /// The followers whose copies omit objects that are too new for them.
+    pub fn outdated(&self) -> Vec<CredentialId> {
+        let fleets = self.fleets.lock();
+        let partial = fleets.values().flatten().filter(|(_, it)| it.has_partial_copy());
+        partial.map(|(id, _)| id.clone()).collect()
     }
 
     /// Runs the organisations' tasks. Never returns.
@@ -131,12 +161,13 @@ impl Publisher {
             let pass = async {
                 let read = pdp.reader().read(&At::Local).await?;
                 let (own, org, view) = (pdp.clone(), org.clone(), read.view.clone());
-                let (old, ids) =
-                    (std::mem::take(&mut cache), Vec::from_iter(subscribers.keys().cloned()));
+                let old = std::mem::take(&mut cache);
+                let versions =
+                    subscribers.iter().map(|(id, it)| (id.clone(), it.version)).collect();
                 cache = pdp
                     .admission()
                     .pool()
-                    .run_blocking(move || old.update(&own, &view.state, &org, ids))
+                    .run_blocking(move || old.update(&own, &view.state, &org, versions))
                     .await?;
                 Ok::<_, Error>(read)
             };
@@ -145,7 +176,7 @@ impl Publisher {
                 return drop(self.fleets.lock().remove(&org));
             };
             let (position, clock) = (Position::of(&read.view.state), read.view.state.clock);
-            for (id, offers) in subscribers {
+            for (id, Subscription { offers, .. }) in subscribers {
                 let Some(content) = cache.contents.get(&id).cloned() else { continue };
                 offers.send_if_modified(|offer| {
                     let terms = content.terms();
@@ -162,7 +193,7 @@ impl Publisher {
         }
     }
 
-    fn subscribers(&self, org: &OrgCode) -> Option<BTreeMap<CredentialId, Offers>> {
+    fn subscribers(&self, org: &OrgCode) -> Option<Fleet> {
         let mut fleets = self.fleets.lock();
         let fleet = fleets.get_mut(org)?;
         fleet.retain(|_, it| {
@@ -174,45 +205,55 @@ impl Publisher {
             fleets.remove(org);
             return None;
         }
-        Some(fleet.iter().map(|(id, it)| (id.clone(), it.offers.clone())).collect())
+        Some(fleet.clone())
+    }
+}
+
+impl Subscription {
+    fn has_partial_copy(&self) -> bool {
+        let offer = self.offers.borrow();
+        matches!(*offer, Some(Offer { content: Content::Copy { is_partial: true, .. }, .. }))
     }
 }
 
 impl Content {
     pub fn terms(&self) -> Option<Terms> {
-        if let Self::Copy(terms, _) = self { Some(*terms) } else { None }
+        if let Self::Copy { terms, .. } = self { Some(*terms) } else { None }
     }
 }
 
 impl Cache {
-    fn update(mut self, pdp: &Pdp, state: &State, org: &OrgCode, ids: Vec<CredentialId>) -> Self {
+    fn update(mut self, pdp: &Pdp, state: &State, org: &OrgCode, versions: Versions) -> Self {
         let Some(org) = state.orgs.get(org) else { return Self::default() };
-        if self.is_current(state, org) && self.contents.keys().eq(&ids) {
+        if self.is_current(state, org) && self.versions == versions {
             return self;
         }
         let (projector, last_erasure) = (Projector::new(state, org), org.last_erasure());
         let common = projector.common(|issuer, url| pdp.fetched_keys(issuer, url, &state.platform));
-        let common = CachedPart::new(common, self.common);
+        // Every build can decode all of the common part.
+        let common = CachedPart::new(common, VersionRange::SUPPORTED.max, self.common);
         let valid = BTreeMap::from_iter(state.followers(org));
         let mut new = Self { selected: Some((state.clone(), Instant::now())), ..Self::default() };
-        for id in ids {
+        for (id, version) in versions.clone() {
             let Some(follower) = valid.get(&id) else {
                 new.contents.insert(id, Content::Revoked);
                 continue;
             };
-            let local = CachedPart::new(projector.local(follower), self.local.remove(&id));
-            let content = match (common.1.clone(), local.1.clone()) {
+            let local = CachedPart::new(projector.local(follower), version, self.local.remove(&id));
+            let is_partial = local.is_partial;
+            let content = match (common.packed.clone(), local.packed.clone()) {
                 (Ok(common), Ok(local)) => {
                     let (parts, offline_seconds) =
                         ([common.hash, local.hash], follower.offline_seconds);
-                    Content::Copy(Terms { parts, offline_seconds, last_erasure }, [common, local])
+                    let terms = Terms { parts, offline_seconds, last_erasure };
+                    Content::Copy { terms, parts: [common, local], is_partial }
                 }
                 (Err(error), _) | (_, Err(error)) => Content::Failed(error),
             };
             new.contents.insert(id.clone(), content);
             new.local.insert(id, local);
         }
-        Self { common: Some(common), ..new }
+        Self { versions, common: Some(common), ..new }
     }
 
     /// Whether only other organisations have changed.
@@ -227,11 +268,14 @@ impl Cache {
 }
 
 impl CachedPart {
-    fn new(selection: Selection, old: Option<Self>) -> Self {
-        let packed = match old {
-            Some(Self(old, packed)) if old == selection => packed,
-            _changed => Packed::new(&selection.redact()).map_err(|error| error.to_string()),
-        };
-        Self(selection, packed)
+    fn new(selection: Selection, version: ClusterVersion, old: Option<Self>) -> Self {
+        if let Some(old) = old.filter(|old| old.version == version && old.selection == selection) {
+            return Self { selection, ..old };
+        }
+
+        let mut part = selection.redact();
+        let is_partial = part.limit_to(version);
+        let packed = Packed::new(&part).map_err(|error| error.to_string());
+        Self { selection, version, packed, is_partial }
     }
 }

@@ -56,6 +56,10 @@ pub(in crate::service) async fn local_contacts(service: &Inner, org: Option<&Org
             Some((id, contact))
         }));
     }
+
+    for id in service.followers.publisher.outdated() {
+        all.entry(id).and_modify(|contact| contact.is_outdated = true);
+    }
     all
 }
 
