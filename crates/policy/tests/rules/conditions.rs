@@ -1,8 +1,12 @@
 //! List filters, `who-can` and previews equal single checks at every boundary value.
 
 mod denials;
+mod opening_hours;
 mod previews;
 mod properties;
+mod rule_decisions;
+mod rule_filters;
+mod rule_grammar;
 
 use std::collections::BTreeSet;
 
