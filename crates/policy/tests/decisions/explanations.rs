@@ -223,8 +223,9 @@ proptest! {
 fn what_is_offered_to_people_can_be_commanded_and_permits() {
     let mut runner = TestRunner::deterministic();
     let (mut followed, mut kinds) = (0, BTreeSet::new());
+    let states = prop_oneof![1 => state(), 3 => state_with_rules()];
     for _ in 0..600 {
-        let mut state = state().new_tree(&mut runner).expect("a state").current();
+        let mut state = states.new_tree(&mut runner).expect("a state").current();
         state.put(&cluster());
         state.put(&operator());
         for _ in 0..40 {
@@ -255,7 +256,9 @@ fn what_is_offered_to_people_can_be_commanded_and_permits() {
         }
     }
     assert!(followed > 100, "only {followed} remedies were offered");
-    for wanted in ["resume", "user sets", "application roles", "application edit"] {
+    for wanted in
+        ["resume", "user sets", "user-group members", "application roles", "application edit"]
+    {
         assert!(kinds.contains(wanted), "no `{wanted}` among {kinds:?}");
     }
 }

@@ -14,19 +14,6 @@ use crate::support::*;
 const PLACES: [Option<&str>; 5] =
     [None, Some("org"), Some("zone:z1"), Some("concept:c1"), Some("store:north-1")];
 
-/// A state with a catalogue, places and users, whose permission sets are all assigned directly.
-fn staffed() -> impl Strategy<Value = State> {
-    (platform(), clock(), vec(people_object(), 60..120)).prop_map(|(platform, clock, people)| {
-        let mut state = State::default();
-        let orgs = ORGS.map(|code| org(code, true, None));
-        let sites = ORGS.into_iter().flat_map(sites);
-        for object in orgs.into_iter().chain([platform, clock]).chain(sites).chain(people) {
-            state.put(&object);
-        }
-        state
-    })
-}
-
 fn requests(state: &State) -> Vec<Request<'_>> {
     let mut all = Vec::new();
     for (org, user) in ORGS.into_iter().flat_map(|org| USERS.map(|user| (org, user))) {

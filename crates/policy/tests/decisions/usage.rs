@@ -58,8 +58,8 @@ proptest! {
             let whole = listed(&state, org, of, None, usize::MAX);
             let keys: Vec<String> = whole.grants.iter().map(Used::key).collect();
             prop_assert!(!whole.more && keys.is_sorted_by(|a, b| a < b), "{:?}", keys);
-            // The places of an access control are not part of its grant.
-            let is_placed = |used: &Used| matches!(used, Used::Control(..)) && object.starts_with("store:");
+            // The places of an access control or a membership are not part of its grant.
+            let is_placed = |used: &Used| matches!(used, Used::Control(..) | Used::Membership(..)) && object.starts_with("store:");
             prop_assert!(whole.grants.iter().all(|used| of.is_none_or(|object| used.touches(object) || is_placed(used))));
             let (mut paged, mut after): (Vec<String>, Option<String>) = (Vec::new(), None);
             loop {

@@ -4,12 +4,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::authority::rights::AdminRights;
+use bailiwick_policy::condition::Value;
 use bailiwick_policy::decide::evaluate::people::places;
 use bailiwick_policy::decide::evaluate::{MatchedEndpoint, decide};
 use bailiwick_policy::decide::request::{
     Ask, Context, EntityAction, Obligations, Request, Subject, Verdict,
 };
+use bailiwick_policy::decide::target;
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::Impact;
@@ -28,6 +31,49 @@ pub enum Asked {
     Module(String, Action),
     Scope(String),
     Entity(String, EntityAction),
+    /// An action that a rule names, as `TYPE/ACTION`.
+    Action(String),
+}
+
+/// The properties of requests for an action, each with its time in hours after [`MONDAY`]. `ME`
+/// stands for the subject.
+const SAMPLES: [(&str, u64); 6] = [
+    ("", 3),
+    ("resource.amount=20 resource.paid=20 resource.created_by=eve context.cashier=eve", 9),
+    ("resource.amount=40 resource.paid=20 resource.created_by=ME context.cashier=eve", 14),
+    ("resource.amount=70 resource.paid=90 resource.created_by=eve context.cashier=ME", 6 * 24 + 12),
+    ("resource.amount=-1 resource.created_by=eve", 24 + 12),
+    ("resource.created_by=ME", 3),
+];
+
+/// The start of 2025-06-16 in UTC, which is the day after that on which the tests' clocks start.
+const MONDAY: Tick = Tick(1_750_032_000_000);
+
+/// The positions of the sample requests for an action that are permitted, and not only at some
+/// places. They use the subject and the context of `request`.
+pub fn permitted_samples(state: &State, action: &str, request: &Request<'_>) -> BTreeSet<usize> {
+    let (entity, action) = action.split_once('/').expect("TYPE/ACTION");
+
+    let mut permitted = BTreeSet::new();
+    for (position, (properties, hours)) in SAMPLES.into_iter().enumerate() {
+        let mut resource = ActionResource::new(entity, action);
+        resource.time = Some(Tick(MONDAY.0 + hours * 3_600_000));
+        for (name, value) in properties.split(' ').filter_map(|pair| pair.split_once('=')) {
+            let value = value.replace("ME", &request.subject.to_string());
+            resource.insert(name, Value::parse(&value)).expect("a property");
+        }
+
+        let asked = target::Asked::Action(Box::new(resource));
+        let target = asked.target(state, request.org, request.context, || None);
+        let selected = target.select(request.org, request.subject, |it| decide(state, it));
+        let decision = decide(state, &selected.request);
+        if decision.verdict() == Verdict::Permit
+            && !decision.obligations.contains(Obligations::PLACES)
+        {
+            permitted.insert(position);
+        }
+    }
+    permitted
 }
 
 /// Two states, and every question about an org that is in both.
@@ -140,6 +186,8 @@ impl<'a> Answers<'a> {
             [call(""), call("?type=extension")]
         });
         let mut asked: BTreeSet<Asked> = calls.collect();
+        let rules = orgs.iter().flat_map(|org| org.rules.iter());
+        asked.extend(rules.map(|rule| Asked::Action(rule.terms.allow.to_string())));
         for state in [before, after] {
             let platform = &state.platform;
             asked.extend(platform.modules.iter().flat_map(|module| {
@@ -273,6 +321,7 @@ impl<'a> Answers<'a> {
                 Asked::Module(module, action) => Ask::Module { module, action: *action },
                 Asked::Scope(scope) => Ask::Scope { scope },
                 Asked::Entity(entity, action) => Ask::Entity { entity, action: *action },
+                Asked::Action(_) => Ask::Scope { scope: "" },
             };
             if is_place && !matches!(ask, Ask::Endpoint { .. }) {
                 continue;
@@ -282,7 +331,11 @@ impl<'a> Answers<'a> {
                     continue;
                 }
                 let instances = [(false, None), (true, None), (true, Some(me.as_str()))];
-                let count = if is_place || matches!(ask, Ask::Module { .. }) { 1 } else { 3 };
+                let count = if is_place || matches!(asked, Asked::Module(..) | Asked::Action(_)) {
+                    1
+                } else {
+                    3
+                };
                 for (instance, created_by) in instances.into_iter().take(count) {
                     let context = Context {
                         place: place.as_deref(),
@@ -291,15 +344,41 @@ impl<'a> Answers<'a> {
                         ..Context::default()
                     };
                     let request = Request { org: self.org, subject, ask, context };
-                    let (was, is) =
-                        (self.answer(self.before, &request), self.answer(self.after, &request));
-                    if was != is {
-                        return Some(format!("{request:?}: {was:?}, then {is:?}"));
+                    if let Some(difference) = self.difference(asked, &request) {
+                        return Some(format!("{request:?}: {difference}"));
                     }
                 }
             }
         }
         None
+    }
+
+    fn difference(&self, asked: &Asked, request: &Request<'_>) -> Option<String> {
+        let states = [self.before, self.after];
+        if let Asked::Action(action) = asked {
+            let [was, is] = states.map(|state| permitted_samples(state, action, request));
+            return (was != is).then(|| format!("{action} {was:?}, then {is:?}"));
+        }
+
+        let [was, is] = states.map(|state| self.answer(state, request));
+        (was != is).then(|| format!("{was:?}, then {is:?}"))
+    }
+
+    /// Whether the answers bear out an entry of an impact. Rules are compared for any values and any
+    /// opening hours, which samples cannot confirm, so a rule only has to be held at the place.
+    fn confirms(&self, subject: &str, told: &Entitlement) -> bool {
+        let Some(rule) = rule_of(told) else {
+            return self.differing(subject, |asked, _| Self::is_about(told, asked)).is_some();
+        };
+
+        let place = told.place.to_string();
+        let request = Request {
+            org: self.org,
+            subject: Subject::parse(subject).expect("a subject"),
+            ask: Ask::Rule { rule },
+            context: Context { place: Some(&place), ..Context::default() },
+        };
+        [self.before, self.after].iter().any(|state| self.answer(state, &request).is_some())
     }
 
     /// Returns whether a question is about this entry of an impact.
@@ -309,12 +388,13 @@ impl<'a> Answers<'a> {
             (What::Scope(scope, opened, _), asked) => match asked {
                 Asked::Scope(of) => of == scope.as_str(),
                 Asked::Entity(entity, _) => opened.as_ref().is_some_and(|of| of.as_str() == entity),
-                Asked::Call(..) | Asked::Module(..) => false,
+                Asked::Call(..) | Asked::Module(..) | Asked::Action(_) => false,
             },
             (What::Permission(permission), Asked::Module(module, action)) => {
                 permission.module.as_str() == module && permission.action == *action
             }
             (What::Node(node), Asked::Entity(entity, EntityAction::View)) => **node == **entity,
+            (What::Node(text), Asked::Action(action)) => text.split(' ').nth(1) == Some(action),
             (What::Endpoint(id), Asked::Call(_, _, names)) => names.contains(id.as_str()),
             (What::Permission(_) | What::Node(_) | What::Endpoint(_) | What::StandardUsers, _) => {
                 false
@@ -336,6 +416,12 @@ impl<'a> Answers<'a> {
         };
         self.places.iter().flatten().map(String::as_str).filter(reaches).collect()
     }
+}
+
+/// The rule that an entry of an impact names.
+fn rule_of(told: &Entitlement) -> Option<&str> {
+    let What::Node(text) = &told.what else { return None };
+    Some(text.split_once(" (rule ")?.1.split_once(')')?.0)
 }
 
 /// Asserts that an impact is what asking every question finds, now and at each later moment.
@@ -397,13 +483,10 @@ pub fn exact(
                 .chain(&row.gained_examples)
                 .filter(|told| told.what != What::StandardUsers)
             {
-                let about = |answers: &Answers<'_>| {
-                    answers.differing(&subject, |asked, _| Answers::is_about(told, asked))
-                };
                 let now = [(before.clone(), after.clone())];
-                let differs = if row.later { &later[..] } else { &now }
-                    .iter()
-                    .any(|(was, is)| about(&Answers::new(was, is, org).everywhere()).is_some());
+                let differs = if row.later { &later[..] } else { &now }.iter().any(|(was, is)| {
+                    Answers::new(was, is, org).everywhere().confirms(&subject, told)
+                });
                 prop_assert!(
                     differs,
                     "{} is told of {:?}, and no answer differs: {:?}",
@@ -426,6 +509,10 @@ pub fn exact(
                 number % stride == 0 && is_told_apart(place)
             };
             prop_assert_eq!(now.differing(&subject, &mut some), None, "{} is not told", subject);
+            let actions = |asked: &Asked, place: Option<&str>| {
+                matches!(asked, Asked::Action(_)) && is_told_apart(place)
+            };
+            prop_assert_eq!(now.differing(&subject, actions), None, "{} is not told", subject);
             for (was, is) in &later {
                 prop_assert_eq!(
                     Answers::new(was, is, org).differing(&subject, &mut some),

@@ -18,8 +18,10 @@ use proptest::sample::select;
 mod answers;
 pub mod files;
 mod people;
+mod rules;
 pub use answers::*;
 pub use people::*;
+pub use rules::*;
 
 pub const ORGS: [&str; 2] = ["acme", "beta"];
 pub const STORES: [&str; 5] =
@@ -231,7 +233,7 @@ pub enum Act {
 }
 
 pub fn act() -> impl Strategy<Value = Act> {
-    let any = || prop_oneof![8 => object(), 8 => people_object(), 1 => group_sets(), 1 => clock(), 1 => platform()];
+    let any = || prop_oneof![8 => object(), 8 => people_object(), 3 => version_4_object(), 1 => group_sets(), 1 => clock(), 1 => platform()];
     prop_oneof![4 => any().prop_map(Act::Put), 1 => any().prop_map(|object| Act::Remove(object.id()))]
 }
 
@@ -263,10 +265,11 @@ pub fn play(state: &mut State, acts: &[Act]) -> Vec<Delta> {
 
 /// A state that has both orgs, and maybe much else.
 pub fn state() -> impl Strategy<Value = State> {
-    state_with_direct_sets().prop_map(|state| inheriting(state, &["bob"]))
+    (state_with_direct_sets(), vec(version_4_object(), 0..20))
+        .prop_map(|(state, objects)| with_version_4(inheriting(state, &["bob"]), objects))
 }
 
-/// Like [`state`], but no user inherits a permission set.
+/// Like [`state`], but without inherited permission sets and objects of cluster version 4.
 pub fn state_with_direct_sets() -> impl Strategy<Value = State> {
     (vec(object(), 0..120), option::of((platform(), clock(), vec(people_object(), 0..80))))
         .prop_map(|(objects, people)| {
@@ -282,6 +285,19 @@ pub fn state_with_direct_sets() -> impl Strategy<Value = State> {
             }
             state
         })
+}
+
+/// A state with a catalogue, places and users, whose permission sets are all assigned directly.
+pub fn staffed() -> impl Strategy<Value = State> {
+    (platform(), clock(), vec(people_object(), 60..120)).prop_map(|(platform, clock, people)| {
+        let mut state = State::default();
+        let orgs = ORGS.map(|code| org(code, true, None));
+        let sites = ORGS.into_iter().flat_map(sites);
+        for object in orgs.into_iter().chain([platform, clock]).chain(sites).chain(people) {
+            state.put(&object);
+        }
+        state
+    })
 }
 
 /// The path of a request: well formed more often than not.

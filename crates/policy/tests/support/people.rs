@@ -24,7 +24,7 @@ pub const ZONES: [&str; 4] = ["z1", "z2", "Z3", "z4"];
 pub const CONCEPTS: [&str; 2] = ["c1", "c2"];
 pub const USERS: [&str; 3] = ["ann", "bob", "Cy"];
 pub const APPLICATIONS: [&str; 2] = ["till-sync", "widget"];
-const USER_GROUPS: [&str; 3] = ["staff", "buyers", "night"];
+pub(super) const USER_GROUPS: [&str; 3] = ["staff", "buyers", "night"];
 const CONTROLS: [&str; 4] = ["clerks", "loyalty", "orders", "gone"];
 const SETS: [&str; 4] = ["desk", "phone", "standard", "gone"];
 const ROLES: [&str; 5] = ["custom", "advanced", "extensions", "agent", "gone"];
@@ -58,7 +58,7 @@ pub const SCOPES: [&str; 16] = [
     "unheard of",
 ];
 
-fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
+pub(super) fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().unwrap()
 }
 
@@ -73,7 +73,7 @@ fn ids<T: std::str::FromStr<Err: std::fmt::Debug> + std::fmt::Debug + Ord + Clon
     })
 }
 
-fn place() -> impl Strategy<Value = Place> {
+pub(super) fn place() -> impl Strategy<Value = Place> {
     prop_oneof![
         2 => Just(Place::Org),
         3 => select(&ZONES[..]).prop_map(|code| Place::Zone(id(code))),
@@ -82,7 +82,7 @@ fn place() -> impl Strategy<Value = Place> {
     ]
 }
 
-fn places(least: usize) -> impl Strategy<Value = Vec<Place>> {
+pub(super) fn places(least: usize) -> impl Strategy<Value = Vec<Place>> {
     vec(place(), least..3).prop_map(|mut places| {
         places.sort();
         places.dedup();
@@ -90,7 +90,7 @@ fn places(least: usize) -> impl Strategy<Value = Vec<Place>> {
     })
 }
 
-fn bounds() -> impl Strategy<Value = Bounds> {
+pub(super) fn bounds() -> impl Strategy<Value = Bounds> {
     let bound = || option::weighted(0.5, tick());
     prop_oneof![
         4 => Just(Bounds::ALWAYS),
@@ -151,10 +151,14 @@ pub fn sites(of: &str) -> Vec<Stored> {
         .collect()
 }
 
+/// The same store in a zone and a concept. A store in a zone also gets a time zone.
 fn sited(mut object: Stored, zone: Option<&str>, concept: Option<&str>) -> Stored {
     if let Stored::Store(store) = &mut object {
         let store = Arc::make_mut(store);
         (store.zone, store.concept) = (zone.map(id), concept.map(id));
+        let details =
+            StoreDetails { time_zone: Some("Europe/London".into()), ..Default::default() };
+        store.details = zone.map(|_| details.into());
     }
     object
 }
@@ -276,7 +280,7 @@ fn user_group() -> impl Strategy<Value = Stored> {
 }
 
 /// The user group that [`inheriting`] gives a user.
-fn own_group(user: &str) -> UserGroupId {
+pub(super) fn own_group(user: &str) -> UserGroupId {
     id(&format!("sets-of-{}", user.to_lowercase()))
 }
 
@@ -543,6 +547,7 @@ pub fn platform() -> impl Strategy<Value = Stored> {
 pub enum Other {
     Module(&'static str, Action),
     Scope(String),
+    Rule(&'static str),
     Entity(&'static str, EntityAction),
 }
 
@@ -571,6 +576,7 @@ impl Inquiry {
             None => call.ask,
             Some(Other::Module(module, action)) => Ask::Module { module, action: *action },
             Some(Other::Scope(scope)) => Ask::Scope { scope },
+            Some(Other::Rule(rule)) => Ask::Rule { rule },
             Some(Other::Entity(entity, action)) => Ask::Entity { entity, action: *action },
         };
         let context = Context {
@@ -631,6 +637,7 @@ fn other() -> impl Strategy<Value = Other> {
     prop_oneof![
         3 => (select(&MODULES[..]), action()).prop_map(|(module, action)| Other::Module(module, action)),
         3 => select(&SCOPES[..]).prop_map(|scope| Other::Scope(scope.to_owned())),
+        2 => select(&RULES[..]).prop_map(Other::Rule),
         1 => Just(Other::Scope(" blank ".to_owned())),
         3 => (select(&NODES[..]), entity).prop_map(|(node, action)| Other::Entity(node, action)),
     ]
