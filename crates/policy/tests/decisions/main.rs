@@ -9,6 +9,7 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod access_rules;
 mod agreement;
 mod equivalence;
 mod explanations;
