@@ -1,5 +1,5 @@
-//! Compares the decisions on an action with conditions. Cedar decides which of the rows' scopes the
-//! subject has, and then the action, with one policy for each row.
+//! Compares the decisions on an action with conditions. Cedar decides which scopes and rules the
+//! subject holds, and then the action, with one policy for each row and rule.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -21,11 +21,13 @@ use crate::corpus::{ORG, Question};
 use crate::scene::Made;
 use crate::translate::Translation;
 
-/// Midnight before Monday, 5 January 1970, in Tokyo.
-const MONDAY_MINUTES: u64 = (4 * 24 - 9) * 60;
+/// Midnight before Monday, 7 January 2030, in Tokyo.
+const MONDAY_MINUTES: u64 = (21_921 * 24 - 9) * 60;
 
 /// Each property with its Cedar type, if that is an extension, and values around its bounds.
-const PROPERTIES: [(&str, &str, Option<&str>, &[&str]); 4] = [
+const PROPERTIES: [(&str, &str, Option<&str>, &[&str]); 6] = [
+    ("resource", "paid", Some("decimal"), &["49.9999", "50.0"]),
+    ("context", "cashier", None, &["ann", "ben", "cas"]),
     ("resource", "amount", Some("decimal"), &["-1.0", "49.9999", "50.0", "50.0001", "50.01"]),
     ("action", "kind", None, &["cash", "card", "Cash"]),
     ("context", "mfa", None, &["true", "false"]),
@@ -41,21 +43,21 @@ pub fn compare(
     index: &Index,
     counts: &mut Counts,
 ) -> Result<Vec<Difference>, Box<dyn Error>> {
-    let policy = |(scope, tests): &(String, String)| {
+    let policy = |(needed, tests): &(String, String)| {
         format!(
-            "permit(principal, action, resource) when {{ context.scopes.contains({scope:?}) && {tests} }};"
+            "permit(principal, action, resource) when {{ context.held.contains({needed:?}) && {tests} }};"
         )
     };
-    let policies: PolicySet = String::from_iter(made.rows.iter().map(policy)).parse()?;
+    let policies: PolicySet = String::from_iter(made.alternatives.iter().map(policy)).parse()?;
     let (mut chance, mut differences) = (Chance::new(made.scene.clock.0), Vec::new());
     for _ in 0..made.questions.len() / 10 {
-        let (mut question, resource, mut facts) = draw(made, &mut chance)?;
-        let mut scopes = Vec::new();
-        for (scope, _) in &made.rows {
-            question.resource = format!("scope:{scope}");
-            scopes.extend(translation.ask(&question)?.permit.then_some(scope));
+        let (question, resource, mut facts) = draw(made, &mut chance)?;
+        let mut held = Vec::new();
+        for (needed, _) in &made.alternatives {
+            let probe = Question { resource: needed.clone(), ..question.clone() };
+            held.extend(translation.ask(&probe)?.permit.then_some(needed));
         }
-        facts.insert("scopes", json!(scopes));
+        facts.insert("held", json!(held));
         let any: EntityUid = r#"Action::"issue""#.parse()?;
         let context = Context::from_json_value(json!(facts), None)?;
         let request = Request::new(any.clone(), any.clone(), any, context, None)?;
@@ -89,7 +91,7 @@ fn draw(made: &Made, chance: &mut Chance) -> Result<(Question, String, Facts), S
     let (store, part) = *chance.pick(&Vec::from_iter(&document.stores));
     let created_by =
         chance.pick(&[None, Some(user.as_str()), Some("ann"), Some("gone")]).map(str::to_owned);
-    let mut facts = Facts::from([("subject", json!(user))]);
+    let mut facts = Facts::from([("subject", json!(user)), ("store", json!(store))]);
     facts.extend(created_by.iter().map(|name| ("creator", json!(name))));
     let (day, minute) = (chance.below(7) as u64, *chance.pick(&[0, 479, 480, 1199, 1200]));
     if json!(part).pointer("/details/time_zone").is_some_and(|zone| zone.is_string()) {
@@ -97,7 +99,7 @@ fn draw(made: &Made, chance: &mut Chance) -> Result<(Question, String, Facts), S
     }
     let time = Some(Tick((MONDAY_MINUTES + day * 24 * 60 + minute) * 60_000));
     let mut resource = ActionResource { time, ..ActionResource::new("payback", "issue") };
-    for (source, name, extension, values) in chance.some(&PROPERTIES, 3, 4) {
+    for (source, name, extension, values) in chance.some(&PROPERTIES, 5, 6) {
         let value = chance.word(values);
         resource.insert(&format!("{source}.{name}"), Value::parse(value))?;
         let plain = value.parse().unwrap_or_else(|_| json!(value));
@@ -109,6 +111,7 @@ fn draw(made: &Made, chance: &mut Chance) -> Result<(Question, String, Facts), S
     let question = Question {
         subject: format!("user:{user}"),
         action: "use".to_owned(),
+        resource: "scope:".to_owned(),
         place: Some(format!("store:{store}")),
         instance: true,
         created_by,

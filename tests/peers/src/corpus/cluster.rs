@@ -36,7 +36,7 @@ impl Cluster {
     /// A cluster with a catalogue, and the org of a scene with its first owner `ann`.
     pub fn new(catalogue: &Platform) -> Result<Self, String> {
         let mut cluster = Self { state: State::default(), now: START, requests: 0 };
-        cluster.state.cluster_version = ClusterVersion::V3;
+        cluster.state.cluster_version = ClusterVersion::V4;
         cluster.run_as(
             Actor::System,
             Command::InitCluster {

@@ -4,6 +4,7 @@
 mod endpoints;
 mod machines;
 mod questions;
+mod rules;
 mod shops;
 mod staff;
 mod table;
@@ -27,8 +28,8 @@ pub struct Made {
     pub cluster: Cluster,
     /// What is asked.
     pub questions: Vec<Question>,
-    /// The rows of the action table: each scope, with its tests as a Cedar expression.
-    pub rows: Vec<(String, String)>,
+    /// The rows and rules of the action: each as `scope:ID` or `rule:ID`, with its tests in Cedar.
+    pub alternatives: Vec<(String, String)>,
 }
 
 /// What a scene is made with.
@@ -94,7 +95,9 @@ pub fn make(seed: u64, requests: usize, catalogue: &Platform) -> Result<Made, St
     staff::people(&mut making)?;
     staff::group_sets(&mut making)?;
     machines::make(&mut making)?;
-    let rows = table::make(&mut making)?;
+    let alternatives = [table::make(&mut making)?, rules::make(&mut making)?].concat();
+    rules::hours(&mut making)?;
+    rules::placed_memberships(&mut making)?;
     shops::endings(&mut making)?;
     let mut scene = Scene {
         about: format!("seed {seed}"),
@@ -108,5 +111,5 @@ pub fn make(seed: u64, requests: usize, catalogue: &Platform) -> Result<Made, St
     scene.document = making.document()?;
     let questions =
         questions::ask(&mut making.chance, &scene, &scene.catalogue(catalogue), requests);
-    Ok(Made { scene, cluster: making.cluster, questions, rows })
+    Ok(Made { scene, cluster: making.cluster, questions, alternatives })
 }

@@ -20,7 +20,7 @@ const SCOPES: [(&str, bool); 3] =
 /// Users beside the first owner, `ann`; the last two are customers.
 pub const USERS: [&str; 8] = ["ben", "cas", "dee", "eli", "gus", "hal", "fay", "ivy"];
 /// User groups; the last is for customers.
-const USER_GROUPS: [&str; 4] = ["Staff", "Leads", "Night", "Buyers"];
+pub(super) const USER_GROUPS: [&str; 4] = ["Staff", "Leads", "Night", "Buyers"];
 /// Custom controls.
 const CONTROLS: [&str; 3] = ["Clerks", "Returns", "Stock take"];
 /// Custom sets.
@@ -92,7 +92,7 @@ fn place(making: &mut Making) -> Place {
     }
 }
 
-fn places(making: &mut Making, least: usize) -> Vec<Place> {
+pub(super) fn places(making: &mut Making, least: usize) -> Vec<Place> {
     let count = least + making.chance.below(2);
     (0..count).map(|_| place(making)).collect()
 }

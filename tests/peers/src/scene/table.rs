@@ -10,8 +10,11 @@ use super::shops::STORES;
 use super::{Making, id};
 use crate::corpus::ORG;
 
-/// For each fact, its tests in both languages. `day` is 0 on Monday.
-const TESTS: [(&str, &[(&str, &str)]); 6] = [
+/// The name of a fact, and its tests in both languages.
+pub(super) type Fact = (&'static str, &'static [(&'static str, &'static str)]);
+
+/// `day` is 0 on Monday.
+pub(super) const TESTS: [Fact; 6] = [
     (
         "amount",
         &[
@@ -59,25 +62,32 @@ const TESTS: [(&str, &[(&str, &str)]); 6] = [
     ),
 ];
 
+/// Draws tests of one or two facts, and the Cedar expression that requires all of them.
+pub(super) fn draw_tests(making: &mut Making, facts: &[Fact]) -> (Vec<&'static str>, String) {
+    let mut drawn = Vec::new();
+    let mut terms = Vec::new();
+    for (fact, tests) in making.chance.some(facts, 1, 2) {
+        let (ours, theirs) = making.chance.pick(tests);
+        drawn.push(*ours);
+        terms.push(format!("context has {fact} && ({theirs})"));
+    }
+    (drawn, terms.join(" && "))
+}
+
 /// Gives the entity `payback` some rows for `issue`, and puts most stores in Tokyo's time zone.
 pub(super) fn make(making: &mut Making) -> Result<Vec<(String, String)>, String> {
     let document = making.document()?;
     let scopes: Vec<_> = document.access_controls.values().flat_map(|it| &it.scopes).collect();
     let (mut table, mut translated) = (Table::default(), Vec::new());
     for scope in making.chance.some(&scopes, 3, 6) {
-        let (mut require, mut terms) = (Vec::new(), Vec::new());
-        for (fact, tests) in making.chance.some(&TESTS, 1, 2) {
-            let (ours, theirs) = making.chance.pick(tests);
-            require.push(id(ours));
-            terms.push(format!("context has {fact} && ({theirs})"));
-        }
+        let (tests, condition) = draw_tests(making, &TESTS);
         table.rows.push(Row {
             action: "issue".into(),
             when: None,
-            require,
+            require: tests.into_iter().map(id).collect(),
             scopes: vec![scope.clone()],
         });
-        translated.push((scope.to_string(), terms.join(" && ")));
+        translated.push((format!("scope:{scope}"), condition));
     }
     table.declare_properties();
     making.cluster.run(Command::CreateEntity {

@@ -8,6 +8,7 @@
 
 mod gates;
 mod groups;
+mod members;
 mod people;
 mod places;
 mod plant;
@@ -107,6 +108,7 @@ impl Translation {
         let scopes = Scopes::from_source(&source);
         scopes::translate(&source, &scopes, &mut world);
         people::translate(&source, &mut world);
+        members::rules(&source, &mut world).map_err(|why| format!("invalid rule: {why}"))?;
         let names = Names { routes, looking: scopes.looking().collect(), now: scene.clock.0 };
         let (text, json) = (world.policies(), world.entities());
         let policies: PolicySet =

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use bailiwick_policy::document::AssignedPart;
-use serde_json::Value;
 
-use super::places::{Looks, is_closed, limits, place, within};
+use super::members::{self, Members};
+use super::places::{Looks, confine, limits, place, within};
 use super::routes::{Of, routes};
 use super::world::{Uid, World, list, uid};
 use super::{Plant, Source};
@@ -24,30 +24,22 @@ pub(super) fn translate(source: &Source<'_>, world: &mut World) {
 
 fn users(source: &Source<'_>, world: &mut World) {
     for (id, part) in &source.document.users {
-        let places: Vec<Uid> = part.places.iter().map(place).collect();
-        let has = |kind: &str| places.iter().any(|place| place.0 == kind);
-        for place in &places {
-            world.entity(uid("Bounds", id)).within(place.clone());
-        }
+        confine(source, &uid("User", id), &part.places, world);
         let user = world.entity(uid("User", id));
-        user.has("bounds", uid("Bounds", id).json());
         user.has("owner", part.user_type.to_string() == "owner");
         user.has("audience", part.audience.to_string());
-        user.has("places", places.iter().map(Uid::json).collect::<Vec<Value>>());
-        user.has("in_zones", has("Zone")).has("in_concepts", has("Concept"));
-        for place in places.into_iter().filter(|place| !is_closed(source, place)) {
-            user.within(place);
-        }
         for group in part.groups.iter().filter(|one| source.in_force(one.from, one.until)) {
             user.within(uid("UserGroup", &group.id));
         }
         for role in part.roles.iter().filter(|one| source.in_force(one.from, one.until)) {
             user.within(uid("Role", &role.id));
         }
-        sets(source, world, uid("User", id), &part.permission_sets);
+        sets(source, world, &Members::ordinary(&uid("User", id)), &part.permission_sets);
     }
     for (id, part) in &source.document.user_groups {
-        sets(source, world, uid("UserGroup", id), &part.permission_sets);
+        for members in members::of_group(source, id, world) {
+            sets(source, world, &members, &part.permission_sets);
+        }
     }
     for (id, part) in &source.document.applications {
         let application = world.entity(uid("Application", id));
@@ -63,16 +55,22 @@ fn users(source: &Source<'_>, world: &mut World) {
 }
 
 /// The permission sets of a user, or of the members of a user group.
-fn sets(source: &Source<'_>, world: &mut World, holder: Uid, grants: &[AssignedPart]) {
+fn sets(
+    source: &Source<'_>,
+    world: &mut World,
+    Members { who, limit }: &Members,
+    grants: &[AssignedPart],
+) {
     for grant in grants {
         let places: Vec<Uid> = grant.at.iter().flatten().map(place).collect();
         for (face, looks) in [("Views", Looks::Yes), ("Acts", Looks::No)] {
-            let when = format!("{} && {}", limits(source, grant), within(source, &places, looks));
+            let when =
+                format!("{} && {}", limits(source, grant), within(source, limit, &places, looks));
             let text = format!(
-                "permit(principal in {holder}, action, resource in {}) when {{ {when} }}",
+                "permit({who}, action, resource in {}) when {{ {when} }}",
                 uid(face, &grant.id)
             );
-            world.policy(format!("{holder}: {} {face}", grant.id), text);
+            world.policy(format!("{who}: {} {face}", grant.id), text);
         }
     }
 }
@@ -155,7 +153,8 @@ fn privileges(source: &Source<'_>, world: &mut World) {
     let own = source.document.roles.iter().map(|(id, part)| (id, &part.rights));
     let predefined = source.catalogue.roles.iter().map(|role| (&role.id, &role.rights));
     // A user's role holds at the user's own places.
-    let at = format!("(!(principal is User) || {})", within(source, &[], Looks::AsAsked));
+    let at =
+        format!("(!(principal is User) || {})", within(source, "principal", &[], Looks::AsAsked));
     let mut seen = BTreeSet::new();
     for (id, rights) in own.chain(predefined) {
         if seen.insert(id) {

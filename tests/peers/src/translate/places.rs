@@ -46,6 +46,24 @@ pub(super) fn translate(source: &Source<'_>, world: &mut World) {
     }
 }
 
+/// Gives an entity the places that limit its grants.
+pub(super) fn confine(source: &Source<'_>, limit: &Uid, places: &[Place], world: &mut World) {
+    let places: Vec<Uid> = places.iter().map(place).collect();
+    let bounds = uid("Bounds", format!("{}/{}", limit.0, limit.1));
+    for place in &places {
+        world.entity(bounds.clone()).within(place.clone());
+    }
+
+    let has = |kind: &str| places.iter().any(|place| place.0 == kind);
+    let entity = world.entity(limit.clone());
+    entity.has("bounds", bounds.json());
+    entity.has("places", places.iter().map(Uid::json).collect::<Vec<_>>());
+    entity.has("in_zones", has("Zone")).has("in_concepts", has("Concept"));
+    for place in places.into_iter().filter(|place| !is_closed(source, place)) {
+        entity.within(place);
+    }
+}
+
 /// Whether something may go on where no place is named (AC-22): looking may, at the places that it
 /// is limited to then.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -58,9 +76,9 @@ pub(super) enum Looks {
     No,
 }
 
-/// A condition: that a grant at places reaches where it is asked about, within the places of the
-/// principal, a user. No places are the whole org.
-pub(super) fn within(source: &Source<'_>, places: &[Uid], looks: Looks) -> String {
+/// A condition: that a grant at places reaches where it is asked about, within the places of `limit`,
+/// a [confined](confine) entity. No places are the whole org.
+pub(super) fn within(source: &Source<'_>, limit: &str, places: &[Uid], looks: Looks) -> String {
     let org = uid("Org", ORG);
     let all = [org.clone()];
     let places = if places.is_empty() || source.planted(Plant::GrantPlacesIgnored) {
@@ -69,33 +87,31 @@ pub(super) fn within(source: &Source<'_>, places: &[Uid], looks: Looks) -> Strin
         places
     };
     let bound = if source.planted(Plant::UserPlacesIgnored) {
-        "true"
+        "true".to_owned()
     } else {
-        "context.place in principal.places"
+        format!("context.place in {limit}.places")
     };
     let named = format!("context.place in {} && {bound}", list(places));
     let everywhere = if places.contains(&org) {
-        format!("principal.places.contains({org})")
+        format!("{limit}.places.contains({org})")
     } else {
         "false".to_owned()
     };
     // A zone and a concept may always have a store in common, now or later.
     let meets = places.iter().map(|place| {
         let crossing = match place.0 {
-            "Zone" => " || principal.in_concepts",
-            "Concept" => " || principal.in_zones",
-            _other => "",
+            "Zone" => format!(" || {limit}.in_concepts"),
+            "Concept" => format!(" || {limit}.in_zones"),
+            _other => String::new(),
         };
         // Only administration goes on at closed places.
         let administers = format!(
-            "(context.administers && ({place} in principal.places || principal.bounds in {place}))"
+            "(context.administers && ({place} in {limit}.places || {limit}.bounds in {place}))"
         );
         if is_closed(source, place) {
             administers
         } else {
-            format!(
-                "{place} in principal.places || principal in {place} || {administers}{crossing}"
-            )
+            format!("{place} in {limit}.places || {limit} in {place} || {administers}{crossing}")
         }
     });
     let meets = meets.collect::<Vec<_>>().join(" || ");

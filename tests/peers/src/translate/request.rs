@@ -73,6 +73,10 @@ fn asked(
             doing(names.looking.contains(scope), false, question.instance);
             ("use", uid("Use", scope))
         }
+        Some(("rule", rule)) => {
+            doing(false, false, true);
+            ("use", uid("Rule", rule))
+        }
         Some(("entity", entity)) if action == "view" => {
             doing(true, false, false);
             ("see", uid("Node", entity))

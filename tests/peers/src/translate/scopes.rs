@@ -9,6 +9,7 @@ use bailiwick_policy::document::AssignedPart;
 use bailiwick_policy::ids::ScopeId;
 use serde_json::Value;
 
+use super::members::{self, Members};
 use super::places::{Looks, MINE, limits, within};
 use super::routes::{Of, routes};
 use super::world::{Uid, World, list, uid};
@@ -253,47 +254,16 @@ struct Holding {
 pub(super) fn translate(source: &Source<'_>, scopes: &Scopes<'_>, world: &mut World) {
     scopes.translate(world);
     let mut holdings = Vec::new();
-    let mut controlled = Vec::new();
     for (group, part) in &source.document.user_groups {
-        for grant in &part.controls {
-            let Some(held) = of_control(source, grant) else { continue };
-            let group = uid("UserGroup", group);
-            let places: Vec<Uid> = grant.at.iter().flatten().map(super::places::place).collect();
-            let (name, who) = (format!("{group}: {}", grant.id), format!("principal in {group}"));
-            let when =
-                format!("{} && {}", limits(source, grant), within(source, &places, Looks::AsAsked));
-            let inert =
-                !held.iter().any(|id| scopes.known.contains_key(&scopes.proper(id.as_str())));
-            if !inert {
-                let employee = "principal.audience == \"employee\"";
-                let custom = "resource has custom && resource.custom";
-                let text = format!(
-                    "permit({who}, action == Action::\"see\", resource) when {{ {when} && {employee} && {custom} }}"
-                );
-                world.policy(format!("{name}: custom nodes"), text);
+        for members in members::of_group(source, group, world) {
+            for grant in &part.controls {
+                holdings.extend(of_grant(scopes, &members, grant, world));
             }
-            controlled.push(format!("({who} && {})", limits(source, grant)));
-            holdings.push(Holding { name, who, when, scopes: held });
         }
     }
-    for (audience, held) in &source.catalogue.default_scopes {
-        let anybody = if controlled.is_empty() {
-            "false".to_owned()
-        } else {
-            format!("({})", controlled.join(" || "))
-        };
-        let anybody =
-            if source.planted(Plant::DefaultsAlways) { "true".to_owned() } else { anybody };
-        let when = format!(
-            "principal has audience && principal.audience == \"{audience}\" && {anybody} && {}",
-            within(source, &[], Looks::AsAsked)
-        );
-        holdings.push(Holding {
-            name: format!("default scopes of {audience}s"),
-            who: "principal is User".to_owned(),
-            when,
-            scopes: held.clone(),
-        });
+    if source.planted(Plant::DefaultsAlways) {
+        let users = Members { who: "principal is User".to_owned(), limit: "principal".to_owned() };
+        holdings.extend(defaults(source, &users, "true"));
     }
     for (id, part) in &source.document.applications {
         let application = uid("Application", id);
@@ -319,6 +289,48 @@ pub(super) fn translate(source: &Source<'_>, scopes: &Scopes<'_>, world: &mut Wo
     every(source, scopes, &holdings, world);
 }
 
+/// What an access control gives to some members: its scopes, the default scopes, and the nodes of
+/// custom entities.
+fn of_grant(
+    scopes: &Scopes<'_>,
+    members: &Members,
+    grant: &AssignedPart,
+    world: &mut World,
+) -> Vec<Holding> {
+    let source = scopes.source;
+    let Some(held) = of_control(source, grant) else { return Vec::new() };
+    let Members { who, limit } = members;
+    let name = format!("{who}: {}", grant.id);
+    let places: Vec<Uid> = grant.at.iter().flatten().map(super::places::place).collect();
+    let in_force = limits(source, grant);
+    let when = format!("{in_force} && {}", within(source, limit, &places, Looks::AsAsked));
+
+    if held.iter().any(|id| scopes.known.contains_key(&scopes.proper(id.as_str()))) {
+        let employee = "principal.audience == \"employee\"";
+        let custom = "resource has custom && resource.custom";
+        let text = format!(
+            "permit({who}, action == Action::\"see\", resource) when {{ {when} && {employee} && {custom} }}"
+        );
+        world.policy(format!("{name}: custom nodes"), text);
+    }
+
+    let mut holdings = defaults(source, members, &in_force);
+    holdings.push(Holding { name, who: who.clone(), when, scopes: held });
+    holdings
+}
+
+/// The default scopes of each audience, which hold wherever the membership does.
+fn defaults(source: &Source<'_>, members: &Members, in_force: &str) -> Vec<Holding> {
+    let reaches = within(source, &members.limit, &[], Looks::AsAsked);
+    let all = source.catalogue.default_scopes.iter().map(|(audience, held)| Holding {
+        name: format!("default scopes of {audience}s"),
+        who: members.who.clone(),
+        when: format!("principal has audience && principal.audience == \"{audience}\" && {in_force} && {reaches}"),
+        scopes: held.clone(),
+    });
+    all.collect()
+}
+
 /// Endpoints that ask for all of several scopes: each must be reached, by whichever way.
 fn every(source: &Source<'_>, scopes: &Scopes<'_>, holdings: &[Holding], world: &mut World) {
     for route in routes(source) {
@@ -339,7 +351,8 @@ fn every(source: &Source<'_>, scopes: &Scopes<'_>, holdings: &[Holding], world: 
                 )
             });
             let ways: Vec<String> = ways.collect();
-            if ways.is_empty() { "false".to_owned() } else { format!("({})", ways.join(" || ")) }
+            // A long chain of `||` would exceed Cedar's recursion limit.
+            format!("[{}].contains(true)", ways.join(", "))
         });
         let each: Vec<String> = each.collect();
         let endpoint = uid("Endpoint", &route.id);
