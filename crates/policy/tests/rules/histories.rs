@@ -6,6 +6,7 @@
 //! now and at every later moment at which something begins or ends. `CHANGES=1000000 SEED=7` makes
 //! a longer run. A failure names the seed that repeats it.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bailiwick_policy::authority::rights::{AdminModule, AdminRights};
@@ -52,8 +53,12 @@ pub const SCOPES: [&str; 5] = [
     "wish.wish_manage",
     "wish.wish_readOwn",
 ];
-/// Actions that a table can limit, with amounts on both sides of the limits that are drawn.
-const ACTIONS: [&str; 3] = [
+/// The time of every request: Sunday 2025-06-22, at about 16:07 in London.
+pub const ASKED_AT: Tick = Tick(START + 7 * 86_400_000);
+/// Actions that a table or a rule can limit, with amounts on both sides of the limits that are drawn.
+const ACTIONS: [&str; 5] = [
+    "action:refund/issue?resource.amount=20",
+    "action:refund/issue?resource.amount=100",
     "action:order/update?resource.amount=100",
     "action:order/update?resource.amount=5000",
     "action:wish/update?resource.amount=5000",
@@ -194,7 +199,9 @@ pub fn access(state: &State, moments: &[Tick], changes: &[Delta]) -> Access {
     let mut targets = Vec::new();
     for place in STORE_PLACES {
         let context = Context { place: Some(place), ..Context::default() };
-        targets.extend(questions.iter().map(|it| it.target(state, "acme", context, || None)));
+        for question in &questions {
+            targets.push(question.target(state, "acme", context, || Some(ASKED_AT)));
+        }
     }
 
     let mut all = Access::new();
@@ -232,7 +239,7 @@ const CALLS: [(&str, &str); 5] = [
 ];
 pub const STORE_PLACES: [&str; 4] =
     ["store:north-1", "store:north-2", "store:south-1", "store:south-2"];
-/// The number of leading questions that scopes decide.
+/// The number of leading questions that scopes and rules decide.
 pub const SCOPED: usize = SCOPES.len() + ACTIONS.len();
 pub const QUESTIONS: usize = SCOPED + PERMISSIONS.len() + CALLS.len();
 
@@ -275,18 +282,54 @@ pub fn with_stores_open(state: &State) -> State {
     open
 }
 
+/// Whether a subject has a placed membership at a place. Their home admin may end it.
+pub fn is_lent_to(state: &State, subject: &str, place: &Place) -> bool {
+    let org = &state.orgs["acme"];
+    let Some(user) = subject.strip_prefix("user:") else { return false };
+    org.attachments.placed_memberships(&id(user)).iter().any(|it| it.place.covers(org, place))
+}
+
+/// Whether somebody administers anything at each of a user's own places.
+fn administers_home(rights: &AdminRights<'_>, subject: &str) -> bool {
+    let user = &rights.org.users[subject.trim_start_matches("user:")];
+    user.more().places.iter().all(|place| administers(rights, place))
+}
+
+/// What an actor can give through `may-assign`.
+pub struct Assigner {
+    /// The state before the change, with the actor in the groups that they may assign.
+    pub as_member: State,
+    /// The subjects who may gain what the actor has in that state.
+    pub assignees: BTreeSet<String>,
+}
+
 /// Describes what is wrong with an accepted change by somebody who isn't an owner, if anything.
 pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> Option<String> {
+    fault_with(before, after, actor, changes, None)
+}
+
+/// Like [`fault`], for an actor who may assign user groups.
+pub fn fault_with(
+    before: &State,
+    after: &State,
+    actor: &str,
+    changes: &[Delta],
+    assigner: Option<&Assigner>,
+) -> Option<String> {
     let moments = moments(before, after);
     let (had, has) = (access(before, &moments, changes), access(after, &moments, changes));
     if had == has {
         return None;
     }
     let rights = AdminRights::for_user(before, "acme", actor)?;
-    let of_actor = Delta { before: None, after: Some(Stored::User(rights.user.clone().into())) };
-    let own = access(&with_stores_open(before), &moments, &[of_actor]);
-    let own = |moment: u64, at: usize| {
-        own.get(&(format!("user:{actor}"), moment)).is_some_and(|answers| answers[at])
+    let of_actor = [Delta { before: None, after: Some(Stored::User(rights.user.clone().into())) }];
+    let access_in = |state: &State| access(&with_stores_open(state), &moments, &of_actor);
+    let own = LazyCell::new(|| access_in(before));
+    let as_member = LazyCell::new(|| access_in(assigner.map_or(before, |it| &it.as_member)));
+    let may_give = |subject: &str, moment: u64, at: usize| {
+        let is_assignee = assigner.is_some_and(|it| it.assignees.contains(subject));
+        let held: &Access = if is_assignee { &as_member } else { &own };
+        held.get(&(format!("user:{actor}"), moment)).is_some_and(|answers| answers[at])
     };
     // A moved store comes within the reach of people at its new place. The actor needs a right
     // there.
@@ -317,24 +360,27 @@ pub fn fault(before: &State, after: &State, actor: &str, changes: &[Delta]) -> O
     for ((subject, moment), now) in has.iter().filter(|((subject, _), _)| !owns(subject)) {
         let blank = vec![false; now.len()];
         let old = had.get(&(subject.clone(), *moment)).unwrap_or(&blank);
-        for at in 0..now.len() {
+        for at in (0..now.len()).filter(|at| now[*at] != old[*at]) {
             let (place, question) = (STORE_PLACES[at / QUESTIONS], at % QUESTIONS);
             let what = || format!("{subject} at {place}, question {question}, moment {moment}");
             let place: Place = place.parse().expect("a place");
             // An application may act by privileges and access groups, which users don't hold in
             // that form.
             let by_other_means = subject.starts_with("application:") && question >= SCOPED;
-            let given =
-                own(*moment, at) || by_other_means || (moves && administers(&rights, &place));
+            let given = may_give(subject, *moment, at)
+                || by_other_means
+                || (moves && administers(&rights, &place));
             // A call that is open to everybody is permitted without regard to the place, even if
             // its store was removed. Nobody gains anything at such a place.
             let is_there = place.is_known(&after.orgs["acme"]);
-            if now[at] && !old[at] && !given && is_there {
+            if now[at] && !given && is_there {
                 return Some(format!("{} gains what `{actor}` doesn't hold", what()));
             }
             let is_later_elsewhere = *moment > after.clock.0 && keeps_temporary_places(subject);
-            let is_elsewhere = is_later_elsewhere || is_suspended_elsewhere(subject, &place);
-            if old[at] && !now[at] && !administers(&rights, &place) && !is_elsewhere {
+            let is_elsewhere = is_later_elsewhere
+                || is_suspended_elsewhere(subject, &place)
+                || (is_lent_to(before, subject, &place) && administers_home(&rights, subject));
+            if old[at] && !administers(&rights, &place) && !is_elsewhere {
                 return Some(format!("{} loses it by `{actor}`, who has no right there", what()));
             }
         }

@@ -71,6 +71,9 @@ impl Assignments {
         for member in &user.more().groups {
             self.add(holder, &format!("user-group:{}", member.group), &Place::Org, member.bounds);
         }
+        for member in org.attachments.placed_memberships(&user.id) {
+            self.add(holder, &format!("placed in {}", member.group), &member.place, member.bounds);
+        }
         for grant in &user.more().roles {
             self.add(holder, &format!("role:{}", grant.role), &Place::Org, grant.bounds);
         }
@@ -79,6 +82,9 @@ impl Assignments {
     fn add_group(&mut self, org: &OrgState, group: &UserGroup) {
         let holder = &format!("user-group:{}", group.id);
         self.add_sets(holder, org.attachments.group_sets(&group.id));
+        for target in org.attachments.may_assign(&group.id) {
+            self.add(holder, &format!("may-assign:{target}"), &Place::Org, Bounds::ALWAYS);
+        }
 
         for grant in group.controls.iter() {
             let everywhere = grant.places.is_empty().then_some(&Place::Org);

@@ -1,6 +1,7 @@
 //! Draws a change and its sender, for every variant of `Mutation`.
 
 mod overlap;
+mod retail;
 
 use bailiwick_policy::action_table::{Row, Table};
 use bailiwick_policy::audit_retention::Floor;
@@ -60,7 +61,7 @@ macro_rules! generators {
 }
 
 generators! {
-    Basic: 52, |draw| draw.basic();
+    Basic: 64, |draw| draw.basic();
     Apply: 3, |draw| draw.by_person(Draw::policy_file);
     Revert: 3, |draw| draw.by_person(Draw::undo);
     Propose: 8, |draw| draw.by_person(Draw::proposal);
@@ -73,6 +74,10 @@ generators! {
     AssignGroupSets: 4, |draw| draw.by_person(Draw::group_sets);
     Widen: 3, |draw| draw.by_person(Draw::widening);
     Reassign: 5, |draw| draw.by_person(Draw::reassignment);
+    Rule: 4, |draw| draw.by_person(Draw::rule);
+    Hours: 3, |draw| draw.by_person(Draw::hours);
+    PlaceMembers: 5, |draw| draw.by_person(Draw::loan);
+    MayAssign: 2, |draw| draw.by_person(Draw::may_assign);
     Schedule: 8, |draw| draw.by_person(Draw::schedule);
     CancelSchedule: 4, |draw| draw.by_person(|it| schedules::cancel(it.pending_schedule().0));
     RunSchedule: 3, |draw| draw.run();
@@ -180,7 +185,7 @@ impl Draw<'_> {
     }
 
     fn basic(&mut self) -> Sent {
-        match self.dice.below(52) {
+        match self.dice.below(64) {
             0 => {
                 self.world.now = self.soon();
                 (Actor::System, Command::Tick { to: Tick(self.world.now) })
@@ -196,6 +201,7 @@ impl Draw<'_> {
                 deferred::rename_user_group(some(it.dice, &GROUPS), some(it.dice, &NAMES))
             }),
             25..=32 => self.by_person(Self::limits),
+            33..=44 => self.hiring(),
             _ => self.by_person(Self::change),
         }
     }
@@ -213,7 +219,7 @@ impl Draw<'_> {
     /// A change of the policy that can be deferred.
     fn change(&mut self) -> Command {
         let user = self.user();
-        match self.dice.below(22) {
+        match self.dice.below(28) {
             0..=3 => self.group_sets(),
             4 | 5 => Command::AssignMembers {
                 org: id("acme"),
@@ -238,6 +244,7 @@ impl Draw<'_> {
                 Command::AssignSets { org, user, verb: Verb::Add, sets, permissions }
             }
             11 | 12 => self.limits(),
+            13..=18 => self.retail_change(),
             _ => {
                 let mut world = self.world.clone();
                 world.now = self.hour();

@@ -1,54 +1,121 @@
 //! Nobody gains what those responsible for a change do not hold. Whoever sets a means by which a
-//! subject authenticates counts as gaining all of that subject's access. Only owners change limits.
+//! subject authenticates counts as gaining all of that subject's access. An admin also passes on
+//! the groups that they may assign, except to a user whose means of authentication they have set.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::authority::rights::AdminRights;
-use bailiwick_policy::ids::{CredentialId, ObjectId};
+use bailiwick_policy::ids::{CredentialId, ObjectId, UserId};
+use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{User, UserType};
+use bailiwick_policy::object::{Credential, Membership, Meta, User, UserType};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_policy::stored::{Attachment, AttachmentValue, Delta, Stored};
 
-use super::{Step, Verdict, ensure, user_of};
-use crate::histories::{QUESTIONS, SCOPED, access, fault, with_stores_open};
+use super::{Step, Verdict, ensure, limits, user_of};
+use crate::histories::{Assigner, QUESTIONS, SCOPED, access, fault_with, with_stores_open};
 use crate::world::*;
 
-pub fn judge(step: &Step<'_>, responsible: &[CredentialId]) -> Verdict {
-    let (before, after) = (&step.before.state, &step.after.state);
-    let known = authenticators(before);
-    let subjects: BTreeSet<ObjectId> = (authenticators(after).difference(&known))
-        .map(|(subject, _)| subject.clone())
-        .filter(|subject| before.get(subject).is_some())
-        .collect();
-    if matches!(step.mutation, Mutation::Provision { .. }) {
-        let taken = subjects.iter().find(|subject| administers(before, subject));
-        return ensure(taken.is_none(), || format!("the directory can become {taken:?}"));
-    }
-    for user in responsible.iter().filter_map(|credential| user_of(before, credential)) {
-        let rights = AdminRights::for_user(before, "acme", user.as_str());
-        let rights = rights.ok_or_else(|| format!("`{user}` acts without being active"))?;
-        if rights.is_owner() {
-            continue;
+/// A means of authentication, with its subject.
+type Authenticator = (ObjectId, String);
+
+/// Who has chosen each means of authentication, unless an owner has.
+#[derive(Default)]
+pub struct Ledger(BTreeMap<Authenticator, UserId>);
+
+impl Ledger {
+    pub fn judge(&mut self, step: &Step<'_>, responsible: &[CredentialId]) -> Verdict {
+        let before = &step.before.state;
+        let after = &step.after.state;
+
+        let current = authenticators(after);
+        let added = &current - &authenticators(before);
+        if let Some(chooser) = responsible.first().and_then(|it| self.person_behind(before, it)) {
+            self.0.extend(added.iter().map(|it| (it.clone(), chooser.clone())));
         }
-        fault(before, after, user.as_str(), step.changes).map_or(Ok(()), Err)?;
-        ensure(before.orgs["acme"].tables().eq(after.orgs["acme"].tables()), || {
-            format!("`{user}` changes an action table without being an owner")
-        })?;
-        for subject in subjects.iter().filter(|it| **it != user_id(user.as_str())) {
-            ensure(holds_all_of(before, after, rights.user, subject), || {
-                format!("`{user}` can become `{subject}`, who has more access")
-            })?;
+        self.0.retain(|authenticator, _| current.contains(authenticator));
+
+        let mut subjects = BTreeSet::from_iter(added.into_iter().map(|(subject, _)| subject));
+        subjects.retain(|subject| before.get(subject).is_some());
+        if matches!(step.mutation, Mutation::Provision { .. }) {
+            let taken = subjects.iter().find(|subject| administers(before, subject));
+            return ensure(taken.is_none(), || format!("the directory can become {taken:?}"));
+        }
+
+        for user in responsible.iter().filter_map(|credential| user_of(before, credential)) {
+            let rights = AdminRights::for_user(before, "acme", user.as_str());
+            let rights = rights.ok_or_else(|| format!("`{user}` acts without being active"))?;
+            if rights.is_owner() {
+                continue;
+            }
+
+            let assigner = self.assigner(&rights, after);
+            let fault = fault_with(before, after, user.as_str(), step.changes, Some(&assigner));
+            fault.map_or(Ok(()), Err)?;
+            limits::judge(step).map_err(|fault| format!("{fault}, but `{user}` is no owner"))?;
+            for subject in subjects.iter().filter(|it| **it != user_id(user.as_str())) {
+                ensure(holds_all_of(before, after, rights.user, subject), || {
+                    format!("`{user}` can become `{subject}`, who has more access")
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whoever has made an invitation may be the one who redeems it.
+    fn person_behind(&self, state: &State, credential: &CredentialId) -> Option<UserId> {
+        let user = user_of(state, credential)?;
+        let rights = AdminRights::for_user(state, "acme", user.as_str())?;
+        match rights.user.user_type {
+            UserType::Owner => None,
+            UserType::Admin => Some(user.clone()),
+            UserType::Standard => self.0.get(&secret_of(&state.credentials[credential])).cloned(),
         }
     }
-    Ok(())
+
+    fn assigner(&self, rights: &AdminRights<'_>, after: &State) -> Assigner {
+        let managed = after.orgs["acme"].users.values().filter(|user| rights.manages(user));
+        let mut assignees = BTreeSet::from_iter(managed.map(|user| format!("user:{}", user.id)));
+        for ((subject, _), _) in self.0.iter().filter(|(_, user)| **user == rights.user.id) {
+            assignees.remove(&subject.to_string());
+        }
+        Assigner { as_member: with_assignable_groups(rights), assignees }
+    }
+}
+
+/// The state in which a user is in each group where and while they may assign it.
+fn with_assignable_groups(&AdminRights { state, org, user }: &AdminRights<'_>) -> State {
+    let mut more = user.more().clone();
+    let mut placed = org.attachments.placed_memberships(&user.id).clone();
+    for own in org.memberships_of(user) {
+        let bounds = own.bounds;
+        for group in org.attachments.may_assign(own.group).iter().cloned() {
+            match own.place.cloned() {
+                Some(place) => _ = placed.insert(PlacedMembership { group, place, bounds }),
+                None => more.groups.push(Membership { group, bounds }),
+            }
+        }
+    }
+
+    let mut state = state.clone();
+    state.put(&Stored::User(user.with_more(more).into()));
+    if !placed.is_empty() {
+        let target = user_id(user.id.as_str());
+        let value = AttachmentValue::PlacedMemberships(placed);
+        state.put(&Attachment { org: id("acme"), target, value, meta: Meta::default() }.into());
+    }
+    state
+}
+
+fn secret_of(credential: &Credential) -> Authenticator {
+    (credential.kind.holder(), format!("{:?}", credential.secret))
 }
 
 /// Every means of authentication, with its subject. An issuer can name anyone in the organisation.
-fn authenticators(state: &State) -> BTreeSet<(ObjectId, String)> {
+fn authenticators(state: &State) -> BTreeSet<Authenticator> {
     let (org, mut all) = (&state.orgs["acme"], BTreeSet::new());
     for credential in state.credentials.values().filter(|it| !it.revoked) {
-        all.insert((credential.kind.holder(), format!("{:?}", credential.secret)));
+        all.extend(credential.bounds.hold(state.clock).then(|| secret_of(credential)));
     }
     for user in org.users.values() {
         all.extend(user.more().email.iter().map(|it| (user_id(user.id.as_str()), it.to_string())));

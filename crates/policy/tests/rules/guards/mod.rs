@@ -9,6 +9,7 @@ mod assignments;
 mod draw;
 mod gains;
 mod identity;
+mod limits;
 mod pending;
 mod periods;
 mod previews;
@@ -31,6 +32,7 @@ use bailiwick_policy::stored::Delta;
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::ac::controls;
+use crate::chain;
 use crate::credential_terms::bind;
 use crate::deferred::rename_user_group;
 use crate::dice::Dice;
@@ -96,7 +98,7 @@ fn user_of<'a>(state: &'a State, credential: &CredentialId) -> Option<&'a UserId
 }
 
 /// The people of `histories`, with a second owner, a directory, single sign-on, a limit on orders,
-/// and a gateway whose operator has the name of a user.
+/// cashiers, and a gateway whose operator has the name of a user.
 fn world() -> World {
     let mut world = histories::acme();
     // Opened before the upgrade, so that its rights are not recorded yet.
@@ -127,7 +129,28 @@ fn world() -> World {
         world.ok(command);
     }
     world.ok_as(by("sid"), bind("gateway"));
+    add_cashiers(&mut world);
     world
+}
+
+/// Cashiers refund while their store is open. The admins may assign that group without being in it.
+fn add_cashiers(world: &mut World) {
+    let stores = [("north-1", "North"), ("north-2", "North"), ("south-1", "South")];
+    let stores = stores.map(|(store, zone)| chain::shop(store, zone, "Europe/London"));
+    let tests = ["resource.amount in 0..50", "store is open"];
+    for command in [
+        put_stores(PutMode::Edit, stores.to_vec()),
+        chain::weekly_hours("org", &["Mon-Sun 08:00-20:00"]),
+        chain::weekly_hours("zone:North-a", &["Mon-Sun 08:00-12:00"]),
+        chain::staff_group("Cashiers"),
+        chain::staff_group("Managers"),
+        chain::rule("till", "cashiers", "refund/issue", &tests),
+        chain::staff("cashiers", Verb::Add, &["lee"]),
+        chain::staff("managers", Verb::Add, &["adm", "nor"]),
+        chain::may_assign("managers", Verb::Add, &["cashiers"]),
+    ] {
+        world.ok(command);
+    }
 }
 
 /// What the histories of a run have exercised.
@@ -152,6 +175,7 @@ impl Coverage {
 fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
     let (mut dice, mut rows) = (Dice::new(seed), Vec::<AuditRow>::new());
     let (mut pending, mut identity) = (pending::Ledger::default(), identity::Ledger::default());
+    let mut gains = gains::Ledger::default();
     let mut reviewed = reviewed::Ledger::default();
     for number in 0..STEPS {
         let (actor, command) = draw::next(&mut dice, &mut world, &rows, number);
@@ -172,7 +196,8 @@ fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
             changes: &row.changes,
             warnings: &warnings,
         };
-        let verdict = gains::judge(&step, &pending.responsible(&step))
+        let verdict = gains
+            .judge(&step, &pending.responsible(&step))
             .and_then(|()| previews::judge(&step))
             .and_then(|()| reviewed.judge(&step))
             .and_then(|()| pending.judge(&step))

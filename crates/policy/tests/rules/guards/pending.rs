@@ -6,13 +6,14 @@ use std::collections::BTreeMap;
 use bailiwick_policy::authority::rights::AdminRights;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserGroupId};
+use bailiwick_policy::model::access_rule::RuleCommand;
 use bailiwick_policy::mutation::{Mutation, Sender};
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
 
 use super::work::{self, schedule_id};
 use super::{Step, Verdict, ensure, user_of};
-use crate::histories::{QUESTIONS, STORE_PLACES, access, administers};
+use crate::histories::{QUESTIONS, STORE_PLACES, access, administers, is_lent_to};
 use crate::schedules::{run, stored};
 use crate::world::*;
 
@@ -88,7 +89,9 @@ impl Ledger {
         {
             for place in (0..old.len()).filter(|at| old[*at] != new[*at]) {
                 let place = STORE_PLACES[place / QUESTIONS];
-                ensure(administers(&rights, &crate::world::id(place)), || {
+                let is_within_reach = administers(&rights, &crate::world::id(place))
+                    || is_lent_to(&unrun, &key.0, &crate::world::id(place));
+                ensure(is_within_reach, || {
                     format!(
                         "`{user}` cancels a change for {} at {place}, beyond their reach",
                         key.0
@@ -164,6 +167,10 @@ fn named_group(state: &State, mutation: &Mutation) -> Option<UserGroupId> {
             return named_group(state, &nested.mutation);
         }
         Mutation::AssignGroupSets { request, .. } => &request.group,
+        Mutation::PlaceMembers { request, .. } => &request.group,
+        Mutation::MayAssign { request, .. } => &request.group,
+        Mutation::Rule { request: RuleCommand::Set(terms), .. } => &terms.group,
+        Mutation::Rule { request: RuleCommand::Edit(edit), .. } => edit.group.as_ref()?,
         Mutation::Basic(Command::AssignMembers { group, .. }) => group,
         _other => return None,
     };

@@ -103,6 +103,7 @@ fn only_adds(mutation: &Mutation) -> bool {
             | Command::AssignControls { verb, .. },
         ) => *verb == Verb::Add,
         Mutation::AssignGroupSets { request, .. } => request.verb == Verb::Add,
+        Mutation::PlaceMembers { request, .. } => request.change.verb() == Verb::Add,
         other => matches!(other, Mutation::Widen { .. }),
     }
 }

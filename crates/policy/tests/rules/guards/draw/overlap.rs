@@ -8,6 +8,7 @@ use bailiwick_policy::object::UserMore;
 use bailiwick_policy::place::{Bounds, Place};
 
 use super::{Draw, Sent};
+use crate::chain::loan;
 use crate::histories::{GROUPS, PLACES, SETS, USERS, some, verb};
 use crate::maker::{approval, approve, propose};
 use crate::people::put_users;
@@ -23,6 +24,7 @@ pub(super) fn next(draw: &mut Draw<'_>) -> Option<Sent> {
     let user = users[(draw.number / ROUND) as usize % users.len()];
     let is_approval_required = draw.world.acme_state().approval_required();
     match draw.number % ROUND {
+        0 if draw.dice.one_in(3) => Some(draw.by_person(|it| it.loan_at_home(user))),
         0 => Some(draw.by_person(|it| it.new_set(user, &it.held_by(user)))),
         3 | 4 => Some(draw.by_person(|it| it.edit_of(user))),
         1 | 2 => Some(draw.deferral_of(user)),
@@ -70,12 +72,13 @@ impl Draw<'_> {
     /// A change of a user's assignments or places, often of one that the user has.
     fn edit_of(&mut self, user: &str) -> Command {
         let held = self.held_by(user);
-        match self.dice.below(12) {
+        match self.dice.below(16) {
             0..=4 => self.edit_of_held_set(user, &held),
             5 | 6 => self.new_set(user, &held),
             7 | 8 => self.membership(user, &held),
             9 => self.own_places(user, &held),
             10 => self.widening_of(user),
+            11..=14 => self.loan_of(user),
             _ => self.reassignment_of(user),
         }
     }
@@ -96,6 +99,13 @@ impl Draw<'_> {
         let bounds = self.period();
         let set = Assign { bounds, ..Assign::new(some(self.dice, &SETS)).at(vec![place]) };
         assign_set(user, Verb::Add, set)
+    }
+
+    /// A placed membership that a move of the user can take along.
+    fn loan_at_home(&mut self, user: &str) -> Command {
+        let held = self.held_by(user);
+        let place = self.dice.choose(&held.places).cloned().unwrap_or_else(|| self.place());
+        loan(user, "cashiers", &place.to_string(), self.period())
     }
 
     fn membership(&mut self, user: &str, held: &UserMore) -> Command {

@@ -1,0 +1,153 @@
+//! Draws rules, opening hours, placed memberships, `may-assign`, and the steps of hiring.
+
+use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, Verb};
+use bailiwick_policy::model::access_rule::{RuleEdit, RuleTerms};
+use bailiwick_policy::model::memberships::PlacedMembership;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+
+use super::{Draw, Sent};
+use crate::attachments::{compound, external};
+use crate::histories::{PLACES, STORES, at, some, verb};
+use crate::people::{invite, put_users, redeem, user_row};
+use crate::schedules::HOUR;
+use crate::world::{by, id, put_stores, user_id};
+use crate::{ac, chain};
+
+const RULES: [&str; 3] = ["till", "local", "extra"];
+const TESTS: [&[&str]; 4] = [
+    &[],
+    &["resource.amount in 0..50"],
+    &["resource.amount in 0..500"],
+    &["resource.amount in 0..50", "store is open"],
+];
+
+impl Draw<'_> {
+    /// A change that can be deferred.
+    pub(super) fn retail_change(&mut self) -> Command {
+        match self.dice.below(9) {
+            0 | 1 => self.rule(),
+            2 => self.hours(),
+            3 => self.may_assign(),
+            4 => self.time_zone(),
+            5 => self.attachment_edit(),
+            6 => chain::staff(self.staff_group(), verb(self.dice), &[self.user()]),
+            _ => self.loan(),
+        }
+    }
+
+    pub(super) fn rule(&mut self) -> Command {
+        let name = some(self.dice, &RULES);
+        match self.dice.below(8) {
+            0 => chain::remove_rule(name),
+            1 | 2 => chain::rule_except(name, &[some(self.dice, &PLACES[1..])]),
+            3 => {
+                let group = Some(self.staff_group().into());
+                chain::edit_rule(name, RuleEdit { group, ..RuleEdit::default() })
+            }
+            _ => {
+                let action = some(self.dice, &["refund/issue", "refund/issue", "order/update"]);
+                let tests = TESTS[self.dice.below(TESTS.len())];
+                let terms = chain::terms(self.staff_group(), action, tests);
+                let terms = RuleTerms { at: at(self.dice), bounds: self.period(), ..terms };
+                chain::set_rule(name, terms)
+            }
+        }
+    }
+
+    /// The questions are asked on the afternoon of this date, in London.
+    pub(super) fn hours(&mut self) -> Command {
+        const DATE: &str = "2025-06-22";
+
+        let place = some(self.dice, &PLACES);
+        let window = some(self.dice, &["08:00-12:00", "08:00-20:00"]);
+        match self.dice.below(6) {
+            0 => chain::remove_hours(place, self.dice.one_in(3).then_some(DATE)),
+            1 => chain::dated_hours(place, DATE, &[]),
+            2 => chain::dated_hours(place, DATE, &[window]),
+            _ => chain::weekly_hours(place, &[&format!("Mon-Sun {window}")]),
+        }
+    }
+
+    pub(super) fn may_assign(&mut self) -> Command {
+        let group = if self.dice.one_in(3) { self.group() } else { "managers" };
+        chain::may_assign(group, verb(self.dice), &[self.staff_group()])
+    }
+
+    pub(super) fn loan(&mut self) -> Command {
+        let user = self.user();
+        self.loan_of(user)
+    }
+
+    /// Adds a placed membership, or extends or ends one that the user has.
+    pub(super) fn loan_of(&mut self, user: &str) -> Command {
+        let held = self.world.acme_state().attachments.placed_memberships(&id(user));
+        let held = Vec::from_iter(held.iter().cloned());
+        let Some(old) = self.dice.choose(&held).filter(|_| self.dice.one_in(2)) else {
+            return chain::loan(user, self.staff_group(), some(self.dice, &PLACES), self.period());
+        };
+
+        let place = old.place.to_string();
+        if self.dice.one_in(2) {
+            chain::end_loan(user, old.group.as_str(), &place)
+        } else {
+            chain::loan(user, old.group.as_str(), &place, self.period())
+        }
+    }
+
+    /// A manager creates a user, and then invites them and makes them a cashier, in any order.
+    pub(super) fn hiring(&mut self) -> Sent {
+        let manager = by(some(self.dice, &["acme-nor", "acme-nor", "acme-adm"]));
+        let user = &format!("hire-{}", self.number / 60);
+        if !self.is_active(user) {
+            return (manager, self.new_hire(user));
+        }
+
+        let code = format!("code-{user}");
+        match self.dice.below(6) {
+            0 | 1 => (manager, invite(user, &code, self.byte(), 4 * HOUR)),
+            2 => (by(&code), redeem(&format!("own-{user}"), self.byte())),
+            3 => (manager, chain::loan(user, "cashiers", "store:north-2", self.period())),
+            _ => (manager, ac::members_until("cashiers", Verb::Add, &[user], self.period())),
+        }
+    }
+
+    fn new_hire(&mut self, user: &str) -> Command {
+        let row = user_row(user, &["store:north-1"]);
+        let name = format!("{user}@a.example");
+        let create = |row| put_users(PutMode::Create, vec![row]);
+        match self.dice.below(5) {
+            0 => create(UserRow { email: Field::To(name.into()), ..row }),
+            1 => compound(vec![create(row)], vec![external(user_id(user), &name)]),
+            _ => create(row),
+        }
+    }
+
+    fn time_zone(&mut self) -> Command {
+        let time_zone = Field::To(some(self.dice, &["Europe/London", "Asia/Tokyo"]).into());
+        let row = StoreRow { time_zone, ..StoreRow::new(id(some(self.dice, &STORES))) };
+        put_stores(PutMode::Edit, vec![row])
+    }
+
+    /// Replaces an attachment without its command.
+    fn attachment_edit(&mut self) -> Command {
+        let group = id(some(self.dice, &["cashiers", "keepers"]));
+        let edit = if self.dice.one_in(3) {
+            let value = AttachmentValue::MayAssign([group].into());
+            AttachmentEdit::Set { target: chain::staff_group_id("managers"), value }
+        } else {
+            let place = id(some(self.dice, &PLACES));
+            let membership = PlacedMembership { group, place, bounds: self.period() };
+            let value = AttachmentValue::PlacedMemberships([membership].into());
+            AttachmentEdit::Set { target: user_id(self.user()), value }
+        };
+        compound(Vec::new(), vec![edit])
+    }
+
+    fn staff_group(&mut self) -> &'static str {
+        match self.dice.below(6) {
+            0..=2 => "cashiers",
+            3 => "managers",
+            _ => self.group(),
+        }
+    }
+}
