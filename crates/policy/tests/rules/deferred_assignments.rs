@@ -36,7 +36,7 @@ fn limit_care(place: &str) -> Command {
 /// Asserts that a command, whether proposed or scheduled, takes effect without a later change, and
 /// conflicts with it. The later change must warn of that.
 #[track_caller]
-fn assert_conflicts(mut world: World, deferred: Command, later: Command) {
+pub fn assert_conflicts(mut world: World, deferred: Command, later: Command) {
     let proposal = world.proposed("acme-ann", deferred.clone());
     let scheduled = schedule(&mut world, "acme-ann", deferred);
     assert!(world.clone().ok_as(by("acme-bob"), approve(proposal)).changed);
