@@ -1,13 +1,17 @@
 //! Placed memberships, and how the other commands treat them.
 
+use bailiwick_policy::command::UserRow;
 use bailiwick_policy::directory::Provision;
 use bailiwick_policy::limits::PLACED_MEMBERSHIPS_MAX;
+use bailiwick_policy::people::Designation;
+use bailiwick_policy::place::PlaceLevel;
 use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::temporary_places::Widening;
 
 use super::*;
 use crate::directories::{create_directory, link, members, provision};
 use crate::erasure::erase;
+use crate::group_sets::{at, group_sets};
 use crate::people::customer_row;
 use crate::reassignment::{copy, relocate, transfer};
 
@@ -46,6 +50,8 @@ fn um_42_a_loan_grants_one_group_at_the_host_until_it_expires() {
     world.ok(rule("void", "managers", "sale/void", &[]));
     let row = world.ok_row(loan("max", "cashiers", "store:deal", days(0, 7)));
     assert_eq!(row.changes.len(), 1, "the user is unchanged");
+    let listed = &world.acme_state().group_users["cashiers"];
+    assert!(!listed.contains("max"), "directories and released lists read these members");
     assert_eq!(refunds_at(&world, "max"), "deal");
     assert!(!world.allows("max sale/void store:deal"));
 
@@ -85,6 +91,25 @@ fn um_42_invalid_loans_are_refused() {
 
     world.ok(rule_at("till", &["zone:north"]));
     assert_warns(&mut world, loan("kim", "cashiers", "store:nice", days(0, 1)), "grants nothing");
+}
+
+#[test]
+fn um_42_a_designation_limits_the_sets_of_a_loan_in_any_order_of_steps() {
+    let start = chain();
+    let designation = Field::To(Designation { name: "Clerk".into(), level: PlaceLevel::Store });
+    let mut steps = [
+        put_users(PutMode::Edit, vec![UserRow { designation, ..UserRow::new(id("joe")) }]),
+        group_sets("cashiers", Verb::Add, vec![at("membercare-explore", &["org"])]),
+        loan("joe", "cashiers", "store:deal", days(0, 1)),
+    ];
+
+    for _ in 0..steps.len() {
+        let mut world = start.clone();
+        world.ok(steps[0].clone());
+        world.ok(steps[1].clone());
+        assert_refused(&mut world, steps[2].clone(), "level_mismatch");
+        steps.rotate_left(1);
+    }
 }
 
 #[test]
