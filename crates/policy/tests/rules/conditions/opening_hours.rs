@@ -8,7 +8,9 @@ use crate::world::*;
 
 /// `time` is in UTC, in 2027.
 fn is_open(world: &World, store: &str, time: &str) -> Option<bool> {
-    world.acme_state().is_store_open(store, parse_time(&format!("2027-{time}:00Z")).unwrap())
+    world
+        .acme_state()
+        .is_store_open(store, parse_time(&format!("2027-{time}:00Z")).expect("a time"))
 }
 
 #[test]

@@ -20,7 +20,7 @@ use crate::world::*;
 fn answer(world: &World, user: &str, place: &str, action: &str) -> (String, String) {
     let view = PolicyView::new(world.state.clone());
     let resource = format!("action:{action}");
-    let asked = Asked::parse("", &resource).unwrap();
+    let asked = Asked::parse("", &resource).expect("an action");
     let context = Context { place: Some(place), ..Context::default() };
     let target = asked.target(&view.state, "acme", context, || Some(Tick(world.now)));
 

@@ -94,10 +94,10 @@ fn instances(user: &'static str, given: &Values) -> BTreeSet<Values> {
 }
 
 fn asked(action: &str, values: &Values) -> Asked<'static> {
-    let (entity, action) = action.split_once('/').unwrap();
+    let (entity, action) = action.split_once('/').expect("an action");
     let mut resource = ActionResource::new(entity, action);
     for (name, value) in values {
-        resource.insert(name, Value::parse(value)).unwrap();
+        resource.insert(name, Value::parse(value)).expect("a property");
     }
     Asked::Action(Box::new(resource))
 }
@@ -106,7 +106,7 @@ fn asked(action: &str, values: &Values) -> Asked<'static> {
 fn apply_test(test: &FilterTest, instance: &Values, user: &str) -> Option<bool> {
     let name = format!("resource.{}", test.property.as_deref().unwrap_or("created_by"));
     let left = *instance.get(name.as_str())?;
-    let number = |text: &str| text.parse::<i64>().unwrap();
+    let number = |text: &str| text.parse::<i64>().expect("a number");
 
     let order = match (&test.property, test.operand.as_deref()) {
         (None, _) | (_, Some("subject")) => left.cmp(user),
