@@ -18,6 +18,7 @@ pub(super) fn evaluation(sent: &CheckRequest, asked: &Request<'_>) -> Option<Val
             return None;
         }
         Ask::Scope { scope } => ("scope", scope, "use"),
+        Ask::Rule { .. } => return None,
         Ask::Entity { entity, action } => match (action, context.instance) {
             (EntityAction::View, _) | (EntityAction::Manage, false) => return None,
             (EntityAction::Read, false) => (entity, "1", "list"),
