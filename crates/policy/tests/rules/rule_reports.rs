@@ -30,7 +30,7 @@ fn previewed(world: &World, command: Command) -> Preview {
 
 fn sought<'a>(resource: &'a str, place: Option<&'a str>) -> Sought<'a> {
     let context = Context { place, ..Context::default() };
-    Sought { org: "acme", asked: Asked::parse("", resource).unwrap(), context }
+    Sought { org: "acme", asked: Asked::parse("", resource).expect("a resource"), context }
 }
 
 /// Reads all holders in small pages, and checks their total.

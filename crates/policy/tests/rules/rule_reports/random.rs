@@ -142,7 +142,7 @@ fn permitted(world: &World, user: &str) -> BTreeSet<(&'static str, u64, &'static
     let mut all = BTreeSet::new();
     for (number, time) in (0..3).flat_map(|number| TIMES.map(|time| (number, time))) {
         world.state.clock = day(number);
-        world.now = parse_time(time).unwrap().0;
+        world.now = parse_time(time).expect("a time").0;
         for place in NAMED.into_iter().chain(FIXED).chain(["org"]) {
             for amount in [30, 50] {
                 if world.allows(&format!("{user} pay/issue {place} resource.amount={amount}")) {
@@ -157,7 +157,7 @@ fn permitted(world: &World, user: &str) -> BTreeSet<(&'static str, u64, &'static
 /// The stores within a place at which a user is permitted any request at present.
 fn permitted_stores(world: &World, user: &str, within: &Place) -> Vec<&'static str> {
     let mut world = world.clone();
-    world.now = parse_time(TIMES[0]).unwrap().0;
+    world.now = parse_time(TIMES[0]).expect("a time").0;
 
     let mut stores = open_stores(&world, std::slice::from_ref(within));
     stores.retain(|store| world.allows(&format!("{user} pay/issue {store} resource.amount=1")));
@@ -193,7 +193,7 @@ fn describe(subject: &str, place: &NamedPlace, through: &[Source], tests: &[Stri
 
 fn grants(world: &World, sought: &Sought<'_>) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
-    for row in holders(world, sought).unwrap() {
+    for row in holders(world, sought).expect("holders") {
         for grant in &row.grants {
             let at = |place| describe(&row.subject, place, &grant.through, &grant.obligations);
             all.extend(grant.places.iter().map(at));
