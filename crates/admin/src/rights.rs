@@ -2,9 +2,11 @@
 //!
 //! `page` requests one page on behalf of the caller.
 
+use bailiwick_policy::compare::compare_with_rules;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::report::what_can::WhatCan;
 use bailiwick_rpc::api::{At, WhatCanReply, WhatCanRequest};
+use bailiwick_rpc::call::{ActionsReply, ActionsRequest};
 
 use crate::results::access::SubjectComparison;
 
@@ -38,17 +40,31 @@ pub async fn read_rights<E, F: Future<Output = Result<WhatCanReply, E>>>(
 }
 
 /// Compares the subject of `request` with `second`, at one revision.
-pub async fn compare<E, F: Future<Output = Result<WhatCanReply, E>>>(
+pub async fn compare<E, F, G>(
     page: &impl Fn(WhatCanRequest) -> F,
+    actions: &impl Fn(ActionsRequest) -> G,
     request: WhatCanRequest,
     second: String,
-) -> Result<SubjectComparison, E> {
+) -> Result<SubjectComparison, E>
+where
+    F: Future<Output = Result<WhatCanReply, E>>,
+    G: Future<Output = Result<ActionsReply, E>>,
+{
     let subjects = [request.subject.clone(), second.clone()];
     let (first, revision) = read_with_navigation(page, request.clone()).await?;
+    let first_actions = actions(actions_request(request.clone(), revision)).await?;
+
     let request = WhatCanRequest { subject: second, at: At::AtExactly(revision), ..request };
-    let (second, _) = read_with_navigation(page, request).await?;
-    let comparison = bailiwick_policy::compare::compare(&first, &second);
+    let (second, _) = read_with_navigation(page, request.clone()).await?;
+    let second_actions = actions(actions_request(request, revision)).await?;
+
+    let comparison = compare_with_rules([&first, &second], [&first_actions, &second_actions]);
     Ok(SubjectComparison::new(subjects, comparison, revision))
+}
+
+/// The request for the actions of the same subject at the same place.
+pub(crate) fn actions_request(of: WhatCanRequest, revision: Revision) -> ActionsRequest {
+    ActionsRequest::new(of.org, of.subject, of.context.place, At::AtExactly(revision)).with_rules()
 }
 
 async fn read_with_navigation<E, F: Future<Output = Result<WhatCanReply, E>>>(

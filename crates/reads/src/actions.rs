@@ -1,4 +1,4 @@
-//! The rows of action tables that subjects and user groups have.
+//! The rows of action tables and the rules that subjects and user groups have.
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::decide::request::Subject;
@@ -30,14 +30,16 @@ fn of_subject(snapshot: &Snapshot, request: ActionsRequest) -> Result<ActionsRep
     let (state, place) = (snapshot.state(), request.place.as_deref());
     let is_visible = place.is_none_or(|place| snapshot.caller.viewer.knows_place(state, place));
     let org = state.orgs.get(&code).filter(|_| is_visible);
-    Ok(org.map(|org| actions::of_subject(state, org, subject, place)).unwrap_or_default())
+    Ok(org
+        .map(|org| actions::of_subject(state, org, subject, place, request.with_rules))
+        .unwrap_or_default())
 }
 
 fn matrix(snapshot: &Snapshot, request: ActionMatrixRequest) -> Result<ActionMatrixReply, Error> {
     let (state, code) = (snapshot.state(), snapshot.caller.resolve_org(request.org)?);
     let org = state.orgs.get(&code).ok_or_else(|| Error::org_not_found(&code))?;
     Ok(ActionMatrixReply::new(
-        actions::matrix(state, org, &snapshot.viewer()?),
+        actions::matrix(state, org, &snapshot.viewer()?, request.with_rules),
         snapshot.revision(),
     ))
 }

@@ -10,6 +10,7 @@ use super::check::validate_subject;
 use super::context::Context;
 use super::exit::CliError;
 use super::render::{Render, Text};
+use super::who_can::read_actions;
 use crate::api::Api;
 
 /// Compares two subjects.
@@ -26,8 +27,9 @@ pub(crate) async fn compare<A: Api>(
         at: context.at(),
         ..WhatCanRequest::default()
     };
-    let page = |request| context.api.call(request);
-    Ok(rights::compare(&page, request, args.second.clone()).await?)
+    let page = |request: WhatCanRequest| async move { Ok(context.api.call(request).await?) };
+    let actions = |request| read_actions(context.api, request);
+    rights::compare(&page, &actions, request, args.second.clone()).await
 }
 
 impl Render for SubjectComparison {

@@ -3,10 +3,11 @@
 
 use bailiwick_admin::check::unknown_target;
 use bailiwick_admin::results::access::{EffectiveScopes, WhatCanReport};
+use bailiwick_admin::results::actions::ConditionalAction;
 use bailiwick_admin::results::people::GroupSet;
 use bailiwick_admin::rights::read_rights;
 use bailiwick_rpc::api::{ApiError, CheckContext, ScopesRequest, WhatCanRequest};
-use bailiwick_rpc::call::WhoAmIRequest;
+use bailiwick_rpc::call::{ActionsReply, ActionsRequest, WhoAmIRequest};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -56,15 +57,39 @@ pub(crate) async fn what_can<A: Api>(
     let page = |request| context.api.call(request);
     let mut report = WhatCanReport::from(read_rights(&page, request.clone(), args.limit).await?);
     if let Some(actions) = report.actions_request(request) {
-        report.actions = match context.api.call(actions).await {
-            Err(error) if error.code() == ApiError::UNSUPPORTED => Vec::new(),
-            rights => rights?.iter().map(Into::into).collect(),
-        };
+        report.actions = read_actions(context.api, actions).await?.iter().map(Into::into).collect();
     }
     let reason = report.closed.unwrap_or_default();
     let unknown_target = unknown_target(reason, &subject, args.place.as_deref(), None);
     let inherited_sets = inherited_sets(context, subject, &report).await?;
     Ok(WhatCanView { report, inherited_sets, unknown_target })
+}
+
+/// Reads the actions of a subject. A node that does not offer them has none.
+pub(super) async fn read_actions<A: Api>(
+    api: &A,
+    request: ActionsRequest,
+) -> Result<ActionsReply, CliError> {
+    match api.call(request).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(Vec::new()),
+        rights => Ok(rights?),
+    }
+}
+
+/// Adds a section that lists actions, if there are any.
+pub(super) fn render_actions(actions: &[ConditionalAction], text: &mut Text) {
+    if actions.is_empty() {
+        return;
+    }
+
+    let mut columns =
+        vec!["entity", "action", "rule", "conditions", "own_only", "places", "from", "until"];
+    // A rule is never limited to own instances, other than by its tests.
+    if actions.iter().all(|action| action.rule.is_some()) {
+        columns.retain(|column| *column != "own_only");
+    }
+    text.line("actions:");
+    sparse_table(&columns, &fields_of(actions), text);
 }
 
 /// Reads the user groups through which the report's permissions are held.
@@ -112,7 +137,7 @@ impl Render for WhatCanView {
         let shown: usize = sections.iter().map(|(_, _, rows)| rows.len()).sum();
         if let Some(reason) = report.closed {
             text.line(format!("no access: {reason}"));
-        } else if shown == 0 {
+        } else if shown == 0 && report.actions.is_empty() {
             text.note("no access");
         }
         let filled = sections.iter().filter(|(_, _, rows)| !rows.is_empty());
@@ -123,11 +148,10 @@ impl Render for WhatCanView {
             text.line(format!("{title}:"));
             sparse_table(columns, rows, text);
         }
-        if !report.actions.is_empty() {
-            text.lines(["", "actions:"]);
-            let columns = ["entity", "action", "conditions", "own_only", "places"];
-            sparse_table(&columns, &fields_of(&report.actions), text);
+        if shown > 0 && !report.actions.is_empty() {
+            text.line("");
         }
+        render_actions(&report.actions, text);
         group_sets::render(&self.inherited_sets, text);
         if report.more {
             text.note(format!("showing {shown} of {}: raise or omit --limit", report.total));

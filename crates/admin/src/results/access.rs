@@ -11,15 +11,17 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::what_can::EndpointCan;
 use bailiwick_policy::scopes::HeldScope;
 use bailiwick_policy::whoami::WhoAmI as Holdings;
-use bailiwick_rpc::api::{At, WhatCanReply, WhatCanRequest, WhoAmI};
+use bailiwick_rpc::api::{WhatCanReply, WhatCanRequest, WhoAmI};
 use bailiwick_rpc::call::ActionsRequest;
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
 use super::actions::ConditionalAction;
+use super::memberships::PlacedMembershipRecord;
 use super::people::GroupSet;
 use super::schema;
 use super::time::Validity;
+use crate::rights::actions_request;
 
 /// The caller's credential and, for a user or an application, its rights (APP-17).
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -33,6 +35,25 @@ pub struct Identity {
     /// The permission sets in `holds` that come from user groups. Omitted if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub inherited_sets: Vec<GroupSet>,
+    /// The memberships at places, which `holds` does not list. Omitted if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub placed_memberships: Vec<PlacedMembershipRecord>,
+    /// The actions that rules permit. Omitted if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rules: Vec<ConditionalAction>,
+}
+
+impl Identity {
+    /// An identity without the lists that take further reads.
+    pub fn new(caller: WhoAmI, holds: Option<Holdings>) -> Self {
+        Self {
+            caller,
+            holds,
+            inherited_sets: Vec::new(),
+            placed_memberships: Vec::new(),
+            rules: Vec::new(),
+        }
+    }
 }
 
 /// What a subject may do.
@@ -45,7 +66,8 @@ pub struct WhatCanReport {
     pub scopes: Vec<ScopeGrant>,
     pub nodes: Vec<NavigationNode>,
     pub privileges: Vec<HeldPrivilege>,
-    /// The rows of action tables. Only the first page has them, and `total` does not count them.
+    /// The rules and the rows of action tables. Only the first page has them, and `total` does not
+    /// count them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub actions: Vec<ConditionalAction>,
     /// The number of rows, including those beyond the limit.
@@ -60,9 +82,8 @@ pub struct WhatCanReport {
 impl WhatCanReport {
     /// The request for the `actions` that belong to this report, if it can have any.
     pub fn actions_request(&self, of: WhatCanRequest) -> Option<ActionsRequest> {
-        (self.closed.is_none() && !of.nodes && of.cursor.is_none()).then(|| {
-            ActionsRequest::new(of.org, of.subject, of.context.place, At::AtExactly(self.revision))
-        })
+        let has_actions = self.closed.is_none() && !of.nodes && of.cursor.is_none();
+        has_actions.then(|| actions_request(of, self.revision))
     }
 }
 

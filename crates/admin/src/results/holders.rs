@@ -177,7 +177,8 @@ pub(super) fn describe(sources: &[Source]) -> String {
     let mut text = String::new();
     for source in sources {
         if !text.is_empty() {
-            text += if source.kind == "user-group" { " via " } else { " and " };
+            let is_holder = matches!(source.kind.as_str(), "user-group" | "owner");
+            text += if is_holder { " via " } else { " and " };
         }
         let kind = match source.kind.as_str() {
             "break-glass" => source.kind.clone(),

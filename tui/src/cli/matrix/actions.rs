@@ -1,7 +1,8 @@
 //! `matrix actions`: the limits of each user group.
 
 use bailiwick_admin::results::actions::GroupActionReport;
-use bailiwick_policy::report::actions::ActionMatrix;
+use bailiwick_policy::impact::among;
+use bailiwick_policy::report::actions::{ActionMatrix, GroupActions};
 use bailiwick_rpc::call::ActionMatrixRequest;
 use serde::Serialize;
 
@@ -19,7 +20,7 @@ pub(crate) struct ActionMatrixView {
 }
 
 pub(crate) async fn read<A: Api>(context: &Context<'_, A>) -> Result<ActionMatrixView, CliError> {
-    let request = ActionMatrixRequest::new(Some(context.org().await?), context.at());
+    let request = ActionMatrixRequest::new(Some(context.org().await?), context.at()).with_rules();
     let reply = context.api.call(request).await?;
     Ok(ActionMatrixView { report: (&reply).into(), matrix: reply.matrix })
 }
@@ -39,6 +40,30 @@ impl Render for ActionMatrixView {
                 .collect()
         });
         text.table(&header, rows);
-        text.note("+N counts further tests, which --json and `entity actions show` list");
+
+        let rules = Vec::from_iter(groups.iter().flat_map(rule_rows));
+        if rules.is_empty() {
+            return text
+                .note("+N counts further tests, which --json and `entity actions show` list");
+        }
+        text.line("");
+        text.table(&["rule", "group", "action", "limit", "places"], rules);
+        text.note("+N counts further tests, which --json and `rule list` show");
     }
+}
+
+/// A row for each rule of a group, which says where its limit applies.
+fn rule_rows(group: &GroupActions) -> Vec<Vec<String>> {
+    let mut rows = Vec::new();
+    for right in &group.rights {
+        let Some(rule) = &right.rule else { continue };
+        rows.push(vec![
+            rule.to_string(),
+            group.name.clone(),
+            format!("{} {}", right.action, right.entity),
+            right.limit.clone(),
+            among(&right.places, right.places.len() as u64),
+        ]);
+    }
+    rows
 }

@@ -237,7 +237,8 @@ async fn group_actions(
     Org(org): Org,
     Consistency(at): Consistency,
 ) -> Result<Reply<GroupActionReport>, Problem> {
-    let reply = call.service().read(call.caller(), ActionMatrixRequest::new(Some(org), at)).await?;
+    let request = ActionMatrixRequest::new(Some(org), at).with_rules();
+    let reply = call.service().read(call.caller(), request).await?;
     Ok(Reply::new(&call, reply.revision, None, (&reply).into()))
 }
 
@@ -296,6 +297,8 @@ async fn compare(
     };
     let (service, caller) = (call.service(), call.caller());
     let page = |request| service.read(caller, request);
-    let comparison = rights::compare(&page, request, subject("second", query.second)?).await?;
+    let actions = |request| service.read(caller, request);
+    let comparison =
+        rights::compare(&page, &actions, request, subject("second", query.second)?).await?;
     Ok(Reply::new(&call, comparison.revision, None, comparison))
 }
