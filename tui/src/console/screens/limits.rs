@@ -1,4 +1,5 @@
-//! Actions × user groups: the limits of action tables. A cell can be edited in place.
+//! Actions × user groups: the limits of rules and action tables. A row of a table can be edited in
+//! place.
 
 use bailiwick_policy::condition::split_tests;
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight, GroupActions};
@@ -30,7 +31,9 @@ pub static SCREEN: Screen = Screen {
     )
     .when(|model| {
         let right = selected(model).and_then(|it| it.right).ok_or("the group lacks this action")?;
-        if right.is_first_match {
+        if right.rule.is_some() {
+            Err("this limit is a rule: change it with `bailiwick rule edit`")
+        } else if right.is_first_match {
             Err("this table selects rows by `when`, so it has no limits")
         } else {
             Ok(())
@@ -54,7 +57,7 @@ pub static SCREEN: Screen = Screen {
 };
 
 pub fn query(model: &Model, key: QueryKey) -> Query {
-    let request = ActionMatrixRequest::new(model.org.clone(), model.at());
+    let request = ActionMatrixRequest::new(model.org.clone(), model.at()).with_rules();
     Query::read(key, Read::ActionMatrix(request), Fresh::OnChange)
 }
 
@@ -113,7 +116,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let (theme, [title, grid, details, legend]) = (&model.theme, split(area));
     canvas.lines(padded(title, 1), &[("Actions × User groups".to_owned(), theme.title)]);
     let Some(source) = Limits::new(model) else {
-        let empty = ("No limits", "No user group has an action of an entity's action table.");
+        let empty = ("No limits", "No user group has a rule or an action of an action table.");
         return absent(canvas, grid, &model.load(MATRIX), false, model.none(empty));
     };
     let geometry = source.geometry(grid);
@@ -121,23 +124,9 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     Grid { source: &source, geometry, viewport, corner: "Actions", unit: "" }.draw(canvas);
     let lines = match source.at(viewport.cursor) {
         Some(Selection { group, right: Some(right) }) => {
-            let has_row = |other: &&GroupActions| {
-                other.id != group.id
-                    && other
-                        .rights
-                        .iter()
-                        .any(|it| (&it.entity, it.row) == (&right.entity, right.row))
-            };
-            let others = Vec::from_iter(
-                source.matrix.groups.iter().filter(has_row).map(|it| it.name.as_str()),
-            );
-            let mut facts =
-                vec![format!("Action table row {}", right.row), styled::places(&right.places)];
-            facts
-                .extend((!others.is_empty()).then(|| format!("shared with {}", others.join(", "))));
             vec![
                 (format!("{} may {right}", group.name), theme.text),
-                (facts.join(" · "), theme.dim),
+                (origin(source.matrix, group, right), theme.dim),
             ]
         }
         Some(Selection { group, right: None }) => {
@@ -149,6 +138,30 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     canvas.lines(details, &folded(lines, details.width.into()));
     let meaning = "any: no limit   +2: two more conditions   own: own instances   ·: not granted";
     canvas.lines(padded(legend, 1), &[(meaning.to_owned(), theme.dim)]);
+}
+
+/// Names the rule or the row behind a cell, its places, and the other groups that have it.
+fn origin(matrix: &ActionMatrix, group: &GroupActions, right: &ActionRight) -> String {
+    // The reply omits the places that the viewer does not see.
+    let places = if right.places.is_empty() {
+        "elsewhere".to_owned()
+    } else {
+        styled::places(&right.places)
+    };
+    if let Some(rule) = &right.rule {
+        return format!("Rule {rule} · {places}");
+    }
+
+    let is_same_row = |other: &ActionRight| other.entity == right.entity && other.row == right.row;
+    let others = matrix.groups.iter().filter(|other| other.id != group.id);
+    let sharing = others.filter(|other| other.rights.iter().any(is_same_row));
+    let names = Vec::from_iter(sharing.map(|other| other.name.as_str()));
+
+    let mut facts = vec![format!("Action table row {}", right.row), places];
+    if !names.is_empty() {
+        facts.push(format!("shared with {}", names.join(", ")));
+    }
+    facts.join(" · ")
 }
 
 impl<'a> Limits<'a> {

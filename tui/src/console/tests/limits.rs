@@ -12,9 +12,13 @@ use super::who_can::assert_shows;
 use super::world::ORG;
 
 pub(super) fn shop() -> Driver {
+    with_policy(ClusterVersion::V3, include_bytes!("../../../../tests/data/refund-table.yaml"))
+}
+
+fn with_policy(version: ClusterVersion, policy: &[u8]) -> Driver {
     let world = Driver::settled().world.copy();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
-    let file = load(include_bytes!("../../../../examples/refunds.yaml"), Budget::LOCAL).unwrap();
+    world.state.borrow_mut().cluster_version = version;
+    let file = load(policy, Budget::LOCAL).unwrap();
     let commands = plan(file, &world.state.borrow(), &id(ORG), ApplyOptions::default()).unwrap();
     commands.into_iter().for_each(|command| world.given(command));
     Driver::over(world)
@@ -41,6 +45,21 @@ fn a_limit_is_edited_in_its_cell() {
     assert_shows(&driver, &[">= 0 <= 50 +2", ">= 0 <= 30 +2"], &["<= 20"]);
     driver.press("W").type_text("issue payback").press("enter");
     assert_shows(&driver, &["Cashier", "resource.amount"], &[]);
+}
+
+#[test]
+fn a_rule_is_shown_but_never_edited_as_a_row() {
+    let mut driver =
+        with_policy(ClusterVersion::V4, include_bytes!("../../../../examples/refunds.yaml"));
+    driver.press(":").type_text("limits").press("enter down");
+    assert_shows(
+        &driver,
+        &["0..50 +3", "0..30 +3", "Rule north-refund · zone north"],
+        &["table row"],
+    );
+
+    driver.press("e");
+    assert_shows(&driver, &["bailiwick rule edit"], &["Limits of"]);
 }
 
 #[test]

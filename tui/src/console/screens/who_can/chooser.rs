@@ -262,7 +262,7 @@ fn search(mut entries: Vec<Entry>, text: &str) -> Vec<Entry> {
     entries
 }
 
-/// Every action on a sub-module or of an action table, and every endpoint and scope.
+/// Every action on a sub-module, of a rule or of an action table, and every endpoint and scope.
 fn accesses(model: &Model) -> Vec<Entry> {
     let loaded = |key| places::loaded(model, key).unwrap_or_default();
     // Standard sets can grant actions that a sub-module does not offer to custom sets.
@@ -289,7 +289,7 @@ fn accesses(model: &Model) -> Vec<Entry> {
     }
     for (entity, action) in limits::matrix(model, ACTIONS).iter().flat_map(|it| &it.actions) {
         let resource = ActionResource::new(entity.as_str(), action).to_string();
-        entries.push(access_entry(action.to_string(), resource, "action table"));
+        entries.push(access_entry(action.to_string(), resource, "action"));
     }
     entries.extend(unusual);
     entries
