@@ -6,13 +6,9 @@ use bailiwick_policy::object::Object;
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{AttachmentsReply, AttachmentsRequest};
-use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 
-use crate::page::{Cursor, page_at, page_offset, page_size};
+use crate::page::{fill_page, page_at, page_offset, page_size};
 use crate::{Context, Read, Snapshot};
-
-/// A page ends early at this size, because action tables can be large.
-const PAGE_BYTES: usize = FRAME_BYTES_MAX / 4;
 
 impl Read for AttachmentsRequest {
     async fn serve(self, cx: Context) -> Result<AttachmentsReply, Error> {
@@ -32,21 +28,7 @@ fn page(snapshot: &Snapshot, request: AttachmentsRequest) -> Result<AttachmentsR
     let (targets, kind, max) =
         (request.targets, request.kind.map(Into::into), page_size(request.max));
     let found = visible_attachments(snapshot.state(), &viewer, &org, &targets, kind, skip, max + 1);
-    let (mut objects, mut bytes) = (Vec::new(), 0);
-    for object in
-        found.iter().take(max).map(|attachment| Object::from(Stored::from(attachment.clone())))
-    {
-        if bytes >= PAGE_BYTES {
-            break;
-        }
-        bytes += encoded_size(&object);
-        objects.push(object);
-    }
-    let next = (objects.len() < found.len())
-        .then(|| Cursor::encode(revision, skip.saturating_add(objects.len())));
+    let found = found.into_iter().map(|attachment| Object::from(Stored::from(attachment)));
+    let (objects, next) = fill_page(found, revision, skip, max);
     Ok(AttachmentsReply { objects, next, revision, staleness_ms })
-}
-
-fn encoded_size(object: &Object) -> usize {
-    rmp_serde::to_vec_named(object).map_or(PAGE_BYTES, |bytes| bytes.len())
 }

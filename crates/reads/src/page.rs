@@ -7,6 +7,11 @@
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::api::{At, REACH_PAGE_MAX};
+use bailiwick_rpc::limits::FRAME_BYTES_MAX;
+use serde::Serialize;
+
+/// A page ends early at this size, because action tables and rules can be large.
+const PAGE_BYTES: usize = FRAME_BYTES_MAX / 4;
 
 /// The start of a page: a revision, and the position at which the previous page ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -61,9 +66,38 @@ pub(super) fn page_size(max: usize) -> usize {
     if max == 0 { REACH_PAGE_MAX } else { max.min(REACH_PAGE_MAX) }
 }
 
+/// Takes a page from the rows that follow the first `skipped`. Also returns the next page's cursor.
+pub(super) fn fill_page<Row: Serialize>(
+    remaining: impl Iterator<Item = Row>,
+    revision: Revision,
+    skipped: usize,
+    max: usize,
+) -> (Vec<Row>, Option<String>) {
+    let mut rows = Vec::new();
+    let mut bytes = 0;
+    for row in remaining {
+        if rows.len() >= max || bytes >= PAGE_BYTES {
+            let next = Cursor::encode(revision, skipped.saturating_add(rows.len()));
+            return (rows, Some(next));
+        }
+        bytes += rmp_serde::to_vec_named(&row).map_or(PAGE_BYTES, |encoded| encoded.len());
+        rows.push(row);
+    }
+    (rows, None)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_page_ends_at_its_number_of_rows_or_of_bytes() {
+        assert_eq!(fill_page(0..3, Revision(7), 4, 2), (vec![0, 1], Some("7.6".to_owned())));
+        assert_eq!(fill_page(0..2, Revision(7), 4, 2), (vec![0, 1], None));
+
+        let large = std::iter::repeat("x".repeat(PAGE_BYTES));
+        assert_eq!(fill_page(large, Revision(7), 0, 2).1.as_deref(), Some("7.1"));
+    }
 
     #[test]
     fn a_cursor_round_trips_with_its_revision() {

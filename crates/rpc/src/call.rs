@@ -1,12 +1,14 @@
 //! The table of reads. Each is a request type with a name and a reply type, and is served by the
 //! one method of the [`Calls`](crate::services::Calls) service, so a new read needs no new method.
 
+mod actions;
 mod requests;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_bytes::ByteBuf;
 
+pub use actions::{ActionMatrixRequest, ActionsRequest};
 pub use requests::*;
 
 use crate::api::*;
@@ -45,19 +47,27 @@ macro_rules! with_calls {
                 "history_start": HistoryStartRequest => Option<bailiwick_policy::ids::Tick>,
                 "holders": HoldersRequest => HoldersReply,
                 "holdings": HoldingsRequest => HoldingsReply,
+                "hours": RowsRequest<HoursFilter> => ObjectRowsReply,
                 "inverse": InverseRequest => ByteBuf,
                 "lint": LintRequest => LintReply,
+                "lint_in_use": InUse<LintRequest> => LintReply,
                 "list": ListRequest => ListReply,
+                "list_in_use": InUse<ListRequest> => ListReply,
                 "matrix": MatrixRequest => MatrixReply,
+                "matrix_in_use": InUse<MatrixRequest> => MatrixReply,
+                "may_assign": RowsRequest<MayAssignFilter> => RowsReply<MayAssignRow>,
                 "notices": NoticesRequest => NoticesReply,
                 "object_history": HistoryRequest => HistoryReply,
                 "outcome": OutcomeRequest => OutcomeReply,
                 "overview": OverviewRequest => OverviewReply,
+                "overview_in_use": InUse<OverviewRequest> => OverviewReply,
+                "placed_members": RowsRequest<PlacedMemberFilter> => RowsReply<PlacedMemberRow>,
                 "preview": PreviewRequest => PreviewReply,
                 "review": ReviewRequest => ReviewReply,
                 "reviews": ReviewsRequest => ReviewsReply,
                 "revision_at": RevisionAtRequest => RevisionAtReply,
                 "rights": RightsRequest => RightsReply,
+                "rules": RowsRequest<RuleFilter> => ObjectRowsReply,
                 "schedule_objects": ScheduleObjectsRequest => ScheduleObjectsReply,
                 "schedules": SchedulesRequest => SchedulesReply,
                 "skipped": SkippedRequest => SkippedReply,

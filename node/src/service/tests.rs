@@ -27,7 +27,7 @@ use tokio::sync::Semaphore;
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 35] = [
+const BROWSE: [&str; 39] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -50,6 +50,10 @@ const BROWSE: [&str; 35] = [
     "summaries",
     "followers",
     "zone_groups",
+    "rules",
+    "hours",
+    "placed_members",
+    "may_assign",
     "action_matrix",
     "revision_at",
     "history_start",
@@ -204,6 +208,13 @@ async fn call_all(
             "action_matrix",
             service.read(caller, ActionMatrixRequest::new(None, At::Local)).await.err(),
         ),
+        ("rules", service.read(caller, RowsRequest::<RuleFilter>::default()).await.err()),
+        ("hours", service.read(caller, RowsRequest::<HoursFilter>::default()).await.err()),
+        (
+            "placed_members",
+            service.read(caller, RowsRequest::<PlacedMemberFilter>::default()).await.err(),
+        ),
+        ("may_assign", service.read(caller, RowsRequest::<MayAssignFilter>::default()).await.err()),
         ("revision_at", service.read(caller, RevisionAtRequest::default()).await.err()),
         ("history_start", service.read(caller, HistoryStartRequest::new()).await.err()),
         ("denials", service.read(caller, DenialsRequest::default()).await.err()),

@@ -32,14 +32,15 @@ macro_rules! requests {
     )*};
 }
 
+/// A read without the built-in objects that the organisation does not use.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct InUse<Request>(pub Request);
+
 requests! {
-    /// Reads the rows of action tables that each user group gives to its members.
-    ActionMatrixRequest { org: Option<OrgCode>, at: At }
     /// The actions and the user groups that the caller sees.
     ActionMatrixReply { matrix: ActionMatrix, revision: Revision }
-    /// Lists the rows of action tables that a subject can use, anywhere or at a place. An empty
-    /// subject is the caller.
-    ActionsRequest { org: Option<OrgCode>, subject: String, place: Option<String>, at: At }
     /// Reads one audit log entry with its changes.
     AuditEntryRequest { revision: Revision }
     /// Returns the settings and the metrics of every member that answers.
@@ -126,5 +127,5 @@ pub type SkippedReply = Vec<Skipped>;
 /// The reply to a [`SummariesRequest`].
 pub type SummariesReply = Vec<ChangeSummary>;
 
-/// The reply to an [`ActionsRequest`].
+/// The reply to an [`ActionsRequest`](super::ActionsRequest).
 pub type ActionsReply = Vec<ActionRight>;
