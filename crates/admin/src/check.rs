@@ -12,7 +12,7 @@ pub struct Target<'a> {
     pub module: Option<&'a str>,
     pub scope: Option<&'a str>,
     pub entity: Option<&'a str>,
-    /// The entity whose action table decides.
+    /// The type of resource whose rules and action table decide.
     pub table: Option<&'a str>,
     /// The action on a module, scope or entity. Defaults to `action`.
     pub verb: Option<&'a str>,
@@ -67,7 +67,7 @@ impl Target<'_> {
                 return Ok(None);
             }
             return Err(
-                "properties and a time apply only to the actions of an action table".to_owned()
+                "properties and a time apply only to the actions of tables and rules".to_owned()
             );
         };
         // The deny feed shows the action as `use`.
@@ -97,7 +97,8 @@ pub fn unknown_target(
     let subject_is_place = subject.starts_with("till:") || subject.starts_with("store:");
     match (reason, place) {
         ("action_unknown", _) => Some(
-            "the entity has no such action, or no row matches: see `entity actions show`"
+            "the entity has no such action, or no row matches: see `entity actions show` and \
+             `rule list`"
                 .to_owned(),
         ),
         ("module_unknown", _) => {

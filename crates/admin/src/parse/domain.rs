@@ -5,6 +5,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use bailiwick_policy::ids::{ModuleId, ObjectId, OrgCode, ScopeId};
+use bailiwick_policy::model::access_rule::AccessRule;
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::moment::length_ms;
 use bailiwick_policy::object::{Audience, Designation, UserType};
 use bailiwick_policy::permission::{ModuleGrant, Permission};
@@ -70,8 +72,24 @@ pub fn parse_object(text: &str, org: Option<&OrgCode>) -> Result<ObjectId, Parse
         "proposal" => ObjectId::Proposal(org, id(kind, text)?),
         "review" => RecordId::Review(id(kind, text)?).object_id(&org),
         "schedule" => RecordId::Schedule(id(kind, text)?).object_id(&org),
+        "rule" => AccessRule::object_id(&org, &id(kind, text)?),
+        "hours" => parse_hours_id(text, &org)?,
         _ => return Err(ParseError::ObjectKind(kind.to_owned())),
     })
+}
+
+/// Parses `PLACE:weekly` or `PLACE:DATE`.
+fn parse_hours_id(text: &str, org: &OrgCode) -> Result<ObjectId, ParseError> {
+    let invalid = || {
+        ParseError::Value(format!(
+            "invalid object `hours:{text}`: expected `hours:PLACE:weekly` or \
+             `hours:PLACE:YYYY-MM-DD`, such as `hours:zone:north:weekly`"
+        ))
+    };
+    let (place, day) = text.rsplit_once(':').ok_or_else(invalid)?;
+    let place = parse_place(place).map_err(|_| invalid())?;
+    let date = if day == "weekly" { None } else { Some(day.parse().map_err(|_| invalid())?) };
+    Ok(Hours::object_id(org, &place, date))
 }
 
 /// Parses `on` or `off`.

@@ -62,7 +62,7 @@ pub enum ParseError {
         "unknown object kind `{0}`: expected one of org, zone, concept, store, till, resource, \
          endpoint, access-group, scope, entity, access-control, user-group, user, \
          permission-set, role, application, break-glass, settings, proposal, schedule, review, \
-         credential"
+         rule, hours, credential"
     )]
     ObjectKind(String),
     #[error("invalid till `{0}`: expected STORE/TILL, such as `north-7/t1`")]

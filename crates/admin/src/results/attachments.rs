@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::action_table::{Condition, Row, Table};
 use bailiwick_policy::condition::{Property, PropertyType, WrittenTest};
-use bailiwick_policy::ids::{EntityId, IssuerId, Revision, ScopeId};
+use bailiwick_policy::ids::{EntityId, IssuerId, Revision, ScopeId, UserGroupId};
 use bailiwick_policy::issuer::{EmailVerification, IssuerOptions};
 use bailiwick_policy::labels::Labels;
 use bailiwick_policy::modules::CustomModules;
@@ -15,6 +15,7 @@ use serde::Serialize;
 use super::directories::{DirectoryLink, DirectorySettings};
 use super::exclusions::ExclusionRecord;
 use super::followers::FollowerSettings;
+use super::memberships::PlacedMembershipRecord;
 use super::people::{SetAssignment, TemporaryPlaceRecord};
 use crate::action_table::{format_row, format_tests};
 
@@ -45,6 +46,12 @@ pub struct AttachedFields {
     /// The places that a user has only with an assignment, including those that start later.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub temporary_places: Option<Vec<TemporaryPlaceRecord>>,
+    /// A user's memberships at single places, including those that have expired or start later.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub placed_memberships: Option<Vec<PlacedMembershipRecord>>,
+    /// The user groups that the admins in a user group may assign.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub may_assign: Option<Vec<UserGroupId>>,
     /// The options of the issuers in the settings. An issuer with default options has no entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub issuer_options: Option<BTreeMap<IssuerId, IssuerOptionsRecord>>,
@@ -87,6 +94,8 @@ impl AttachedFields {
                 AttachmentKind::Link => fields.link = Some(None),
                 AttachmentKind::PermissionSets => fields.sets = Some(Vec::new()),
                 AttachmentKind::TemporaryPlaces => fields.temporary_places = Some(Vec::new()),
+                AttachmentKind::PlacedMemberships => fields.placed_memberships = Some(Vec::new()),
+                AttachmentKind::MayAssign => fields.may_assign = Some(Vec::new()),
                 AttachmentKind::IssuerOptions => fields.issuer_options = Some(BTreeMap::new()),
             }
         }
@@ -113,6 +122,12 @@ impl AttachedFields {
                 }
                 AttachmentValue::TemporaryPlaces(all) => {
                     fields.temporary_places = Some(all.iter().map(Into::into).collect());
+                }
+                AttachmentValue::PlacedMemberships(all) => {
+                    fields.placed_memberships = Some(all.iter().map(Into::into).collect());
+                }
+                AttachmentValue::MayAssign(groups) => {
+                    fields.may_assign = Some(groups.iter().cloned().collect());
                 }
                 AttachmentValue::IssuerOptions(all) => {
                     let records = all.iter().map(|(id, options)| (id.clone(), options.into()));

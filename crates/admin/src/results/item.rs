@@ -15,8 +15,10 @@ use bailiwick_policy::stored::Stored;
 use serde::Serialize;
 
 use super::attachments::AttachedFields;
+use super::memberships::PlacedMemberRecord;
 use super::object::{BreakGlassRecord, ObjectFields, ObjectRecord};
 use super::people::GroupSet;
+use super::rules::{HoursRecord, RuleRecord};
 use super::time::Validity;
 
 /// A list, read at one revision.
@@ -43,12 +45,18 @@ pub struct ItemView {
 pub enum Related {
     /// The endpoints of a resource (AG-8).
     Endpoints { endpoints: Vec<ItemRecord> },
-    /// The members of a user group.
-    Members { members: Vec<Member> },
+    /// The members and the rules of a user group.
+    Members {
+        members: Vec<Member>,
+        placed_members: Vec<PlacedMemberRecord>,
+        rules: Vec<RuleRecord>,
+    },
     /// The keys of an application.
     Keys { lets_in: Vec<ApplicationKey> },
-    /// The permission sets that a user has through user groups.
-    InheritedSets { inherited_sets: Vec<GroupSet> },
+    /// The permission sets and the rules that a user has through user groups.
+    Inherited { inherited_sets: Vec<GroupSet>, rules: Vec<RuleRecord> },
+    /// The opening hours in effect at a store or a zone.
+    Hours { hours: Vec<HoursRecord> },
     /// The user groups that have a permission set.
     UserGroups { user_groups: Vec<HoldingGroup> },
 }

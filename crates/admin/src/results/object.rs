@@ -26,6 +26,7 @@ use super::people::{
     ScopeRecord, UserGroupRecord, UserRecord,
 };
 use super::records::RecordFields;
+use super::rules::{HoursRecord, RuleRecord};
 use super::schema;
 use super::time::{Timestamp, Validity};
 
@@ -69,8 +70,10 @@ pub enum ObjectFields {
     User(Box<UserRecord>),
     Credential(CredentialRecord),
     Retired { id: Arc<str> },
-    Attachment(AttachedFields),
+    Attachment(Box<AttachedFields>),
     Record(Box<RecordFields>),
+    Rule(RuleRecord),
+    Hours(HoursRecord),
     Scope(ScopeRecord),
     Entity(EntityRecord),
     AccessControl(AccessControlRecord),
@@ -130,8 +133,12 @@ impl From<&Stored> for ObjectFields {
             Stored::Group(group) => Self::AccessGroup(group.as_ref().into()),
             Stored::User(user) => Self::User(Box::new(user.as_ref().into())),
             Stored::Credential(credential) => Self::Credential(credential.as_ref().into()),
-            Stored::Attachment(it) => Self::Attachment(AttachedFields::new(&[], [&it.value])),
+            Stored::Attachment(it) => {
+                Self::Attachment(Box::new(AttachedFields::new(&[], [&it.value])))
+            }
             Stored::Record(record) => Self::Record(Box::new((&record.value).into())),
+            Stored::Rule(rule) => Self::Rule(rule.as_ref().into()),
+            Stored::Hours(hours) => Self::Hours(hours.as_ref().into()),
             Stored::Tombstone(tombstone) => Self::Retired { id: tombstone.what.clone() },
             Stored::Erasure(marker) => Self::Retired { id: marker.key().into() },
             Stored::Scope(scope) => Self::Scope(scope.as_ref().into()),

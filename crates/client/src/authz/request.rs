@@ -65,7 +65,7 @@ impl Request {
         Self::new(subject, action, "entity", entity.as_ref())
     }
 
-    /// Asks whether the subject may do an action of an entity's action table, such as `issue` on
+    /// Asks whether the subject may do an action of a rule or an action table, such as `issue` on
     /// `payback`. The answer is that of AuthZEN.
     pub fn table_action(
         subject: Subject,
@@ -76,7 +76,7 @@ impl Request {
         Self { resource, ..Self::new(subject, action.as_ref(), "", "") }
     }
 
-    /// Adds a property that the conditions of an action table read, such as `resource.amount`. A
+    /// Adds a property that the tests of rules and tables read, such as `resource.amount`. A
     /// check fails unless the request is a [`table_action`](Self::table_action()).
     pub fn property(mut self, name: impl Into<String>, value: impl Into<PropertyValue>) -> Self {
         self.properties.push((name.into(), value.into()));
