@@ -2,6 +2,7 @@
 //! defined in `bailiwick_admin::results`, and their JSON field names serve as column names.
 
 mod attachments;
+mod rules;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,9 +21,14 @@ use serde_json::{Map, Value};
 
 use self::attachments::{ACTIONS, attachment_differences};
 pub use self::attachments::{attached, table_row};
+pub use self::rules::related_lines;
+use self::rules::{HOURS, RULES, TESTS};
 
 /// Stands for the SCIM base URL of a node that has no `public_url`.
 pub const SCIM_URL_PATTERN: &str = "https://HOST/scim/v2";
+
+/// The lists of texts that a card shows with one line for each.
+const LINE_BY_LINE: [&str; 4] = [ACTIONS, HOURS, RULES, TESTS];
 
 /// The fields of a record, by name.
 pub fn fields(record: &impl Serialize) -> Value {
@@ -189,7 +195,7 @@ pub fn word(value: &Value) -> String {
 fn phrase(fields: &Map<String, Value>) -> Option<String> {
     const NAMED: [&str; 9] =
         ["key", "scope", "control", "set", "role", "group", "user", "module", "place"];
-    let name = NAMED.iter().find_map(|field| fields.get(*field))?;
+    let (named_by, name) = NAMED.iter().find_map(|field| fields.get_key_value(*field))?;
     let mut text = word(name);
     let mut add = |before: &str, field: &str| {
         let value = fields.get(field).map(word).filter(|value| !value.is_empty());
@@ -200,6 +206,9 @@ fn phrase(fields: &Map<String, Value>) -> Option<String> {
     add(" ", "actions");
     add(" · ", "name");
     add(" at ", "places");
+    if named_by != "place" {
+        add(" at ", "place");
+    }
     add(" through ", "through");
     add(" from ", "from");
     add(" until ", "until");
@@ -215,7 +224,9 @@ pub fn card(row: &Value) -> Vec<String> {
     let mut lines = Vec::new();
     for (name, value) in fields.iter().filter(|(n, v)| shown(n, v)) {
         match value {
-            Value::Array(values) if name == ACTIONS || values.iter().any(Value::is_object) => {
+            Value::Array(values)
+                if LINE_BY_LINE.contains(&name.as_str()) || values.iter().any(Value::is_object) =>
+            {
                 lines.push(format!("{name}:"));
                 lines.extend(values.iter().map(|value| format!("  {}", word(value))));
             }
@@ -251,6 +262,9 @@ pub fn change_lines(change: impl Into<ChangeRecord>) -> Vec<String> {
     if let Some(target) = &change.target {
         let lines = attachment_differences(&change).into_iter().map(|line| format!("    {line}"));
         return std::iter::once(format!("~ {target}")).chain(lines).collect();
+    }
+    if let Some(lines) = rules::change_lines(&change) {
+        return lines;
     }
     let id = change.id.unwrap_or_default();
     match (&change.before, &change.after) {

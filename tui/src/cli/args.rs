@@ -23,6 +23,7 @@ mod proposals;
 mod questions;
 mod reports;
 mod reviews;
+mod rules;
 mod schedules;
 mod scopes;
 mod users;
@@ -56,6 +57,7 @@ pub use self::proposals::*;
 pub use self::questions::*;
 pub use self::reports::*;
 pub use self::reviews::*;
+pub use self::rules::*;
 pub use self::schedules::*;
 pub use self::scopes::*;
 pub use self::users::*;
@@ -225,6 +227,12 @@ pub enum Subcommand {
     /// Manage access controls (sets of scopes assigned to user groups)
     #[command(subcommand, arg_required_else_help = true)]
     AccessControl(ControlVerb),
+    /// Manage rules, such as "cashiers may refund up to 50 while the store is open"
+    #[command(subcommand, arg_required_else_help = true)]
+    Rule(RuleVerb),
+    /// Manage opening hours, which the test `store is open` of a rule reads
+    #[command(subcommand, arg_required_else_help = true)]
+    Hours(HoursVerb),
     /// Manage user groups
     #[command(subcommand, arg_required_else_help = true)]
     UserGroup(UserGroupVerb),
@@ -298,6 +306,7 @@ Columns (* = required):
   zones      code* name* parent
   concepts   code* name* parent
   stores     code* name* external_ids zone concept latitude longitude time_zone language currency
+             hours.weekly, such as 'Mon-Fri 08:00-20:00; Sat 09:00-17:00', closed or inherit
              access_group and tills are read only if you name their columns with --map.
   tills      store* code* name
   allocations  store* access_group* via

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_admin::results::denies::{DeniedCall, DeniesReport};
-use bailiwick_policy::action_resource::failed_test;
+use bailiwick_policy::action_resource::{failed_rule, failed_test};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{
@@ -123,7 +123,8 @@ pub(crate) async fn read<A: Api>(
 /// because its properties are not recorded.
 pub(crate) fn describe_failed_test(path: &str) -> Option<String> {
     let test = failed_test(path)?;
-    Some(format!("the request failed the test `{test}`; its values are not recorded"))
+    let rule = failed_rule(path).map(|id| format!(" of rule `{id}`")).unwrap_or_default();
+    Some(format!("the request failed the test `{test}`{rule}; its values are not recorded"))
 }
 
 /// Adds to a row why it was denied at its revision, and the current decision.
@@ -312,6 +313,13 @@ fn cells(row: &DeniedCall) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failed_test_names_its_rule() {
+        let sentence =
+            describe_failed_test("action:refund/issue#rule till: store is open").unwrap();
+        assert!(sentence.contains("the test `store is open` of rule `till`;"), "{sentence}");
+    }
 
     #[test]
     fn only_rows_that_can_come_again_are_remembered() {

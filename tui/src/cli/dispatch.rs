@@ -12,8 +12,8 @@ use super::args::{
 };
 use super::check::CheckResult;
 use super::commands::{
-    access_groups, applications, directories, endpoints, exclusions, followers, groups, issuers,
-    orgs, places, platform, roles, scopes, sets, users,
+    access_groups, applications, directories, endpoints, exclusions, followers, groups, hours,
+    issuers, orgs, places, platform, roles, rules, scopes, sets, users,
 };
 use super::context::Context;
 use super::exit::CliError;
@@ -63,6 +63,8 @@ pub(crate) fn action<'a, A: Api>(
         Subcommand::Scope(verb) => scopes::scope_action(context, verb),
         Subcommand::Entity(verb) => scopes::entity_action(context, verb),
         Subcommand::AccessControl(verb) => scopes::control_action(context, verb),
+        Subcommand::Rule(verb) => rules::action(context, verb),
+        Subcommand::Hours(verb) => hours::action(context, verb),
         Subcommand::UserGroup(verb) => groups::action(context, verb),
         Subcommand::User(verb) => users::action(context, verb),
         Subcommand::PermissionSet(verb) => sets::action(context, verb),
@@ -107,8 +109,10 @@ pub(crate) fn action<'a, A: Api>(
         Subcommand::Denies(args) if args.follow => Action::Follow(Follow::Denies(args)),
         Subcommand::Denies(args) => Action::query(denies::list(context, args)),
         Subcommand::Usage(args) => Action::query(usage::usage(context, args)),
-        Subcommand::Lint(Lint { what: None, all }) => Action::query(lint::org(context, *all)),
-        Subcommand::Lint(Lint { what: Some(verb), all }) => {
+        Subcommand::Lint(Lint { what: None, all, built_in }) => {
+            Action::query(lint::org(context, *all, *built_in))
+        }
+        Subcommand::Lint(Lint { what: Some(verb), all, .. }) => {
             Action::query(async { lint::file(verb, *all) })
         }
         Subcommand::Suggest(verb) => suggest::action(context, verb),

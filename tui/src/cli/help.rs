@@ -12,9 +12,12 @@ pub(super) const WRAPPERS: [&str; 3] = ["preview", "propose", "schedule"];
 const GROUPS: [(&str, &str); 12] = [
     ("Schedule", "list show cancel"),
     ("Access query", "check explain who-can what-can compare matrix"),
-    ("Organisation and store", "org zone concept store till suspend resume"),
+    ("Organisation and store", "org zone concept store till hours suspend resume"),
     ("Till access", "access-group allocate default break-glass resource endpoint suggest"),
-    ("User access", "user user-group permission-set module access-control scope entity exclusion"),
+    (
+        "User access",
+        "user user-group rule permission-set module access-control scope entity exclusion",
+    ),
     ("Application", "application role endpoint-privilege"),
     ("Authentication", "login logout whoami credential issuer directory"),
     ("Change control", "preview schedule undo propose proposals proposal approve decline withdraw"),

@@ -59,6 +59,7 @@ mod proposals;
 mod proposing;
 mod read;
 mod replace;
+pub(crate) mod rows;
 pub(crate) mod schedules;
 pub(crate) mod scheduling;
 mod secret;

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 
 use bailiwick_admin::schedule::local_time;
 use bailiwick_policy::command::{Assign, Command};
+use bailiwick_policy::model::access_rule::{RuleCommand, TimeLimit};
+use bailiwick_policy::model::memberships::Placement;
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Bounds;
@@ -38,6 +40,15 @@ fn bounds(mutation: &Mutation) -> Vec<Bounds> {
         Mutation::Basic(Command::AssignMembers { bounds, .. }) => vec![*bounds],
         Mutation::AssignGroupSets { request, .. } => of(&request.sets),
         Mutation::Widen { org, request } => bounds(&Mutation::Basic(request.assignment(org))),
+        Mutation::PlaceMembers { request, .. } => match request.change {
+            Placement::Add(bounds) => vec![bounds],
+            Placement::Remove => Vec::new(),
+        },
+        Mutation::Rule { request: RuleCommand::Set(terms), .. } => vec![terms.bounds],
+        Mutation::Rule { request: RuleCommand::Edit(edit), .. } => vec![Bounds {
+            not_before: edit.from.and_then(TimeLimit::tick),
+            not_after: edit.until.and_then(TimeLimit::tick),
+        }],
         Mutation::Compound { parts, .. } => parts.iter().flat_map(bounds).collect(),
         _other => Vec::new(),
     }

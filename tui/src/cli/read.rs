@@ -2,17 +2,19 @@
 
 use bailiwick_admin::results::item::{ItemList, ItemRecord, ItemView, Related};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
-use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
 use bailiwick_policy::state::Via;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::args::Listing;
+use super::args::{CatalogueListing, Listing};
 use super::attachments;
-use super::context::Context;
+use super::context::{Context, list_all};
 use super::exit::CliError;
 use super::render::{Render, Text};
 use crate::api::Api;
+use crate::built_ins::BuiltIns;
 use crate::show;
 
 /// Few objects have these fields set, so a table has their columns only if one of its rows does.
@@ -29,6 +31,8 @@ pub(crate) struct ListView {
     /// The message for an empty list.
     #[serde(skip)]
     empty: Option<&'static str>,
+    #[serde(skip)]
+    built_ins: BuiltIns,
 }
 
 /// Reads a list of the current organisation.
@@ -40,6 +44,16 @@ pub(crate) async fn list<A: Api>(
     list_in(context, Some(context.org().await?), list, listing).await
 }
 
+/// Reads a list that has built-in objects. A search and JSON output include the unused ones.
+pub(crate) async fn catalogue<A: Api>(
+    context: &Context<'_, A>,
+    list: List,
+    CatalogueListing { listing, built_in }: &CatalogueListing,
+) -> Result<ListView, CliError> {
+    let built_ins = BuiltIns::all_if(*built_in || listing.text.is_some() || context.common.json);
+    read_list(context, Some(context.org().await?), list, listing, built_ins).await
+}
+
 /// Reads a list of the given organisation, or of the whole cluster.
 pub(crate) async fn list_in<A: Api>(
     context: &Context<'_, A>,
@@ -47,9 +61,27 @@ pub(crate) async fn list_in<A: Api>(
     list: List,
     listing: &Listing,
 ) -> Result<ListView, CliError> {
+    read_list(context, org, list, listing, BuiltIns::All).await
+}
+
+async fn read_list<A: Api>(
+    context: &Context<'_, A>,
+    org: Option<OrgCode>,
+    list: List,
+    listing: &Listing,
+    built_ins: BuiltIns,
+) -> Result<ListView, CliError> {
     let filter = listing.text.as_deref().unwrap_or_default();
     let is_selector = matches!(list, List::Stores { .. }) && filter.contains(':');
-    let listed = context.list(org.clone(), list, filter, listing.limit).await?;
+    let query = ListQuery {
+        org: org.clone(),
+        list,
+        text: filter.to_owned(),
+        anchor: Anchor::Start,
+        limit: PAGE_ROWS_MAX,
+    };
+    let listed = list_all(context.api, &query, listing.limit, &context.at(), built_ins).await?;
+
     let mut empty = None;
     if listed.items.is_empty() {
         if let Some(org) = &org
@@ -71,6 +103,7 @@ pub(crate) async fn list_in<A: Api>(
         list: ItemList { items, revision: listed.revision, staleness_ms: listed.staleness_ms },
         columns: listed.items.first().map(show::columns).unwrap_or_default(),
         empty,
+        built_ins,
     })
 }
 
@@ -130,6 +163,10 @@ impl Render for ListView {
         columns.retain(|column| !RARE_FIELDS.contains(column) || is_set(column));
         text.table(&columns, rows.iter().map(|row| show::cells(row, &columns)));
     }
+
+    fn remarks(&self) -> Vec<String> {
+        Vec::from_iter(self.built_ins.hint().map(str::to_owned))
+    }
 }
 
 impl Render for ItemView {
@@ -144,6 +181,7 @@ impl Render for ItemView {
                     fields.remove(name);
                 }
                 fields.extend(show::attached(&self.item.attached));
+                fields.extend(self.related.as_ref().and_then(show::related_lines));
             }
             return text.lines(show::card(&fields));
         };

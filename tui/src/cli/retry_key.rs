@@ -12,7 +12,9 @@
 use std::path::{Path, PathBuf};
 
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
-use bailiwick_policy::ids::{EndpointId, ModuleId, OrgCode, ResourceId};
+use bailiwick_policy::condition::RuleTest;
+use bailiwick_policy::ids::{EndpointId, ModuleId, OrgCode, ResourceId, RuleId};
+use bailiwick_policy::model::access_rule::RuleAction;
 use bailiwick_policy::moment::Moment;
 use bailiwick_policy::object::{ApplicationType, Audience, UserType};
 use bailiwick_policy::permission::{Actions, ModuleGrant};
@@ -41,6 +43,11 @@ fn with_flag<T: Encode>(record: String, name: &str, flag: &Option<T>) -> String 
     }
 }
 
+/// Like [`with_flag`], for a repeatable flag.
+fn with_list<T: Encode + Clone>(record: String, name: &str, values: &[T]) -> String {
+    with_flag(record, name, &(!values.is_empty()).then(|| values.to_vec()))
+}
+
 /// Returns the retry key, or `None` if the request ID is derived from the command itself.
 pub(crate) fn retry_key(
     org: Option<&OrgCode>,
@@ -51,6 +58,7 @@ pub(crate) fn retry_key(
         Subcommand::AccessGroup(verb) => ("AccessGroup", access_group(verb)?, None),
         Subcommand::AccessControl(verb) => ("AccessControl", access_control(verb)?, None),
         Subcommand::UserGroup(verb) => ("UserGroup", user_group(verb)?, None),
+        Subcommand::Rule(verb) => ("Rule", rule(verb)?, None),
         Subcommand::User(verb) => ("User", user(verb)?, None),
         Subcommand::PermissionSet(verb) => ("PermissionSet", permission_set(verb)?, None),
         Subcommand::Role(verb) => ("Role", role(verb)?, None),
@@ -235,8 +243,27 @@ fn user_group(verb: &UserGroupVerb) -> Option<String> {
             MembersVerb::Remove(args) => format!("Members(Remove({}))", args.encode()),
         },
         // The command does not depend on the time or on the current state.
-        UserGroupVerb::Transfer(_) => return None,
+        UserGroupVerb::Transfer(_) | UserGroupVerb::MayAssign(_) => return None,
         UserGroupVerb::List(_) | UserGroupVerb::Show { .. } => return None,
+    })
+}
+
+/// The period of a rule can count from the time of the attempt.
+fn rule(verb: &RuleVerb) -> Option<String> {
+    Some(match verb {
+        RuleVerb::Set { id, group, allow, limits } => {
+            record!("Set", "id": id, "group": group, "allow": allow, "limits": limits)
+        }
+        RuleVerb::Edit(args) => {
+            let EditRule { id, group, allow, limits, no_if, no_except_place, no_from, no_until } =
+                args;
+            record!("Edit",
+                "id": id, "group": group, "allow": allow, "limits": limits, "no_if": no_if,
+                "no_except_place": no_except_place, "no_from": no_from, "no_until": no_until)
+        }
+        // The command does not depend on the time or on the current state.
+        RuleVerb::Remove { .. } => return None,
+        RuleVerb::List(_) | RuleVerb::Show { .. } => return None,
     })
 }
 
@@ -403,6 +430,7 @@ encode! {
     ResourceId => |id| id.as_str();
     EndpointId => |id| id.as_str();
     ModuleId => |id| id.as_str();
+    RuleId => |id| id.as_str();
     &'static Encoding => |encoding| format!("Encoding {{ name: \"{}\", .. }}", encoding.name());
 
     Class => |class| match class {
@@ -487,9 +515,19 @@ encode! {
         with_flag(assignment.encode(), "widen_places", widen_places)
     };
     BundlesAddition => |BundlesAddition { assignment, widen_to }| {
-        let places = (!widen_to.is_empty()).then(|| widen_to.clone());
-        with_flag(assignment.encode(), "widen_to", &places)
+        with_list(assignment.encode(), "widen_to", widen_to)
     };
+    MembersAddition => |MembersAddition { addition, places }| {
+        with_list(addition.encode(), "places", places)
+    };
+    MembersRemoval => |MembersRemoval { assignment, places }| {
+        with_list(assignment.encode(), "places", places)
+    };
+    // The text of a test or an action is its stored form, which is frozen too.
+    RuleTest => |test| test.to_string().encode();
+    RuleAction => |action| action.to_string().encode();
+    RuleLimits => |RuleLimits { tests, places, except, from, until }| record!("RuleLimits",
+        "tests": tests, "places": places, "except": except, "from": from, "until": until);
     UserFields => |UserFields {
         email, places, no_place, designation, title, first, middle, last, mobile, external_id,
         service_account,
@@ -505,7 +543,7 @@ encode! {
     LayoutFlags => |LayoutFlags { maps, ignored, defaults, delimiter, encoding, sheet }| {
         let record = record!("Layout", "maps": maps, "delimiter": delimiter, "encoding": encoding);
         let record = with_flag(record, "sheet", sheet);
-        let record = with_flag(record, "ignored", &(!ignored.is_empty()).then(|| ignored.clone()));
-        with_flag(record, "defaults", &(!defaults.is_empty()).then(|| defaults.clone()))
+        let record = with_list(record, "ignored", ignored);
+        with_list(record, "defaults", defaults)
     };
 }

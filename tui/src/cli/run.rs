@@ -233,6 +233,8 @@ pub(super) fn can_be_proposed(subcommand: &Subcommand) -> bool {
         | Subcommand::PermissionSet(_)
         | Subcommand::Role(_)
         | Subcommand::Exclusion(_)
+        | Subcommand::Rule(_)
+        | Subcommand::Hours(_)
         | Subcommand::Follower(_)
         | Subcommand::Module(_)
         | Subcommand::Application(_)

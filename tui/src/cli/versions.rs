@@ -26,8 +26,16 @@ pub fn cluster_version(report: Result<&VersionReport, &CallError>) -> Option<Clu
 
 /// Whether the cluster can store attachments, and the lifetimes, names and roles of credentials.
 pub(super) async fn has_version_2<A: Api>(context: &Context<'_, A>) -> Result<bool, CliError> {
+    has_version(context, ClusterVersion::V2).await
+}
+
+/// Whether the cluster is at a version after the first, or at a later one.
+pub(super) async fn has_version<A: Api>(
+    context: &Context<'_, A>,
+    version: ClusterVersion,
+) -> Result<bool, CliError> {
     match context.api.call(VersionsRequest::new()).await {
-        Ok(report) => Ok(report.cluster_version() >= Some(ClusterVersion::V2)),
+        Ok(report) => Ok(report.cluster_version() >= Some(version)),
         Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(context.common.policy.is_some()),
         // The change itself will be rejected, with the usual exit code.
         Err(error) if error.code() == ApiError::FORBIDDEN => Ok(true),
@@ -40,12 +48,21 @@ pub(super) async fn require_version_2<A: Api>(
     context: &Context<'_, A>,
     feature: &str,
 ) -> Result<(), CliError> {
-    if has_version_2(context).await? {
+    require_version(context, ClusterVersion::V2, feature).await
+}
+
+/// Fails below a cluster version with advice, which nodes that predate the feature cannot give.
+pub(super) async fn require_version<A: Api>(
+    context: &Context<'_, A>,
+    version: ClusterVersion,
+    feature: &str,
+) -> Result<(), CliError> {
+    if has_version(context, version).await? {
         return Ok(());
     }
     Err(CliError::Local(format!(
-        "{feature} requires cluster version 2: upgrade every node, then run `bailiwick cluster \
-         upgrade`"
+        "{feature} requires cluster version {version}: upgrade every node, then run `bailiwick \
+         cluster upgrade`"
     )))
 }
 

@@ -15,7 +15,7 @@ pub enum AnyMatrix {
     /// The matrices of grants.
     #[command(flatten)]
     Grants(Box<MatrixVerb>),
-    /// Show the limits that each user group has for the actions of action tables
+    /// Show the limits that each user group has through rules and action tables
     #[command(after_help = "Example:\n  bailiwick --dev matrix actions")]
     Actions,
 }
@@ -109,6 +109,9 @@ pub struct MatrixFlags {
     /// List the children of every row, such as the endpoints of each resource
     #[arg(long)]
     pub unfold: bool,
+    /// Include the built-in objects that the organisation does not use, as CSV and JSON do
+    #[arg(long)]
+    pub built_in: bool,
     /// Show only what is in use within a place: zone:CODE, concept:CODE or store:CODE
     #[arg(long, value_name = "PLACE", value_parser = parse_place)]
     pub place: Option<Place>,

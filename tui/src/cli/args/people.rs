@@ -1,11 +1,12 @@
 //! Arguments for user groups.
 
 use bailiwick_policy::object::Audience;
-use clap::Subcommand;
+use bailiwick_policy::place::Place;
+use clap::{Args, Subcommand};
 
 use super::Listing;
 use super::assign::{Bundles, BundlesAddition, Placed, Transfer};
-use crate::parse::parse_audience;
+use crate::parse::{parse_audience, parse_place};
 
 /// Subcommands of `user-group`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
@@ -27,7 +28,7 @@ pub enum UserGroupVerb {
     /// List user groups
     #[command(after_help = "Example:\n  bailiwick --dev user-group list desk")]
     List(Listing),
-    /// Show a user group with its access controls, permission sets and members
+    /// Show a user group with its rules, access controls, permission sets and members
     #[command(after_help = "Example:\n  bailiwick --dev user-group show 'Service desk'")]
     Show {
         /// User group ID or name
@@ -59,7 +60,7 @@ pub enum UserGroupVerb {
     Remove {
         /// User group ID or name
         group: String,
-        /// Remove the group even if it has members
+        /// Remove the group even if it has members or rules; its rules are removed with it
         #[arg(long)]
         force: bool,
     },
@@ -72,6 +73,9 @@ pub enum UserGroupVerb {
     /// Manage a user group's members
     #[command(subcommand, arg_required_else_help = true)]
     Members(MembersVerb),
+    /// Manage the user groups that the admins in a user group may assign without holding them
+    #[command(subcommand, arg_required_else_help = true)]
+    MayAssign(MayAssignVerb),
 }
 
 /// Subcommands of `user-group controls`. Without a place, an access control applies to the whole
@@ -121,19 +125,94 @@ pub enum GroupSetsVerb {
 /// Subcommands of `user-group members`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum MembersVerb {
-    /// Replace a user group's members
+    /// Replace a user group's members, and keep those that were added with --place
     #[command(
         after_help = "Example:\n  bailiwick --dev preview user-group members set 'Service desk' bob cleo"
     )]
     Set(Bundles),
-    /// Add users to a user group
+    /// Add users to a user group, at their own places or at the given ones
+    #[command(after_help = "\
+To lend a user to another store, use --place, which grants only this group there. With --widen-to,
+all of the user's other groups and permission sets apply there too.
+
+Examples:
+  bailiwick --dev user-group members add 'Service desk' bob --until 7d
+  bailiwick --dev user-group members add 'Service desk' bob --place store:north-7 --until 7d")]
+    Add(MembersAddition),
+    /// Remove users from a user group, at all places or at the given ones
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev user-group members remove 'Service desk' bob --place store:north-7
+  bailiwick --dev user-group members remove 'Service desk' bob")]
+    Remove(MembersRemoval),
+}
+
+/// Arguments of `user-group members add`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct MembersAddition {
+    #[command(flatten)]
+    pub addition: BundlesAddition,
+    /// Place at which the membership applies, regardless of the user's own places: org, zone:CODE,
+    /// concept:CODE or store:CODE (repeatable)
+    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place, conflicts_with = "widen_to")]
+    pub places: Vec<Place>,
+}
+
+/// Arguments of `user-group members remove`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct MembersRemoval {
+    #[command(flatten)]
+    pub assignment: Bundles,
+    /// End only the membership that was added with this --place (repeatable)
+    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place, conflicts_with_all = ["from", "until"])]
+    pub places: Vec<Place>,
+}
+
+/// Subcommands of `user-group may-assign`.
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum MayAssignVerb {
+    /// Replace the user groups that a group's admins may assign
     #[command(
-        after_help = "Example:\n  bailiwick --dev user-group members add 'Service desk' bob --until 7d"
+        after_help = "Example:\n  bailiwick --dev preview user-group may-assign set Managers Cashiers 'Service desk'"
     )]
-    Add(BundlesAddition),
-    /// Remove users from a user group
+    Set(AssignableGroups),
+    /// Let a group's admins assign other user groups to the users whom they manage, within the
+    /// places and the period of their own membership
     #[command(
-        after_help = "Example:\n  bailiwick --dev user-group members remove 'Service desk' bob"
+        after_help = "Example:\n  bailiwick --dev user-group may-assign add Managers Cashiers"
     )]
-    Remove(Bundles),
+    Add(AssignableGroups),
+    /// Stop a group's admins from assigning user groups; existing memberships stay
+    #[command(
+        after_help = "Example:\n  bailiwick --dev user-group may-assign remove Managers Cashiers"
+    )]
+    Remove(AssignableGroups),
+    /// List the user groups that each group's admins may assign
+    #[command(after_help = "Example:\n  bailiwick --dev user-group may-assign list")]
+    List {
+        /// List only this user group, by ID or name
+        group: Option<String>,
+    },
+}
+
+/// A user group, and groups that its admins may assign.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct AssignableGroups {
+    /// User group of the admins, by ID or name
+    pub group: String,
+    /// User groups that they may assign, by ID or name
+    #[arg(value_name = "ASSIGNABLE")]
+    pub targets: Vec<String>,
+}
+
+impl From<BundlesAddition> for MembersAddition {
+    fn from(addition: BundlesAddition) -> Self {
+        Self { addition, places: Vec::new() }
+    }
+}
+
+impl From<Bundles> for MembersRemoval {
+    fn from(assignment: Bundles) -> Self {
+        Self { assignment, places: Vec::new() }
+    }
 }

@@ -24,7 +24,7 @@ pub struct Asked {
     /// Entity to check, or a navigation node with `--do view`
     #[arg(long, value_name = "ENTITY", requires = "act")]
     pub entity: Option<String>,
-    /// Entity whose action table decides, as it does in AuthZEN
+    /// Type of resource whose rules and action table decide, as they do in AuthZEN, such as refund
     #[arg(long, value_name = "ENTITY", requires = "act")]
     pub table: Option<String>,
     /// Property that conditions read, such as resource.amount=80; text that looks like a number
@@ -36,7 +36,7 @@ pub struct Asked {
     #[arg(long, value_name = "TIMESTAMP")]
     pub time: Option<String>,
     /// Action: view, create, edit, delete or approve for a sub-module; view, read, create or manage
-    /// for an entity; any of its actions for a table
+    /// for an entity; with --table, any action of its rules or rows
     #[arg(long = "do", value_name = "NAME", id = "act", conflicts_with_all = ["action", "scope"])]
     pub act: Option<String>,
     /// Place of the action: org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL

@@ -23,7 +23,7 @@ pub struct AuditFilter {
     /// Show the history of an object, including who joined, got or lost it: store:CODE,
     /// till:STORE/TILL, `endpoint:GET /path`, or an ID after access-group:, user:, user-group:,
     /// permission-set:, role:, access-control:, application:, zone:, concept:, resource:,
-    /// credential: or org:
+    /// rule:, credential: or org:; for opening hours, hours:PLACE:weekly or hours:PLACE:DATE
     #[arg(long, value_name = "KIND:ID")]
     pub object: Option<String>,
     /// Start of the time range: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration ago
@@ -197,6 +197,9 @@ pub struct Lint {
     /// List every finding individually instead of grouping similar ones
     #[arg(long, global = true)]
     pub all: bool,
+    /// Include the built-in objects that the organisation does not use, as --json does
+    #[arg(long)]
+    pub built_in: bool,
     /// A file to lint instead of the organisation.
     #[command(subcommand)]
     pub what: Option<LintVerb>,

@@ -1,6 +1,6 @@
 //! Finds bundles by id or by name.
 
-use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode};
+use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode, UserGroupId};
 use bailiwick_policy::name::fold;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::{ApiError, At};
@@ -50,6 +50,18 @@ pub(crate) async fn group_id<A: Api>(
     match find(context, org, Kind::Group, text, at).await? {
         ObjectId::Group(_, id) => Ok(id),
         other => Err(CliError::Local(format!("`{other}` is not an access group"))),
+    }
+}
+
+/// Finds a user group for a query.
+pub(super) async fn user_group_id<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    text: &str,
+) -> Result<UserGroupId, CliError> {
+    match find(context, org, Kind::UserGroup, text, context.at()).await? {
+        ObjectId::UserGroup(_, id) => Ok(id),
+        other => Err(CliError::Local(format!("`{other}` is not a user group"))),
     }
 }
 

@@ -4,21 +4,25 @@
 use bailiwick_admin::results::item::{ItemView, Member, Related};
 use bailiwick_policy::command::{Command, Reference, Verb};
 use bailiwick_policy::group_sets::AssignGroupSets;
-use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::ids::{ObjectId, OrgCode, UserGroupId};
+use bailiwick_policy::model::memberships::{PlaceMembers, Placement};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::place::Place;
 use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_rpc::api::{ClusterVersion, PlacedMemberFilter, RuleFilter};
 
 use super::bundle::{self, Kind};
 use super::{
-    assignments, nothing_to_change, optional_description, remove_bundle, require_names, transfer,
+    assignments, may_assign, nothing_to_change, optional_description, remove_bundle, require_names,
+    rules, transfer,
 };
 use crate::api::Api;
 use crate::cli::action::Action;
 use crate::cli::args::{Bundles, ControlsVerb, GroupSetsVerb, MembersVerb, Placed, UserGroupVerb};
 use crate::cli::context::Context;
 use crate::cli::exit::CliError;
-use crate::cli::{build, read, versions, widening};
+use crate::cli::{build, read, rows, versions, widening};
 
 pub(crate) fn action<'a, A: Api>(
     context: &'a Context<'_, A>,
@@ -63,13 +67,16 @@ pub(crate) fn action<'a, A: Api>(
         UserGroupVerb::Members(verb) => match verb {
             MembersVerb::Set(args) => Action::command(assign_members(context, Verb::Set, args)),
             MembersVerb::Add(args) => Action::command(async {
-                let command = assign_members(context, Verb::Add, &args.assignment).await?;
-                widening::to_places(context, command, &args.widen_to).await
+                let command = assign_members(context, Verb::Add, &args.addition.assignment).await?;
+                let command = at_places(context, command, &args.places).await?;
+                widening::to_places(context, command, &args.addition.widen_to).await
             }),
-            MembersVerb::Remove(args) => {
-                Action::command(assign_members(context, Verb::Remove, args))
-            }
+            MembersVerb::Remove(args) => Action::command(async {
+                let command = assign_members(context, Verb::Remove, &args.assignment).await?;
+                at_places(context, command, &args.places).await
+            }),
         },
+        UserGroupVerb::MayAssign(verb) => may_assign::action(context, verb),
         UserGroupVerb::List(listing) => {
             Action::query(read::list(context, List::UserGroups, listing))
         }
@@ -129,14 +136,55 @@ async fn assign_members<A: Api>(
     Ok(Command::AssignMembers { org, group, verb, users, bounds, applications })
 }
 
-/// Reads a group with its members, which are stored with the users.
+/// Applies `--place` to a command that adds or removes members.
+async fn at_places<A: Api>(
+    context: &Context<'_, A>,
+    command: Command,
+    places: &[Place],
+) -> Result<Command, CliError> {
+    if places.is_empty() {
+        return Ok(command);
+    }
+    versions::require_version(context, ClusterVersion::V4, "a membership at a place").await?;
+
+    match command {
+        Command::AssignMembers { org, group, verb, users, bounds, applications }
+            if applications.is_empty() =>
+        {
+            let change = if verb == Verb::Add { Placement::Add(bounds) } else { Placement::Remove };
+            let request = PlaceMembers { group, users, places: places.to_vec(), change };
+            Ok(Mutation::PlaceMembers { org, request }.into_command())
+        }
+        _with_applications => Err(CliError::Usage(
+            "an application cannot be a member of a user group: name only users".to_owned(),
+        )),
+    }
+}
+
+/// Reads a group with its rules, and with its members, which are stored with the users.
 async fn show<A: Api>(context: &Context<'_, A>, name: &str) -> Result<ItemView, CliError> {
     let org = context.org().await?;
-    let id = bundle::find(context, &org, Kind::UserGroup, name, context.at()).await?;
-    let ObjectId::UserGroup(_, group) = &id else {
-        return Err(CliError::Usage("expected a user group".to_owned()));
-    };
-    let listed = context.list(Some(org), List::Members { group: group.clone() }, "", None).await?;
+    let group = bundle::user_group_id(context, &org, name).await?;
+    let members = ordinary_members(context, &org, &group).await?;
+    let view = read::show(context, ObjectId::UserGroup(org.clone(), group.clone())).await?;
+
+    let filter = PlacedMemberFilter { group: Some(group.clone()), ..PlacedMemberFilter::default() };
+    let placed = rows::read_at_revision(context.api, &org, filter, view.at_revision).await?;
+    let placed_members = placed.rows.into_iter().map(Into::into).collect();
+
+    let filter = RuleFilter { group: Some(group), ..RuleFilter::default() };
+    let rules = rules::related(context, filter, view.at_revision).await?;
+    Ok(ItemView { related: Some(Related::Members { members, placed_members, rules }), ..view })
+}
+
+async fn ordinary_members<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    group: &UserGroupId,
+) -> Result<Vec<Member>, CliError> {
+    let list = List::Members { group: group.clone() };
+    let listed = context.list(Some(org.clone()), list, "", None).await?;
+
     let mut members = Vec::new();
     for item in &listed.items {
         let Item::User { user } = item else { continue };
@@ -144,5 +192,5 @@ async fn show<A: Api>(context: &Context<'_, A>, name: &str) -> Result<ItemView, 
         let validity = membership.map(|membership| membership.bounds).unwrap_or_default().into();
         members.push(Member { user: user.id.clone(), name: user.name.clone(), validity });
     }
-    Ok(ItemView { related: Some(Related::Members { members }), ..read::show(context, id).await? })
+    Ok(members)
 }

@@ -3,9 +3,10 @@
 use bailiwick_admin::locale::normalize_store;
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{GroupFilter, List};
 
-use super::bundle;
+use super::{bundle, hours};
 use crate::api::Api;
 use crate::cli::action::{Action, Plan};
 use crate::cli::args::{PlaceVerb, StoreFields, StoreVerb, TillVerb};
@@ -45,7 +46,10 @@ pub(crate) fn tree_action<'a, A: Api>(
         }),
         PlaceVerb::List(listing) => Action::query(read::list(context, list, listing)),
         PlaceVerb::Show { code } => Action::query(async move {
-            read::show(context, build::object_id(context.org().await?, kind, code)?).await
+            match build::object_id(context.org().await?, kind, code)? {
+                ObjectId::Zone(_, zone) => hours::show_place(context, Place::Zone(zone)).await,
+                concept => read::show(context, concept).await,
+            }
         }),
     }
 }
@@ -64,9 +68,9 @@ pub(crate) fn store_action<'a, A: Api>(
         StoreVerb::Remove { code, force } => Action::command(async {
             Ok(Command::Remove { target: store_id(context, code).await?, force: *force })
         }),
-        StoreVerb::Show { code } => {
-            Action::query(async { read::show(context, store_id(context, code).await?).await })
-        }
+        StoreVerb::Show { code } => Action::query(async {
+            hours::show_place(context, Place::Store(build::value("store", code)?)).await
+        }),
         StoreVerb::List {
             listing,
             zone,

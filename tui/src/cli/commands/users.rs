@@ -15,9 +15,10 @@ use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::selector::UserSelector;
 use bailiwick_policy::stored::AttachmentValue;
+use bailiwick_rpc::api::RuleFilter;
 use bailiwick_rpc::token::Token;
 
-use super::{assignments, ms, nothing_to_change, require_names};
+use super::{assignments, ms, nothing_to_change, require_names, rules};
 use crate::api::Api;
 use crate::cli::action::{Action, Plan};
 use crate::cli::args::Smtp;
@@ -196,14 +197,16 @@ async fn assign_sets<A: Api>(
     Ok(combined(&org, commands))
 }
 
-/// Reads a user with the permission sets of their groups, which are stored with the groups.
+/// Reads a user with the permission sets and the rules of their groups.
 async fn show<A: Api>(context: &Context<'_, A>, id: &str) -> Result<ItemView, CliError> {
+    let filter = RuleFilter { user: Some(user_id(id)?), ..RuleFilter::default() };
     let id = object_id(context, id).await?;
     let view = read::show(context, id.clone()).await?;
     let org = context.org().await?;
     let inherited_sets =
         group_sets::inherited(context.api, org, id.to_string(), view.at_revision).await?;
-    Ok(ItemView { related: Some(Related::InheritedSets { inherited_sets }), ..view })
+    let rules = rules::related(context, filter, view.at_revision).await?;
+    Ok(ItemView { related: Some(Related::Inherited { inherited_sets, rules }), ..view })
 }
 
 async fn assign_roles<A: Api>(

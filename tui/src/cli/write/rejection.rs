@@ -44,6 +44,8 @@ fn remedy(code: &str) -> Option<&'static str> {
         "credential_unknown" => Some("see `bailiwick credential list`"),
         "set_unknown" => Some("see `bailiwick permission-set list`"),
         "user_group_unknown" => Some("see `bailiwick user-group list`"),
+        "rule_unknown" => Some("see `bailiwick rule list`"),
+        "hours_unknown" => Some("see `bailiwick hours list`"),
         "control_unknown" => Some("see `bailiwick access-control list`"),
         "scope_unknown" => Some("see `bailiwick scope list`"),
         "role_unknown" | "right_unknown" => Some("see `bailiwick role list`"),

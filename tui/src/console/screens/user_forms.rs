@@ -185,7 +185,7 @@ pub fn join_group(model: &mut Model, group: &Item) {
     let words = ["user-group", "members", "add", &group.clone(), IT];
     fill_for_users(model, "Add to a user group", "", &words, ADDITION, move |user, entries| {
         let args = addition(group.clone(), &user, entries)?;
-        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
+        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args.into()))))
     });
 }
 
@@ -296,14 +296,14 @@ pub fn add_member(model: &mut Model, user: &Item) {
     let words = ["user-group", "members", "add", IT, &user.clone()];
     fill(model, "Add a member", "", &words, ADDITION, move |group, entries| {
         let args = addition(group, &user, entries)?;
-        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
+        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args.into()))))
     });
 }
 
 pub fn remove_member(model: &mut Model, user: &str) {
     ask(model, &["user-group", "members", "remove", IT, user], |group| {
         let args = Bundles { holder: group, bundles: vec![user.to_owned()], when: When::default() };
-        Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Remove(args)))
+        Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Remove(args.into())))
     });
 }
 

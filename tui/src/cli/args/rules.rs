@@ -1,0 +1,187 @@
+//! Arguments for rules and opening hours.
+
+use bailiwick_policy::condition::{Date, RuleTest};
+use bailiwick_policy::ids::RuleId;
+use bailiwick_policy::model::access_rule::RuleAction;
+use bailiwick_policy::place::Place;
+use clap::{ArgGroup, Args, Subcommand};
+
+use crate::parse::parse_place;
+use crate::time::{Moment, parse_ahead, parse_until};
+
+/// Subcommands of `rule`.
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum RuleVerb {
+    /// Create or replace a rule, which permits an action to a user group's members and to owners
+    #[command(after_help = "\
+Tests:
+  resource.amount in 0..50          A number within two inclusive bounds
+  resource.currency = GBP           A property compared with a constant
+  resource.amount <= resource.paid  Two numbers compared with each other
+  creator != subject                The subject did not create the resource
+  context.cashier != subject        A property names someone other than the subject
+  store is open                     The request's store is within its hours: see `hours set`
+
+Rules only permit. To lower a limit in one zone, give the zone its own rule, and except it from the
+wider one.
+
+Examples:
+  bailiwick --dev rule set desk-refund --group 'Service desk' --allow refund/issue --if 'resource.amount in 0..50' --if 'store is open'
+  bailiwick --dev check --subject user:bob --table refund --do issue --place store:north-7 --property resource.amount=20")]
+    Set {
+        /// Rule ID, such as till-refund
+        id: RuleId,
+        /// User group whose members hold the rule, by ID or name
+        #[arg(long)]
+        group: String,
+        /// Action to permit, under your own names, such as refund/issue
+        #[arg(long, value_name = "TYPE/ACTION")]
+        allow: RuleAction,
+        #[command(flatten)]
+        limits: RuleLimits,
+    },
+    /// Replace the given fields of a rule; a repeatable flag replaces the whole list
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev rule edit desk-refund --except-place zone:north
+  bailiwick --dev preview rule edit desk-refund --place org --no-except-place --no-until")]
+    Edit(EditRule),
+    /// List rules, including those that have expired or start later
+    #[command(
+        after_help = "Example:\n  bailiwick --dev rule list --allow refund --place store:north-7"
+    )]
+    List(ListRules),
+    /// Show a rule
+    #[command(after_help = "Example:\n  bailiwick --dev rule show desk-refund")]
+    Show {
+        /// Rule ID
+        id: RuleId,
+    },
+    /// Remove a rule
+    #[command(after_help = "Example:\n  bailiwick --dev preview rule remove desk-refund")]
+    Remove {
+        /// Rule ID
+        id: RuleId,
+    },
+}
+
+/// The tests, places and period that limit a rule.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct RuleLimits {
+    /// Test that must hold, such as 'resource.amount in 0..50' (repeatable)
+    #[arg(long = "if", value_name = "TEST")]
+    pub tests: Vec<RuleTest>,
+    /// Place at which the rule applies, including its descendants: org (the default for `set`),
+    /// zone:CODE, concept:CODE or store:CODE (repeatable)
+    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
+    pub places: Vec<Place>,
+    /// Place at whose stores the rule does not apply; requests must then name a store (repeatable)
+    #[arg(long = "except-place", value_name = "PLACE", value_delimiter = ',', value_parser = parse_place)]
+    pub except: Vec<Place>,
+    /// Start of the rule: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration from now
+    /// (8h, 7d)
+    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_ahead)]
+    pub from: Option<Moment>,
+    /// Expiry of the rule, in the same formats as --from; a date includes that whole day
+    #[arg(long, value_name = "TIMESTAMP", value_parser = parse_until)]
+    pub until: Option<Moment>,
+}
+
+/// Arguments of `rule edit`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct EditRule {
+    /// Rule ID
+    pub id: RuleId,
+    /// New user group, by ID or name
+    #[arg(long)]
+    pub group: Option<String>,
+    /// New action, such as refund/issue
+    #[arg(long, value_name = "TYPE/ACTION")]
+    pub allow: Option<RuleAction>,
+    #[command(flatten)]
+    pub limits: RuleLimits,
+    /// Remove all tests
+    #[arg(long, conflicts_with = "tests")]
+    pub no_if: bool,
+    /// Remove all exceptions
+    #[arg(long, conflicts_with = "except")]
+    pub no_except_place: bool,
+    /// Remove the start
+    #[arg(long, conflicts_with = "from")]
+    pub no_from: bool,
+    /// Remove the expiry
+    #[arg(long, conflicts_with = "until")]
+    pub no_until: bool,
+}
+
+/// Arguments of `rule list`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct ListRules {
+    /// List only the rules of this user group, by ID or name
+    #[arg(long)]
+    pub group: Option<String>,
+    /// List only the rules for this type of resource or this action: refund or refund/issue
+    #[arg(long, value_name = "TYPE[/ACTION]")]
+    pub allow: Option<String>,
+    /// List only the rules that this user holds at some place, now or later
+    #[arg(long, value_name = "ID")]
+    pub user: Option<String>,
+    /// List only the rules that apply somewhere within this place
+    #[arg(long, value_name = "PLACE", value_parser = parse_place)]
+    pub place: Option<Place>,
+}
+
+/// Subcommands of `hours`.
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum HoursVerb {
+    /// Replace the weekly hours of a place, or its hours on one date
+    #[command(group(ArgGroup::new("opening").required(true).args(["open", "closed"])))]
+    #[command(after_help = "\
+A store uses the nearest hours for the date, and otherwise the nearest weekly hours: its own, those
+of its zones, then those of `org`. Times are in the store's time zone. A store without hours or
+without a time zone is closed. A window that passes midnight belongs to its first day.
+
+Examples:
+  bailiwick --dev hours set zone:north --open 'Mon-Sat 08:00-20:00' --open 'Sun 10:00-16:00'
+  bailiwick --dev hours set store:north-7 --date 2027-12-24 --open 08:00-12:00
+  bailiwick --dev hours set org --date 2027-12-25 --closed")]
+    Set {
+        /// Place: org, zone:CODE or store:CODE
+        #[arg(value_parser = parse_place)]
+        place: Place,
+        /// Set the hours on this date instead of the weekly hours
+        #[arg(long, value_name = "YYYY-MM-DD")]
+        date: Option<Date>,
+        /// Window in which the place is open: 'Mon-Sat 08:00-20:00', or 08:00-12:00 with --date
+        /// (repeatable)
+        #[arg(long, value_name = "WINDOW")]
+        open: Vec<String>,
+        /// Close the place on the date, or all week
+        #[arg(long)]
+        closed: bool,
+    },
+    /// List all opening hours, or those in effect at a place, including the inherited ones
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev hours list\n  bailiwick --dev hours list store:north-7"
+    )]
+    List {
+        /// Place: org, zone:CODE or store:CODE
+        #[arg(value_parser = parse_place)]
+        place: Option<Place>,
+        /// Leave out the hours that the place inherits
+        #[arg(long, requires = "place")]
+        own: bool,
+    },
+    /// Remove the weekly hours of a place, or its hours on one date; inherited hours then apply
+    #[command(
+        after_help = "Example:\n  bailiwick --dev preview hours remove store:north-7 --date 2027-12-24"
+    )]
+    Remove {
+        /// Place: org, zone:CODE or store:CODE
+        #[arg(value_parser = parse_place)]
+        place: Place,
+        /// Remove the hours on this date instead of the weekly hours
+        #[arg(long, value_name = "YYYY-MM-DD")]
+        date: Option<Date>,
+    },
+}
