@@ -4,6 +4,7 @@
 mod action_tables;
 mod conditions;
 mod credentials;
+mod rules;
 
 use bailiwick_tests::harness::script::Shell;
 use bailiwick_tests::harness::*;

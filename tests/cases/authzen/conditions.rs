@@ -22,7 +22,7 @@ async fn every_api_applies_the_same_conditions() {
          operator --org shop apply '{}' --yes
          operator --org shop credential create enforcement-point till --token-out till.key
          operator --org shop credential create user owner --user owner --token-out owner.key",
-        tidy::root().join("examples/refunds.yaml").display()
+        tidy::root().join("tests/data/refund-table.yaml").display()
     ))
     .await;
     let builder = Authorizer::builder()
