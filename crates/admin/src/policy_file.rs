@@ -11,6 +11,8 @@ mod export_tests;
 mod fault_tests;
 mod locate;
 mod other_org;
+#[cfg(test)]
+mod rule_tests;
 mod source;
 #[cfg(test)]
 mod source_tests;

@@ -18,8 +18,10 @@ use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::version::ClusterVersion;
-use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest, Receipt, RejectionBody};
+use bailiwick_policy::version::{ClusterVersion, Feature};
+use bailiwick_rpc::api::{
+    ApiError, At, AttachmentsRequest, HoursFilter, Receipt, RejectionBody, RuleFilter,
+};
 use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
 use serde::Serialize;
 
@@ -34,7 +36,7 @@ use super::input::file_error;
 use super::out::Out;
 use super::render::{Render, Text};
 use super::write::{self, ChangeResult, PreviewResult, Refusal, WriteOptions};
-use super::{attachments, confirm, new_file, versions};
+use super::{attachments, confirm, new_file, rows, versions};
 use crate::api::{Api, CallError};
 use crate::show;
 
@@ -248,15 +250,32 @@ pub(crate) async fn plan<A: Api>(
         state.cluster_version = ClusterVersion::V2;
     }
     let commands = policy_file::plan(file, &state, &org, options).map_err(convert)?;
-    let attachment = commands.iter().find_map(|command| match Mutation::from(command) {
-        Mutation::Apply { changes, .. } => changes.iter().find_map(Delta::attachment_key),
-        _ => None,
-    });
-    if let Some((kind, _)) = attachment {
-        attachments::require_support(context, kind).await?;
-    }
+    require_support(context, &commands).await?;
     let text = PolicyText { path: path.to_owned(), bytes };
     Ok(Planned { commands, revision, text, state })
+}
+
+/// Fails before the first batch if the cluster cannot store an object of a later one.
+pub(super) async fn require_support<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+) -> Result<(), CliError> {
+    let mut attachment = None;
+    let mut newest = None;
+    for command in commands {
+        let Mutation::Apply { changes, .. } = Mutation::from(command) else { continue };
+        attachment = attachment.or_else(|| changes.iter().find_map(Delta::attachment_key));
+        let features = changes.iter().filter_map(|change| change.after.as_ref()?.feature());
+        newest = Feature::newest(newest.into_iter().chain(features));
+    }
+
+    match (newest, attachment) {
+        (Some(feature), _) if feature.version >= ClusterVersion::V4 => {
+            versions::require_version(context, feature.version, feature.name).await
+        }
+        (_, Some((kind, _))) => attachments::require_support(context, kind).await,
+        (_, None) => Ok(()),
+    }
 }
 
 /// Reads, at one revision, the part of the state that a policy file describes.
@@ -304,6 +323,12 @@ async fn read_state<A: Api>(
     let request = AttachmentsRequest { org, at, ..AttachmentsRequest::default() };
     for attachment in attachments::read_all(context.api, request).await? {
         state.put(&attachment.into());
+    }
+
+    let rules = rows::read_at_revision(context.api, code, RuleFilter::default(), revision).await?;
+    let hours = rows::read_at_revision(context.api, code, HoursFilter::All, revision).await?;
+    for object in rules.rows.into_iter().chain(hours.rows) {
+        state.put(&object.into());
     }
     Ok((state, revision))
 }

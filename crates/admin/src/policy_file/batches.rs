@@ -54,7 +54,7 @@ pub fn warnings(state: &State, commands: &[Command]) -> Vec<String> {
 /// When a change is applied.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
-    /// Everything but users, such as groups, stores and action tables.
+    /// Everything but users, such as groups, stores and rules.
     Shared,
     /// The organisation must have a new owner before it loses the old one.
     Owners,
@@ -88,6 +88,8 @@ fn in_stages(changes: Vec<Delta>) -> Vec<Delta> {
         let is_last = match change.attachment_key() {
             Some((AttachmentKind::Exclusions, _)) => true,
             Some((_, target)) => is_final_removal && removed.contains(&target),
+            // No user refers to these, and new members must not get a rule that is being removed.
+            None if matches!(change.object(), Some(Stored::Rule(_) | Stored::Hours(_))) => false,
             None => is_final_removal,
         };
         let stage = match user_of(&change).and_then(|user| user_stages.get(user)) {

@@ -29,7 +29,7 @@ const STEPS_PER_EXPORT: usize = 40;
 
 /// Changes of the features that the year lacks. Each word in capitals is replaced by a random
 /// choice.
-const FILES: [&str; 11] = [
+const FILES: [&str; 18] = [
     "zones: {ZONE: {suspended: FLAG}}",
     "concepts: {market: {suspended: FLAG}}",
     "exclusions: {apart: {user-groups: [people-1, people-2], permission-sets: [SET]}}",
@@ -43,6 +43,17 @@ const FILES: [&str; 11] = [
     "users: {USER: {name: TEXT, external-id: TEXT, service-account: FLAG}}",
     "users: {USER: {places: ['zone:ZONE'], groups: [{id: people-2, until: TIME}]}}",
     "stores: {STORE: {name: TEXT, labels: {size: TEXT}, details: {time_zone: Asia/Tokyo}}}",
+    "rules: {RULE: {group: people-1, allow: refund/issue, except: ['store:STORE'], until: TIME, \
+     if: [resource.amount in 0..50.10, creator != subject, resource.amount <= resource.paid]}}",
+    "rules: {RULE: {group: people-2, allow: refund/issue, at: ['zone:ZONE', 'store:STORE'], \
+     if: [store is open, context.cashier != subject, resource.code = \"007\"]}}",
+    "rules: {RULE: null}\nhours: {org: null}",
+    "hours: {org: {weekly: [Mon-Sun 00:00-24:00]}, 'zone:ZONE': {weekly: [Fri|Sat 20:00-04:00]}}",
+    "stores: {STORE: {details: {time_zone: Europe/Paris}}}\n\
+     hours: {'store:STORE': {weekly: [], 2025-07-04: [], 2025-07-13: ['08:00-12:00']}}",
+    "users: {USER: {groups-at: [{id: people-1, at: ['store:STORE', 'zone:ZONE'], until: TIME}, \
+     {id: people-2, at: ['store:STORE'], from: TIME}]}}",
+    "user-groups: {people-1: {may-assign: [people-2]}}",
 ];
 /// Text that YAML or a template could take for something else.
 const TEXTS: [&str; 8] =
@@ -65,6 +76,7 @@ fn draw_file(dice: &mut Dice, state: &State, now: u64) -> (usize, Vec<Command>) 
         ("USER", choose(dice, retailer.users.keys())),
         ("SET", choose(dice, retailer.sets.keys())),
         ("SCOPE", choose(dice, &SCOPES)),
+        ("RULE", choose(dice, &["till", "007"])),
         ("FLAG", choose(dice, &[true, true, false])),
         ("TIME", (now + (1 + dice.below(500) as u64) * HOUR).to_string()),
         ("TEXT", choose(dice, &TEXTS)),
@@ -125,6 +137,12 @@ fn questions(retailer: &OrgState) -> BTreeSet<(String, String)> {
     for query in ["resource.amount=50.1&resource.by=owner", "resource.amount=50.11"] {
         questions.insert((String::new(), format!("action:wish/grant?{query}")));
     }
+    for query in [
+        "resource.amount=50.1&resource.paid=60&resource.createdBy=owner",
+        "context.cashier=owner&resource.code=007",
+    ] {
+        questions.insert((String::new(), format!("action:refund/issue?{query}")));
+    }
     questions
 }
 
@@ -184,7 +202,7 @@ fn play(seed: u64, seen: &mut BTreeSet<String>) {
                 let command = draw_command(&mut dice, &year.mirror.state.orgs[ORG], now);
                 year.mirror.operate(command);
             }
-            1..=3 => {
+            1..=4 => {
                 let (kind, commands) = draw_file(&mut dice, &year.mirror.state, now);
                 for command in commands {
                     seen.extend(year.mirror.operate(command).row.map(|_| FILES[kind].to_owned()));

@@ -60,6 +60,9 @@ fn entries_of(kind: &str, id: &str) -> Vec<Vec<String>> {
     match (kind, id.split_once('/')) {
         ("org" | "settings", _) => vec![path(&["org"])],
         ("till", Some((store, till))) => vec![path(&["stores", store, "tills", till])],
+        ("hours", _) => {
+            Vec::from_iter(id.rsplit_once(':').map(|(place, day)| path(&["hours", place, day])))
+        }
         ("entity", _) => vec![path(&["entities", id]), path(&["action-tables", id])],
         _ => vec![path(&[&format!("{kind}s"), id])],
     }

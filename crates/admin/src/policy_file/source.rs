@@ -114,6 +114,8 @@ fn merge(file: &mut PolicyFile, document: PolicyFile) -> Result<(), String> {
         exclusions,
         access_controls,
         user_groups,
+        rules,
+        hours,
         permission_sets,
         roles,
         stores,
