@@ -5,6 +5,7 @@
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
@@ -26,6 +27,9 @@ pub trait Reader {
         &self,
         org: &OrgCode,
     ) -> impl Future<Output = Result<Vec<Attachment>, CallError>>;
+
+    /// Returns the opening hours of all places.
+    fn hours(&self, org: &OrgCode) -> impl Future<Output = Result<Vec<Hours>, CallError>>;
 
     /// Returns whether the cluster supports attachments and compound changes.
     fn has_version_2(&self) -> impl Future<Output = Result<bool, CallError>>;

@@ -9,6 +9,7 @@ use std::fmt::Display;
 use std::sync::LazyLock;
 
 use bailiwick_policy::ids::{ExternalId, ObjectId, UserId};
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::{Endpoint, User, UserMore};
 use bailiwick_policy::report::list::{GroupFilter, Item, List};
 use bailiwick_policy::state::Via;
@@ -21,6 +22,7 @@ use self::user_sets::{GroupSets, SET_COLUMNS};
 use crate::cell;
 use crate::import::{
     EXTERNAL_ID_SEPARATORS, GROUP_SEPARATORS, PERMISSION_SEPARATORS, VIA_DEFAULT, VIA_EXPLICIT,
+    hours,
 };
 use crate::parse::SCOPE_SEPARATORS;
 
@@ -211,6 +213,24 @@ impl ExportTable {
             rows: items.iter().filter_map(full_row).collect(),
             time_limited_users: items.iter().filter(is_time_limited).count(),
         }
+    }
+
+    /// Adds a column of weekly hours, if any store among the same `items` has its own.
+    pub fn with_hours(mut self, items: &[Item], all: &[Hours]) -> Self {
+        let by_store = hours::weekly_by_store(all);
+        let own_hours = items.iter().map(|item| match item {
+            Item::Store { store, .. } => by_store.get(&store.code).copied(),
+            _ => None,
+        });
+        if own_hours.clone().all(|own| own.is_none()) {
+            return self;
+        }
+
+        self.columns.push(hours::COLUMN.to_owned());
+        for (row, own) in self.rows.iter_mut().zip(own_hours) {
+            row.push(Value::Text(hours::format_cell(own)));
+        }
+        self
     }
 
     pub fn row_count(&self) -> usize {

@@ -9,6 +9,7 @@ mod batch;
 pub mod degrees;
 mod error;
 mod header;
+pub(crate) mod hours;
 mod labels;
 mod layout;
 pub mod limits;
@@ -126,6 +127,7 @@ pub async fn read(
     openapi::keep_existing_settings(reader, org, &mut file, &layout.openapi).await?;
     labels::fall_back(reader, &mut file, layout).await?;
     openings::check_groups(reader, org, &mut file).await?;
+    file.hours.compare(reader, org).await?;
     locales::normalize(reader, org, &mut file).await?;
     users::resolve(reader, org, &mut file, layout).await?;
     let errors = match &mut file.rows {

@@ -7,6 +7,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, Envelope, PutMode, StoreRow};
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::{Outcome, Rejection};
 use bailiwick_policy::plan::execute::{Known, execute, outcome_of};
@@ -180,6 +181,10 @@ impl Reader for TestBackend {
     async fn attachments(&self, org: &OrgCode) -> Result<Vec<Attachment>, CallError> {
         let cluster = self.cluster();
         Ok(visible_attachments(&cluster.state, &cluster.viewer(), org, &[], None, 0, usize::MAX))
+    }
+
+    async fn hours(&self, org: &OrgCode) -> Result<Vec<Hours>, CallError> {
+        Ok(self.cluster().state.orgs[org].hours.values().map(|hours| (**hours).clone()).collect())
     }
 
     async fn has_version_2(&self) -> Result<bool, CallError> {

@@ -4,6 +4,7 @@ use bailiwick_admin::backend::{CallError, Reader};
 use bailiwick_admin::import::{self, ImportKind, Layout, ParsedFile};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::RowFault;
@@ -36,6 +37,10 @@ impl Reader for EmptyOrg {
     }
 
     async fn attachments(&self, _: &OrgCode) -> Result<Vec<Attachment>, CallError> {
+        Ok(Vec::new())
+    }
+
+    async fn hours(&self, _: &OrgCode) -> Result<Vec<Hours>, CallError> {
         Ok(Vec::new())
     }
 

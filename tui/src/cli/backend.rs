@@ -4,6 +4,7 @@ use bailiwick_admin::backend::{CallError, Reader, SubmitOutcome, Writer};
 use bailiwick_admin::policy_tests::Checker;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
@@ -33,6 +34,10 @@ impl<A: Api> Reader for Context<'_, A> {
         let (org, at) = (Some(org.clone()), self.at_for_change());
         let request = AttachmentsRequest { org, at, ..AttachmentsRequest::default() };
         attachments::read_all(self.api, request).await
+    }
+
+    async fn hours(&self, org: &OrgCode) -> Result<Vec<Hours>, CallError> {
+        super::export::read_hours(self.api, org, self.at_for_change()).await
     }
 
     async fn has_version_2(&self) -> Result<bool, CallError> {

@@ -5,10 +5,12 @@ use std::path::Path;
 use bailiwick_admin::export::{ExportKind, ExportTable};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{GroupFilter, Item};
 use bailiwick_policy::selector::Selector;
 use bailiwick_policy::state::Via;
-use bailiwick_rpc::api::{At, AttachmentsRequest};
+use bailiwick_policy::stored::{AttachmentKind, Stored};
+use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest, HoursFilter};
 use serde_json::json;
 
 use super::args::{Destination, Export};
@@ -18,8 +20,8 @@ use super::escape::safe_json;
 use super::exit::{CliError, Exit};
 use super::new_file::{self, NewFile};
 use super::out::Out;
-use super::{attachments, files};
-use crate::api::Api;
+use super::{attachments, files, rows};
+use crate::api::{Api, CallError};
 
 /// The result of an export. Its content is already in the requested format.
 #[derive(Debug, Default)]
@@ -108,13 +110,17 @@ async fn list<A: Api>(
     let observes =
         listed.items.iter().any(inherits) && default_observes(context, org.clone()).await?;
     let attached = if kind.needs_attachments() {
-        let (org, at) = (Some(org), At::AtExactly(listed.revision));
+        let (org, at) = (Some(org.clone()), At::AtExactly(listed.revision));
         let request = AttachmentsRequest { org, at, ..AttachmentsRequest::default() };
         attachments::read_all(context.api, request).await?
     } else {
         Vec::new()
     };
-    let table = ExportTable::new(kind, &listed.items, &attached, observes);
+    let mut table = ExportTable::new(kind, &listed.items, &attached, observes);
+    if matches!(kind, ExportKind::Stores(_)) {
+        let hours = read_hours(context.api, &org, At::AtExactly(listed.revision)).await?;
+        table = table.with_hours(&listed.items, &hours);
+    }
     let (file, delimiter) = (new_file::named(to.file.as_deref()), to.delimiter.unwrap_or(b','));
     let content = match (json, file) {
         (true, _) => Ok((safe_json(&json!(table)) + "\n").into_bytes()),
@@ -132,6 +138,12 @@ async fn list<A: Api>(
                 .to_owned(),
         );
     }
+    let lists_users = matches!(kind, ExportKind::Users | ExportKind::UsersWithSets);
+    if lists_users && attached.iter().any(|it| it.value.kind() == AttachmentKind::PlacedMemberships)
+    {
+        let note = "`groupName` omits memberships at places: use `export org` to include them";
+        exported.notes.push(note.to_owned());
+    }
     if table.time_limited_users > 0 {
         exported.notes.push(format!(
             "this export omits the time limits on the user group memberships of {}: use `export \
@@ -140,6 +152,23 @@ async fn list<A: Api>(
         ));
     }
     Ok(exported)
+}
+
+/// Reads the opening hours of all places. Nodes that predate them have none.
+pub(super) async fn read_hours(
+    api: &impl Api,
+    org: &OrgCode,
+    at: At,
+) -> Result<Vec<Hours>, CallError> {
+    let objects = match rows::read_all(api, org, HoursFilter::All, at).await {
+        Err(error) if error.code() == ApiError::UNSUPPORTED => Vec::new(),
+        reply => reply?.rows,
+    };
+    let hours = objects.into_iter().filter_map(|object| match Stored::from(object) {
+        Stored::Hours(hours) => Some((*hours).clone()),
+        _newer => None,
+    });
+    Ok(hours.collect())
 }
 
 async fn default_observes<A: Api>(

@@ -32,6 +32,7 @@ impl ParsedFile {
         let end = self.rows.len();
         let last = openapi::removals(&self.pruned, org)
             .into_iter()
+            .chain(self.hours.commands(org))
             .chain(openings::till_commands(&self.openings, org));
         let last = last.map(|command| Batch { command, rows: end..end });
         let (Rows::Stores(rows), false) =

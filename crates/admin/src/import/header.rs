@@ -15,6 +15,9 @@ use crate::export::user_sets::SET_COLUMNS;
 const STATUS_HEADERS: [&str; 6] =
     ["status", "enabled", "accountenabled", "isactive", "suspended", "disabled"];
 
+/// Headers that probably hold a store's weekly hours.
+const HOURS_HEADERS: [&str; 4] = ["hours", "openinghours", "openingtimes", "storehours"];
+
 /// A row, read as the header.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Header {
@@ -102,6 +105,8 @@ impl Header {
                 EXTERNAL_ID
             } else if STATUS_HEADERS.contains(&letters(name).as_str()) {
                 ACTIVE
+            } else if HOURS_HEADERS.contains(&letters(name).as_str()) {
+                super::hours::COLUMN
             } else {
                 closest(name, missing.iter().copied())?
             };

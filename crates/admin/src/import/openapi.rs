@@ -88,6 +88,7 @@ pub(super) fn parse(bytes: &[u8], layout: &Layout) -> ParsedFile {
     let empty = || ParsedFile {
         labels: Vec::new(),
         openings: Vec::new(),
+        hours: super::hours::StoreHours::default(),
         kind: ImportKind::OpenApi,
         rows: Rows::Endpoints(Vec::new()),
         lines: Vec::new(),

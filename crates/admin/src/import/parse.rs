@@ -10,6 +10,7 @@ use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::Endpoint;
 
 use super::error::{RowError, RowErrorCode};
+use super::hours::StoreHours;
 use super::notes::{DefaultNote, Notes};
 use super::openings::Opening;
 use super::providers::{self, FOREIGN};
@@ -61,6 +62,7 @@ pub struct ParsedFile {
     pub(super) labels: Vec<LabelEdits>,
     /// The access group and the tills of each row of a store file; empty if it has neither.
     pub(super) openings: Vec<Opening>,
+    pub(super) hours: StoreHours,
     /// The operation of each row of an OpenAPI document, such as `GET /orders`.
     pub operations: Vec<String>,
     /// The endpoints that the import removes, because their document no longer has them.
@@ -146,6 +148,7 @@ fn parse_as<R: Row>(
         kind,
         labels: Vec::new(),
         openings: Vec::new(),
+        hours: StoreHours::default(),
         rows: wrap(collector.rows),
         lines: collector.lines,
         operations: Vec::new(),
@@ -159,6 +162,7 @@ fn parse_as<R: Row>(
     };
     super::labels::read(&table, layout, &mut file);
     super::openings::read(&table, &mut file);
+    super::hours::read(&table, &mut file);
     file
 }
 

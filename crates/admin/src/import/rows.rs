@@ -117,6 +117,7 @@ impl Row for StoreRow {
         optional("currency"),
         Column { needs_mapping: true, ..optional(super::openings::GROUP) },
         Column { needs_mapping: true, ..optional(super::openings::TILLS) },
+        optional(super::hours::COLUMN),
     ];
     const KEY: &'static [&'static str] = &["code"];
     const KEY_COLUMN: &'static str = "code";

@@ -163,7 +163,10 @@ impl Service {
             let attachments =
                 if kind.needs_attachments() { seen.visible_attachments() } else { Vec::new() };
             let items = seen.items(kind.list().selected_by(selector.as_ref()))?;
-            let table = ExportTable::new(&kind, &items, &attachments, default_observes);
+            let mut table = ExportTable::new(&kind, &items, &attachments, default_observes);
+            if matches!(kind, ExportKind::Stores(_)) {
+                table = table.with_hours(&items, &seen.visible_hours());
+            }
             let content = match delimiter {
                 None => serde_json::to_vec(&table).map_err(|error| error.to_string()),
                 Some(delimiter) => table.to_csv_file(delimiter).map_err(|error| error.to_string()),

@@ -10,6 +10,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::state::State;
@@ -46,6 +47,12 @@ impl OrgView {
         visible_attachments(&self.view.state, &self.viewer, &self.org, &[], None, 0, usize::MAX)
     }
 
+    /// The opening hours that the caller may see.
+    pub fn visible_hours(&self) -> Vec<Hours> {
+        let org = self.visible_state().orgs.get(&self.org);
+        org.iter().flat_map(|org| org.hours.values()).map(|hours| (**hours).clone()).collect()
+    }
+
     /// All rows of a list that the caller may see.
     pub fn items(&self, list: List) -> Result<Vec<Item>, Error> {
         let mut query = ListQuery {
@@ -80,6 +87,10 @@ impl Reader for OrgView {
 
     async fn attachments(&self, _: &OrgCode) -> Result<Vec<Attachment>, CallError> {
         Ok(self.visible_attachments())
+    }
+
+    async fn hours(&self, _: &OrgCode) -> Result<Vec<Hours>, CallError> {
+        Ok(self.visible_hours())
     }
 
     async fn has_version_2(&self) -> Result<bool, CallError> {

@@ -200,6 +200,7 @@ async fn start<A: Api>(
     }
     // Rows that are valid one by one may still break a rule together, such as AG-26.
     let commands: Vec<Command> = batches.iter().map(|batch| batch.command.clone()).collect();
+    super::files::require_support(context, &commands).await?;
     let preview = if can_be_previewed(&commands) {
         Some(write::ask_preview(context, &commands, false, context.newest().await).await?)
     } else {

@@ -57,8 +57,9 @@ pub(super) async fn resume<A: Api>(
     if batches.len() != job.batches || !file.errors.is_empty() {
         return Err(CliError::Local(format!(
             "cannot resume job {id}: the file now splits into different batches, because some \
-             users have already joined their groups or been suspended, or the client version has changed; import it \
-             again without --resume (unchanged rows have no effect)"
+             users have already joined their groups or been suspended, some stores already have \
+             their hours, or the client version has changed; import it again without --resume \
+             (unchanged rows have no effect)"
         )));
     }
     send::submit_remaining(context, job, &batches, file, None, out).await
