@@ -6,7 +6,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::list::{Anchor, List, ListQuery};
-use bailiwick_rpc::api::At;
+use bailiwick_rpc::api::{At, RowsReply, RowsRequest};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use percent_encoding::percent_decode_str;
@@ -197,6 +197,25 @@ impl Paging {
     /// The cursor of the page that follows the row with this key.
     pub fn cursor(key: &str) -> String {
         URL_SAFE_NO_PAD.encode(format!("{CURSOR_PREFIX}{key}"))
+    }
+
+    /// The request for this page, of a read that has its own cursors.
+    pub fn request<Filter>(self, call: &Call, filter: Filter, at: At) -> RowsRequest<Filter> {
+        let mut request = RowsRequest::new(call.org().cloned(), filter, at);
+        request.cursor = self.after;
+        request.max = self.limit;
+        request
+    }
+
+    /// Converts the reply to [`Self::request`].
+    pub fn reply<Row, T: Serialize>(
+        call: &Call,
+        reply: RowsReply<Row>,
+        view: impl Fn(Row) -> Option<T>,
+    ) -> Reply<Page<T>> {
+        let next_cursor = reply.next.as_deref().map(Self::cursor);
+        let items = reply.rows.into_iter().filter_map(view).collect();
+        Reply::new(call, reply.revision, None, Page { items, next_cursor })
     }
 
     /// Reads the page of a list. `text` keeps the rows that contain each of its words.

@@ -8,7 +8,9 @@ use axum::http::header::{CONTENT_TYPE, ETAG};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bailiwick_pdp::http::{REVISION, STALENESS};
+use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::ids::{ObjectId, Revision};
+use bailiwick_policy::stored::AttachmentKind;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Serialize;
 
@@ -138,13 +140,23 @@ pub fn set_header(response: &mut Response, name: HeaderName, value: &str) {
 /// The ETag of an object: the incarnation, and the revisions of the object and its attachments. A
 /// predefined object has no revision, and changes with the platform's catalogue.
 pub fn etag(snapshot: &Snapshot, id: &ObjectId) -> String {
-    let versions = snapshot.versions(id);
+    let mut versions = snapshot.versions(id);
+    versions.retain(|(id, revision)| *revision != Revision(0) || !is_newer_attachment(id));
+
     let mut parts = vec![snapshot.incarnation()];
     parts.extend(versions.iter().map(|(_, revision)| revision.0));
     if versions.first().is_some_and(|(_, revision)| *revision == Revision(0)) {
         parts.push(snapshot.catalogue_version().into());
     }
     format!("\"{}\"", parts.iter().map(u64::to_string).collect::<Vec<_>>().join("."))
+}
+
+/// These count only where they exist, so that nodes of different releases agree on an ETag.
+fn is_newer_attachment(id: &ObjectId) -> bool {
+    matches!(
+        id.classify(),
+        IdKind::Attachment(AttachmentKind::PlacedMemberships | AttachmentKind::MayAssign, _)
+    )
 }
 
 /// Whether the value of `If-Match` or `If-None-Match` covers an ETag.

@@ -53,7 +53,7 @@ macro_rules! syntax {
 syntax!(LOWER_CODE, CODE_CHARS_MAX => OrgCode, StoreCode);
 syntax!(CODE, CODE_CHARS_MAX => TillCode, ZoneCode, ConceptCode, GroupId, UserId, CredentialId);
 syntax!(CODE, CODE_CHARS_MAX => ApplicationId, IssuerId, UserGroupId, ControlId, SetId, RoleId);
-syntax!(CODE, CODE_CHARS_MAX => PrivilegeId, EntityId, DomainId, ReviewId, ExclusionId);
+syntax!(CODE, CODE_CHARS_MAX => PrivilegeId, EntityId, DomainId, ReviewId, ExclusionId, RuleId);
 syntax!(LINE, NAME_CHARS_MAX => Name, ScopeId, ModuleId, ResourceId);
 syntax!(LINE, 255 => ExternalId);
 syntax!(PLACE, CODE_CHARS_MAX + "concept:".len() => Place);

@@ -316,13 +316,41 @@ impl Update {
     pub async fn act(&self, id: &ObjectId, command: Command) -> Result<Submitted, Problem> {
         let derive = async {
             self.current(id).await?;
-            // Without a precondition, concurrent edits must not be able to hold up a suspension.
-            if self.call.etags("If-Match")?.or(self.call.etags("If-None-Match")?).is_none() {
-                self.reads.lock().clear();
-            }
+            self.release_unless_conditional()?;
             Ok(command)
         };
         self.submit_with(derive).await
+    }
+
+    /// Like [`Self::act`], for a rule or opening hours, which need not exist.
+    pub async fn set_stored(&self, id: &ObjectId, command: Command) -> Result<Submitted, Problem> {
+        let derive = async {
+            let exists = self.snapshot().await?.stored(id).is_some();
+            self.check(id, exists).await?;
+            self.release_unless_conditional()?;
+            Ok(command)
+        };
+        self.submit_with(derive).await
+    }
+
+    /// Like [`Self::set_stored`], but the object must exist.
+    pub async fn remove_stored(
+        &self,
+        id: &ObjectId,
+        command: Command,
+    ) -> Result<Submitted, Problem> {
+        if self.snapshot().await?.stored(id).is_none() {
+            return self.replay_or(Problem::not_found(id)).await;
+        }
+        self.set_stored(id, command).await
+    }
+
+    /// Without a precondition, concurrent edits must not be able to hold up a revocation.
+    fn release_unless_conditional(&self) -> Result<(), Problem> {
+        if self.call.etags("If-Match")?.or(self.call.etags("If-None-Match")?).is_none() {
+            self.reads.lock().clear();
+        }
+        Ok(())
     }
 }
 

@@ -10,6 +10,7 @@ use axum::response::{IntoResponse, Response};
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_admin::results::time::Timestamp;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::token::Token;
 use schemars::JsonSchema;
@@ -129,6 +130,12 @@ impl<T> Shown<T> {
         view: impl FnOnce(&Entry) -> Option<T>,
     ) -> Self {
         let body = applied.snapshot.entry(id).as_ref().and_then(view);
+        Self { body, tagged: Some(id.clone()), location: None }
+    }
+
+    /// Like [`Self::object`], for a rule or opening hours.
+    pub fn stored(applied: &Applied, id: &ObjectId, view: fn(Stored) -> Option<T>) -> Self {
+        let body = applied.snapshot.stored(id).and_then(view);
         Self { body, tagged: Some(id.clone()), location: None }
     }
 

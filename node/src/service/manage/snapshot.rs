@@ -5,11 +5,11 @@ use std::sync::Arc;
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, UserGroupId, UserId};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::report::list::{self, Item, ListQuery};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
+use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Stored};
 use bailiwick_reads::browse;
 use bailiwick_reads::outcome::rejection_body;
 use bailiwick_rpc::api::RejectionBody;
@@ -72,6 +72,22 @@ impl Snapshot {
             return None;
         }
         list::item(&self.state, &self.viewer, id).map(|item| self.with_attachments(item))
+    }
+
+    /// A rule or opening hours, which have no [`Entry`].
+    pub fn stored(&self, id: &ObjectId) -> Option<Stored> {
+        let is_visible = id.org() == self.org.as_ref() && visible(&self.viewer, &self.state, id);
+        let object = self.state.get(id).filter(|_| is_visible)?;
+        matches!(object, Stored::Rule(_) | Stored::Hours(_)).then_some(object)
+    }
+
+    /// The visible users with a membership of a group at any place.
+    pub fn placed_members(&self, org: &OrgCode, group: &UserGroupId) -> Vec<UserId> {
+        let Some(state) = self.state.orgs.get(org) else { return Vec::new() };
+        let is_visible = |user: &&UserId| {
+            visible(&self.viewer, &self.state, &ObjectId::User(org.clone(), (*user).clone()))
+        };
+        state.attachments.placed_members(group).filter(is_visible).cloned().collect()
     }
 
     /// Like [`Self::entry`], and adds the expiry that the nodes have seen for a certificate.

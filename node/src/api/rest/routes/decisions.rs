@@ -12,11 +12,12 @@ use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_pdp::Error;
 use bailiwick_policy::decide::request::{Reason, Subject};
 use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::whoami::Who;
 use bailiwick_rpc::api::{
     ApiError, At, CheckContext, CheckReply, CheckRequest, DecisionHistoryRequest, HoldingsRequest,
-    RightsRequest, encode_command,
+    PlacedMemberFilter, RightsRequest, RowsRequest, encode_command,
 };
-use bailiwick_rpc::call::WhoAmIRequest;
+use bailiwick_rpc::call::{ActionsRequest, WhoAmIRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -239,14 +240,34 @@ async fn whoami(
         "operator" => service.ensure_org_exists(call.caller(), &org).await?,
         _without_rights => {}
     }
-    let mut inherited_sets = Vec::new();
-    if let (Some(held), Some(user)) = (&holds, &caller.user)
-        && !held.groups.is_empty()
-    {
-        let (org, subject) = (Some(held.org.clone()), format!("user:{user}"));
-        let request = RightsRequest { org, subject, at: At::AtExactly(held.revision) };
-        let rights = service.read(call.caller(), request).await?.rights;
-        inherited_sets.extend(rights.inherited_sets.into_iter().map(Into::into));
+
+    let mut identity = Identity::new(caller, holds);
+    add_rights_of_groups(&call, &mut identity).await?;
+    Ok(Json(identity))
+}
+
+/// Adds a user's placed memberships, rules and inherited permission sets.
+async fn add_rights_of_groups(call: &Call, identity: &mut Identity) -> Result<(), Problem> {
+    let Some(held) = &identity.holds else { return Ok(()) };
+    let Who::User { id, .. } = &held.who else { return Ok(()) };
+    let org = Some(held.org.clone());
+    let subject = format!("user:{id}");
+    let at = At::AtExactly(held.revision);
+
+    // One page holds all that a user can have.
+    let filter = PlacedMemberFilter { user: Some(id.clone()), ..PlacedMemberFilter::default() };
+    let request = RowsRequest::new(org.clone(), filter, at.clone());
+    let placed = call.service().read(call.caller(), request).await?.rows;
+    identity.placed_memberships = placed.into_iter().map(Into::into).collect();
+
+    let request = ActionsRequest::new(org.clone(), subject.clone(), None, at.clone()).with_rules();
+    let actions = call.service().read(call.caller(), request).await?;
+    identity.rules = actions.iter().filter(|it| it.rule.is_some()).map(Into::into).collect();
+
+    if !held.groups.is_empty() || !identity.placed_memberships.is_empty() {
+        let request = RightsRequest { org, subject, at };
+        let rights = call.service().read(call.caller(), request).await?.rights;
+        identity.inherited_sets = rights.inherited_sets.into_iter().map(Into::into).collect();
     }
-    Ok(Json(Identity { caller, holds, inherited_sets }))
+    Ok(())
 }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::assignments::{Assignments, bounds, has_ended};
 use super::fields::{sorted, unexpected};
+use super::placed_members::{is_placed_member, removal_warning};
 use super::user_assignments::WidenTo;
 use super::user_groups::{GroupControls, UserGroupPath, UserGroups};
 use crate::api::rest::kind::Search;
@@ -30,10 +31,11 @@ const MEMBER: &str = "/v1/orgs/{org}/user-groups/{id}/members/{user}";
 pub fn register(api: &mut Api) {
     api.get(MEMBERS, "listUserGroupMembers", "List the members of a user group", list);
     api.put(MEMBERS, "setUserGroupMembers", "Replace the members of a user group", set_all)
-        .description("Members whom the caller cannot see remain.");
+        .description("Members whom the caller cannot see remain, and so do those who are members only at places.");
     api.get(MEMBER, "getUserGroupMember", "Get a membership", get);
     api.put(MEMBER, "setUserGroupMember", "Add a member, or change the time limits", set);
-    api.delete(MEMBER, "removeUserGroupMember", "Remove a member", remove);
+    api.delete(MEMBER, "removeUserGroupMember", "Remove a member", remove)
+        .description("The user's memberships of the group at places end too.");
     let path = |action: &str| format!("{}/{action}-members", UserGroups::ITEM);
     api.post(&path("add"), "addUserGroupMembers", "Add several members", add_many);
     api.post(&path("remove"), "removeUserGroupMembers", "Remove several members", remove_many);
@@ -117,7 +119,11 @@ fn member_of(group: &UserGroupId, entry: &Entry) -> Option<UserGroupMember> {
     Some(UserGroupMember { user: Valid(user.id.clone()), from, until })
 }
 
-fn group_entry(snapshot: &Snapshot, org: &OrgCode, group: &UserGroupId) -> Result<Entry, Problem> {
+pub fn group_entry(
+    snapshot: &Snapshot,
+    org: &OrgCode,
+    group: &UserGroupId,
+) -> Result<Entry, Problem> {
     let id = ObjectId::UserGroup(org.clone(), group.clone());
     snapshot.entry(&id).ok_or_else(|| Problem::not_found(id))
 }
@@ -182,7 +188,9 @@ async fn remove(
     let (group, user) = (&path.id.0, path.user.0.clone());
     let derive = async {
         let entry = update.current(&ObjectId::User(org.clone(), user.clone())).await?;
-        member_of(group, &entry).ok_or_else(|| not_a_member(&path))?;
+        if member_of(group, &entry).is_none() && !is_placed_member(&entry, group) {
+            return Err(not_a_member(&path));
+        }
         Ok(members_command(&org, group, Verb::Remove, vec![user], Bounds::ALWAYS))
     };
     Ok(update.submit_with(derive).await?.deleted())
@@ -213,7 +221,7 @@ async fn remove_many(
     change_many(&write, &org, group, command).await
 }
 
-async fn change_many(
+pub async fn change_many(
     write: &Write,
     org: &OrgCode,
     group: &UserGroupId,
@@ -236,6 +244,7 @@ async fn set_all(
     Json(body): Json<UserGroupMemberList>,
 ) -> Result<Written<ChangeResult>, Problem> {
     let wanted = wanted_members(body)?;
+    let mut warnings = Vec::new();
     let derive = async {
         let snapshot = write.snapshot().await?;
         let entry = group_entry(snapshot, &org, &group)?;
@@ -244,6 +253,7 @@ async fn set_all(
         let mut edits = Edits::new(org.clone(), snapshot);
         let gone: Vec<UserId> =
             current.keys().filter(|user| !wanted.contains_key(*user)).cloned().collect();
+        warnings = placed_warnings(snapshot.placed_members(&org, &group), &group, &gone);
         if !gone.is_empty() {
             edits.push(command(Verb::Remove, gone, Bounds::ALWAYS));
         }
@@ -261,7 +271,22 @@ async fn set_all(
         edits.push_if(false, unchanged);
         Ok(edits.into_command())
     };
-    Ok(write.submit_with(derive).await?.result())
+    let submitted = write.submit_with(derive).await?;
+    Ok(submitted.with_warnings(warnings).result())
+}
+
+/// Says what a new list of members means for the placed members. `gone` is sorted.
+fn placed_warnings(placed: Vec<UserId>, group: &UserGroupId, gone: &[UserId]) -> Vec<String> {
+    let (ended, kept): (Vec<_>, Vec<_>) =
+        placed.into_iter().partition(|user| gone.binary_search(user).is_ok());
+
+    let mut warnings: Vec<String> = ended.iter().map(|user| removal_warning(user, group)).collect();
+    if !kept.is_empty() {
+        warnings.push(format!(
+            "user group `{group}` also has placed members, who remain: see its `placed-members`"
+        ));
+    }
+    warnings
 }
 
 fn wanted_members(body: UserGroupMemberList) -> Result<BTreeMap<UserId, Bounds>, Problem> {

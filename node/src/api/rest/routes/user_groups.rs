@@ -29,10 +29,13 @@ pub fn register(api: &mut Api) {
     api.readable::<UserGroups>();
     api.creatable::<UserGroups>().description("The ID is derived from the name.");
     api.replaceable::<UserGroups>(false);
-    api.deletable_with_force::<UserGroups>().description("`force` also ends the memberships.");
+    api.deletable_with_force::<UserGroups>()
+        .description("`force` also ends the memberships, and deletes the rules.");
     assignments::register::<GroupControls>(api);
     assignments::register::<GroupSets>(api);
     super::members::register(api);
+    super::placed_members::register(api);
+    super::may_assign::register(api);
 }
 
 pub struct UserGroups;

@@ -13,6 +13,7 @@ mod policy_tests;
 mod reports;
 mod requests;
 mod reviews;
+mod rules;
 mod schedules;
 
 use std::sync::{Arc, LazyLock};

@@ -1105,3 +1105,59 @@ setCustomModule:
   body: {id: Till/Refunds, offered: [view]}
   change:
     compound: {org: acme, commands: [], attachments: [{module: {target: {org: acme}, id: Till/Refunds, offered: V}}]}
+
+# Rules, which are as visible as user groups, and hours, which are as visible as their place
+listRules:
+  url: rules
+  calls: [[reports, {Attachments: {request: {org: acme}}}]]
+getRule:
+  url: rules/till
+  get: {user_group: [acme, temps]}
+setRule:
+  url: rules/new
+  body: {group: temps, allow: refund/void}
+  change:
+    rule: [new, {set: {group: temps, allow: refund/void, tests: [], at: [], except: [], bounds: {}}}]
+updateRule:
+  url: rules/till
+  body: {allow: refund/void}
+  change: {rule: [till, {edit: {allow: refund/void}}]}
+deleteRule:
+  url: rules/till
+  change: {rule: [till, remove]}
+listHours:
+  url: hours
+  calls: [[reports, {Attachments: {request: {org: acme}}}]]
+getHours:
+  url: hours/store:s3/weekly
+  get: {store: [acme, s3]}
+setHours:
+  url: hours/store:s1/weekly
+  body: {open: []}
+  change: {hours: ["store:s1", {set: {weekly: []}}]}
+deleteHours:
+  url: hours/store:s3/weekly
+  change: {hours: ["store:s3", {remove: {date: null}}]}
+
+# Memberships at places, and assignable groups
+listUserGroupPlacedMembers:
+  url: user-groups/temps/placed-members
+  get: {user_group: [acme, temps]}
+getUserPlacedMemberships:
+  url: users/lent/placed-memberships
+  get: {user: [acme, lent]}
+addUserGroupPlacedMembers:
+  url: user-groups/temps/add-placed-members
+  body: {users: [stan], places: ["store:s2"]}
+  change: {place_members: {group: temps, users: [stan], places: ["store:s2"], change: {add: {}}}}
+removeUserGroupPlacedMembers:
+  url: user-groups/temps/remove-placed-members
+  body: {users: [lent], places: ["store:s3"]}
+  change: {place_members: {group: temps, users: [lent], places: ["store:s3"], change: remove}}
+getAssignableGroups:
+  url: user-groups/staff/may-assign
+  get: {user_group: [acme, staff]}
+setAssignableGroups:
+  url: user-groups/staff/may-assign
+  body: {items: [temps]}
+  change: {may_assign: {group: staff, verb: set, targets: [temps]}}

@@ -128,6 +128,14 @@
         - set: {target: {application: [acme, idle]}, value: {directory: {places: [org]}}}
         - set: {target: {user: [acme, lina]}, value: {link: {directory: okta, user_name: lina}}}
 
+- change: {create_user_group: {org: acme, name: Temps, description: ""}}
+- change:
+    put_users: {org: acme, mode: create, rows: [{id: lent, name: Lent, places: {to: ["store:s1"]}}]}
+- change: {place_members: {group: temps, users: [lent], places: ["store:s3"], change: {add: {}}}}
+- change:
+    rule: [till, {set: {group: temps, allow: refund/issue, tests: [], at: [], except: [], bounds: {}}}]
+- change: {hours: ["store:s3", {set: {weekly: [Mon-Sat 08:00-20:00]}}]}
+
 - change: {extended: {review: {create: {id: q4, place: "zone:north"}}}}
 - change: {extended: {review: {create: {id: q3, place: "store:s4"}}}}
 - change: {extended: {review: {close: {id: q3, undecided: [], is_last: true}}}}

@@ -7,7 +7,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bailiwick_pdp::StateSource;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Extended};
-use bailiwick_policy::ids::{RequestId, Revision};
+use bailiwick_policy::ids::{RequestId, Revision, RuleId};
+use bailiwick_policy::model::access_rule::RuleCommand;
+use bailiwick_policy::model::hours::HoursCommand;
+use bailiwick_policy::model::memberships::{EditMayAssign, PlaceMembers};
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::place::Place;
 use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_rpc::api::{ApiError, SubmitReply, encode_command};
 use serde::Deserialize;
@@ -130,20 +135,37 @@ pub fn read_yaml<T: DeserializeOwned>(name: &str) -> T {
     serde_saphyr::from_str(&text).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-/// Decodes a `Command`, a `Compound` under the key `compound`, or a command about `acme` under the
-/// key `extended` or `reassign`.
+/// A change of `acme` that is not a variant of `Command`.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Wrapped {
+    Compound(Compound),
+    Extended(Box<Extended>),
+    Reassign(Reassignment),
+    Rule(RuleId, RuleCommand),
+    Hours(Place, HoursCommand),
+    PlaceMembers(PlaceMembers),
+    MayAssign(EditMayAssign),
+}
+
+/// Decodes a `Command` or a [`Wrapped`].
 pub fn command(change: &Value) -> Command {
-    if let Some(request) = change.get("reassign") {
-        return Reassignment::deserialize(request).unwrap().into_command("acme".parse().unwrap());
-    }
-    let decoded = match (change.get("compound"), change.get("extended")) {
-        (Some(compound), _) => Compound::deserialize(compound).map(Compound::into_command),
-        (None, Some(extended)) => {
-            Extended::deserialize(extended).map(|it| it.into_command(&"acme".parse().unwrap()))
-        }
-        (None, None) => Command::deserialize(change),
+    let wrapped = match (Command::deserialize(change), Wrapped::deserialize(change)) {
+        (Ok(command), _) => return command,
+        (_, Ok(wrapped)) => wrapped,
+        (Err(one), Err(other)) => panic!("{change}: {one}; {other}"),
     };
-    decoded.unwrap_or_else(|error| panic!("{change}: {error}"))
+
+    let org = "acme".parse().unwrap();
+    match wrapped {
+        Wrapped::Compound(compound) => compound.into_command(),
+        Wrapped::Reassign(request) => request.into_command(org),
+        Wrapped::Extended(extended) => extended.into_command(&org),
+        Wrapped::Rule(id, request) => Mutation::Rule { org, id, request }.into_command(),
+        Wrapped::Hours(place, request) => Mutation::Hours { org, place, request }.into_command(),
+        Wrapped::PlaceMembers(request) => Mutation::PlaceMembers { org, request }.into_command(),
+        Wrapped::MayAssign(request) => Mutation::MayAssign { org, request }.into_command(),
+    }
 }
 
 fn secret(key: &Key) -> Value {
