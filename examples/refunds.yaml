@@ -1,40 +1,53 @@
 # Refund limits for a small chain. See docs/guides/conditions.md.
 zones:
   coast: { name: Coast }
+  north: { name: North }
 stores:
   dover: { name: Dover, zone: coast, details: { time_zone: Europe/London } }
   deal: { name: Deal, zone: coast, details: { time_zone: Europe/London } }
   hythe: { name: Hythe, zone: coast, details: { time_zone: Europe/London }, suspended: true }
-entities:
-  payback: Refunds
-scopes:
-  payback.small: { description: Refunds at the till }
-  payback.large: { description: Refunds by managers }
-action-tables:
-  payback:
-    creator-property: soldBy
-    properties: { resource.amount: number, context.mfa: boolean, context.ip: address }
-    rows:
-      - action: issue
-        require: [resource.amount >= 0, resource.amount <= 50, creator != subject, time in Mon-Sat 08:00-20:00]
-        scopes: [payback.small]
-      - action: issue
-        require: [resource.amount >= 0, resource.amount <= 20, creator != subject, time in Fri-Sat 22:00-06:00]
-        scopes: [payback.small]
-      - action: issue
-        require: [resource.amount >= 0, resource.amount <= 500, context.mfa = true, context.ip in 192.0.2.0/24]
-        scopes: [payback.large]
-      - action: view
-        scopes: [payback.payback_readOwn]
-      - action: view
-        require: [resource.amount >= 0, resource.amount <= 500]
-        scopes: [payback.large]
-access-controls:
-  till: { name: Till refunds, scopes: [payback.small, payback.payback_readOwn] }
-  office: { name: Office refunds, scopes: [payback.large] }
+  york: { name: York, zone: north, details: { time_zone: Europe/London } }
+hours:
+  org:
+    weekly: [Mon-Sat 08:00-20:00]
+    2027-12-24: ["08:00-12:00"]
+    2027-12-25: []
 user-groups:
-  cashiers: { name: Cashiers, controls: [{ id: till }] }
-  managers: { name: Dover managers, controls: [{ id: office, at: ["store:dover"] }] }
+  cashiers: { name: Cashiers }
+  managers: { name: Managers, may-assign: [cashiers] }
+rules:
+  till-refund:
+    group: cashiers
+    allow: refund/issue
+    if: [resource.currency = GBP, resource.amount in 0..50, creator != subject, store is open]
+    except: ["zone:north"]
+  north-refund:
+    group: cashiers
+    allow: refund/issue
+    if: [resource.currency = GBP, resource.amount in 0..30, creator != subject, store is open]
+    at: ["zone:north"]
+  euro-refund:
+    group: cashiers
+    allow: refund/issue
+    if: [resource.currency = EUR, resource.amount in 0..60, creator != subject, store is open]
+    at: ["zone:coast"]
+  office-refund:
+    group: managers
+    allow: refund/issue
+    if: [resource.amount in 0..500, resource.amount <= resource.paid, context.mfa = true]
+  override:
+    group: managers
+    allow: refund/override
+    if: [context.cashier != subject]
+  view-own:
+    group: cashiers
+    allow: refund/view
+    if: [resource.soldBy = subject]
+  view-dover:
+    group: managers
+    allow: refund/view
+    if: [resource.amount in 0..500]
+    at: ["store:dover"]
 users:
   owner: { name: Owner, type: owner }
   cashier:
@@ -43,8 +56,10 @@ users:
     email: cashier@shop.example
     places: ["store:dover"]
     groups: [{ id: cashiers }]
+    # On loan to York for a week.
+    groups-at: [{ id: cashiers, at: ["store:york"], from: 2027-03-22, until: 2027-03-28 }]
   manager:
     name: Manager
-    type: standard
+    type: admin
     places: ["zone:coast"]
     groups: [{ id: cashiers }, { id: managers }]

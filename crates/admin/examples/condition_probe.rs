@@ -1,5 +1,5 @@
-//! Measures what conditions add to a check, on the policy of `examples/refunds.yaml`. The requests
-//! take turns, and each figure is the median of the rounds.
+//! Measures what conditions add to a check, on the policy of `tests/data/refund-table.yaml`.
+//! The requests take turns, and each figure is the median of the rounds.
 //!
 //! `scripts/bench conditions`
 
@@ -34,7 +34,7 @@ const REQUESTS: [[&str; 3]; 3] = [
 fn main() -> Result<(), Box<dyn Error + Send + Sync>> {
     let now = parse_time("2027-03-22T10:00:00Z")?;
     let Standalone { state, org, .. } =
-        Standalone::new(include_bytes!("../../../examples/refunds.yaml"), None, now)?;
+        Standalone::new(include_bytes!("../../../tests/data/refund-table.yaml"), None, now)?;
     let (PolicyView { state, index, .. }, org) = (PolicyView::new(state), org.as_str());
     let context = Context { place: Some("store:dover"), ..Context::default() };
     let plain = Request {

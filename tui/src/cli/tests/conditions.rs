@@ -7,7 +7,7 @@ use super::{assert_has, file};
 use crate::cli::exit::Exit;
 use crate::testing::Fake;
 
-const POLICY: &str = include_str!("../../../../examples/refunds.yaml");
+const POLICY: &str = include_str!("../../../../tests/data/refund-table.yaml");
 const REFUND: &str = "--subject user:cashier --table payback --do issue --place store:dover \
                       --created-by manager --time 2027-03-22T10:00:00Z --property resource.amount=80";
 const RAISE: &str = "entity actions edit payback --row 1 --require 'resource.amount <= 80' --yes";
