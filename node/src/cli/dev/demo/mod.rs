@@ -6,6 +6,7 @@
 mod files;
 mod head_office;
 mod history;
+mod paybacks;
 mod refunds;
 mod script;
 mod staff;
@@ -18,7 +19,7 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::object::ApplicationType;
-use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::outcome::{NewerCode, RejectionCode};
 use bailiwick_rpc::api::AdminClient;
 use futures::{StreamExt, TryStreamExt, stream};
 
@@ -70,9 +71,10 @@ pub async fn load(calls: &Calls, org: &OrgCode) -> Result<(), BoxError> {
 }
 
 async fn run_step(client: AdminClient, step: &Step, is_resuming: bool) -> Result<(), BoxError> {
+    let unsupported = [RejectionCode::WrongKind.as_str(), NewerCode::VersionRequired.as_str()];
     match submit(&client, &step.command, &step.reason).await? {
         // A cluster that an older build formed gets the demo without the newer features.
-        Some(rejection) if rejection.code == RejectionCode::WrongKind.as_str() => Ok(()),
+        Some(rejection) if unsupported.contains(&rejection.code.as_str()) => Ok(()),
         // An interrupted load has already created some of the objects.
         Some(rejection) if !is_resuming => {
             Err(format!("{}: {rejection}", step.command.name()).into())
@@ -95,9 +97,10 @@ fn script(org: &OrgCode, now: Tick) -> Result<Script, BoxError> {
     }
     script.sign_in(OWNER, "Ada Marsh")?;
     head_office::add(&mut script)?;
-    refunds::add(&mut script)?;
+    paybacks::add(&mut script)?;
     let staff = staff::generate()?;
     staff::add(&mut script, &staff)?;
+    refunds::add(&mut script, &staff)?;
     history::add(&mut script, &staff)?;
     let register = Command::RegisterApplication {
         org: org.clone(),

@@ -1,78 +1,123 @@
-//! The demo's refund limits, and an exclusion.
+//! The demo's refund rules, with opening hours and a cashier on loan.
 
-use bailiwick_admin::action_table::parse_row;
-use bailiwick_policy::action_table::Table;
 use bailiwick_policy::codec::Compound;
-use bailiwick_policy::command::{Assign, Command, Verb};
-use bailiwick_policy::exclusion::Exclusion;
-use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{OrgCode, Tick};
+use bailiwick_policy::model::access_rule::{RuleCommand, RuleTerms};
+use bailiwick_policy::model::hours::{HoursCommand, Opening};
+use bailiwick_policy::model::memberships::{PlaceMembers, Placement};
+use bailiwick_policy::moment::moment;
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::place::{Bounds, Place};
 
-use super::script::{OWNER, Script};
+use super::script::{DAY_MS, OWNER, Script};
+use super::staff::{Person, SHOP_FLOOR};
 use crate::error::BoxError;
 
-const ROWS: [&str; 5] = [
-    "issue=payback.small if resource.amount >= 0 and resource.amount <= 50 and creator != subject and time in Mon-Sat 08:00-20:00",
-    "issue=payback.large if resource.amount >= 0 and resource.amount <= 500 and creator != subject",
-    "issue=payback.any if context.mfa = true",
-    "void=payback.large if resource.amount >= 0 and resource.amount <= 100",
-    "void=payback.any",
+struct Rule {
+    id: &'static str,
+    group: &'static str,
+    allow: &'static str,
+    tests: &'static [&'static str],
+    at: Option<&'static str>,
+    except: Option<&'static str>,
+}
+
+const NOT_OWN_SALE: &str = "creator != subject";
+const OPEN: &str = "store is open";
+
+const TILL_REFUND: Rule = Rule {
+    id: "till-refund",
+    group: "cashiers",
+    allow: "refund/issue",
+    tests: &["resource.currency = GBP", "resource.amount in 0..50", NOT_OWN_SALE, OPEN],
+    at: None,
+    except: None,
+};
+
+const RULES: [Rule; 5] = [
+    TILL_REFUND,
+    Rule {
+        id: "till-refund-eur",
+        tests: &["resource.currency = EUR", "resource.amount in 0..60", NOT_OWN_SALE, OPEN],
+        except: Some("zone:ireland"),
+        ..TILL_REFUND
+    },
+    Rule {
+        id: "ireland-refund",
+        tests: &["resource.currency = EUR", "resource.amount in 0..40", NOT_OWN_SALE, OPEN],
+        at: Some("zone:ireland"),
+        ..TILL_REFUND
+    },
+    Rule {
+        id: "manager-refund",
+        group: "store-managers",
+        tests: &["resource.amount in 0..500", NOT_OWN_SALE],
+        ..TILL_REFUND
+    },
+    Rule {
+        id: "refund-override",
+        group: "store-managers",
+        allow: "refund/override",
+        tests: &["context.cashier != subject"],
+        ..TILL_REFUND
+    },
 ];
 
-/// Each scope with its access control, and the user group that has it.
-const LEVELS: [[&str; 3]; 3] = [
-    ["payback.small", "Paybacks at the till", "Cashiers"],
-    ["payback.large", "Paybacks by managers", "Store managers"],
-    ["payback.any", "Paybacks by head office", "Finance"],
-];
+const LOAN_DAYS: u64 = 120;
 
-pub(super) fn add(script: &mut Script) -> Result<(), BoxError> {
-    let org = || script.org.clone();
-    let mut commands = vec![Command::CreateEntity {
-        org: org(),
-        id: "payback".parse()?,
-        name: "Paybacks".parse()?,
-    }];
-    for [scope, control, group] in LEVELS {
-        commands.extend([
-            Command::CreateScope {
-                org: org(),
-                id: scope.parse()?,
-                description: control.into(),
-                own: false,
-            },
-            Command::CreateControl {
-                org: org(),
-                name: control.parse()?,
-                description: "The action table has the limits".into(),
-                audience: None,
-                scopes: vec![scope.parse()?],
-            },
-            Command::AssignControls {
-                org: org(),
-                group: group.into(),
-                verb: Verb::Add,
-                controls: vec![Assign::new(control)],
-                users: Vec::new(),
-            },
-        ]);
+pub(super) fn add(script: &mut Script, staff: &[Person]) -> Result<(), BoxError> {
+    let org = script.org.clone();
+    let mut commands = hours(&org, script.now)?;
+    for rule in &RULES {
+        commands.push(rule.command(&org)?);
     }
-    let rows = ROWS.into_iter().map(parse_row).collect::<Result<_, _>>()?;
-    let mut table = Table { creator_property: Some("soldBy".into()), rows, ..Table::default() };
-    table.declare_properties();
-    let target = ObjectId::Entity(org(), "payback".parse()?);
-    let attachments =
-        vec![AttachmentEdit::Set { target, value: AttachmentValue::ActionTable(table) }];
-    let limits = Compound { org: org(), commands, attachments }.into_command();
+    let rules = Compound { org, commands, attachments: Vec::new() }.into_command();
+    script.push(OWNER, "refund rules and opening hours", rules);
 
-    let user_groups = ["finance".parse()?, "merchandising".parse()?].into();
-    let exclusion = AttachmentEdit::Exclusion {
-        target: ObjectId::Org(org()),
-        id: "prices-and-payments".parse()?,
-        exclusion: Some(Exclusion { user_groups, ..Exclusion::default() }),
-    }
-    .into_command(org());
-    script.push(OWNER, "refund limits", limits);
-    script.push(OWNER, "separation of duties", exclusion);
+    let loan = loan(script, staff)?;
+    script.push(OWNER, "cover in Paris", loan);
     Ok(())
+}
+
+impl Rule {
+    fn command(&self, org: &OrgCode) -> Result<Command, BoxError> {
+        let terms = RuleTerms {
+            group: self.group.into(),
+            allow: self.allow.parse()?,
+            tests: self.tests.iter().copied().map(str::parse).collect::<Result<_, _>>()?,
+            at: self.at.into_iter().map(str::parse).collect::<Result<_, _>>()?,
+            except: self.except.into_iter().map(str::parse).collect::<Result<_, _>>()?,
+            bounds: Bounds::ALWAYS,
+        };
+        let request = RuleCommand::Set(terms);
+        Ok(Mutation::Rule { org: org.clone(), id: self.id.parse()?, request }.into_command())
+    }
+}
+
+/// The weekly hours, and a holiday on the next Christmas Day.
+fn hours(org: &OrgCode, now: Tick) -> Result<Vec<Command>, BoxError> {
+    // From 26 December, a date six days ahead lies in the next year.
+    let soon = moment(Tick(now.0 + 6 * DAY_MS));
+    let (year, _) = soon.split_once('-').ok_or("the current time has no year")?;
+
+    let openings = [
+        Opening::Weekly(vec!["Mon-Sat 08:00-20:00".parse()?, "Sun 10:00-16:00".parse()?]),
+        Opening::Dated { date: format!("{year}-12-25").parse()?, windows: Vec::new() },
+    ];
+    let commands = openings.map(HoursCommand::Set).map(|request| {
+        Mutation::Hours { org: org.clone(), place: Place::Org, request }.into_command()
+    });
+    Ok(commands.into())
+}
+
+fn loan(script: &Script, staff: &[Person]) -> Result<Command, BoxError> {
+    let cashier = staff.iter().rfind(|person| person.sets.contains(&SHOP_FLOOR));
+    let request = PlaceMembers {
+        group: "cashiers".into(),
+        users: vec![cashier.ok_or("the demo has no cashier")?.id.clone()],
+        places: vec!["store:france-1".parse()?],
+        change: Placement::Add(script.for_days(LOAN_DAYS)),
+    };
+    Ok(Mutation::PlaceMembers { org: script.org.clone(), request }.into_command())
 }

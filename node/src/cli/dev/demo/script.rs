@@ -25,7 +25,7 @@ pub(super) struct Step {
 
 pub(super) struct Script {
     pub org: OrgCode,
-    now: Tick,
+    pub now: Tick,
     pub steps: Vec<Step>,
     /// The actors' tokens, which are discarded after loading.
     pub tokens: BTreeMap<&'static str, Token>,

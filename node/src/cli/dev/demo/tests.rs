@@ -72,6 +72,8 @@ fn the_demo_has_the_size_that_its_readme_states() {
     let org = &state.orgs[ORG];
     assert_eq!((org.stores.len(), org.tills.len(), org.users.len()), (215, 674, 213));
     assert_eq!((org.applications.len(), org.proposals.len()), (5, 3));
+    assert_eq!((org.rules.len(), org.hours.len()), (5, 2));
+    assert_eq!(org.attachments.all_placed_memberships().count(), 1);
     assert!(!org.approval_required());
     assert!(state.revision.0 > 300, "{}", state.revision);
     let script = script(&ORG.parse().unwrap(), NOW).unwrap();
