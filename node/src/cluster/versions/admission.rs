@@ -114,6 +114,6 @@ mod tests {
 
         admission.check(own, 3, 0, Some(own)).unwrap();
         assert_eq!(admission.alarms(), [""; 0], "the node runs a new build");
-        assert_eq!(admission.newest_versions(), [(3, own.max)].into());
+        assert_eq!(admission.newest_versions(), [(3, own.supports.max)].into());
     }
 }
