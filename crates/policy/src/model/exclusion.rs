@@ -287,13 +287,21 @@ impl OrgState {
         &self,
         group: &UserGroupId,
     ) -> impl Iterator<Item = (&[Place], Bounds)> + use<'_> {
+        let rules = self.rules.of_group(group);
+        self.places_assigned_to(group)
+            .chain(rules.map(|rule| (rule.terms.at.as_slice(), rule.terms.bounds)))
+    }
+
+    /// Like [`Self::places_granted_by`], without the rules.
+    fn places_assigned_to(
+        &self,
+        group: &UserGroupId,
+    ) -> impl Iterator<Item = (&[Place], Bounds)> + use<'_> {
         let sets = self.attachments.group_sets(group).iter();
         let controls = self.user_groups.get(group).into_iter().flat_map(|it| it.controls.iter());
-        let rules = self.rules.of_group(group);
 
         sets.map(|grant| (grant.places.as_slice(), grant.bounds))
             .chain(controls.map(|grant| (grant.places.as_slice(), grant.bounds)))
-            .chain(rules.map(|rule| (rule.terms.at.as_slice(), rule.terms.bounds)))
     }
 
     /// Everyone who violates one of some exclusions.

@@ -23,7 +23,16 @@ struct Extent {
     kind: Kind,
     /// A place belongs to the extent if each of these lists covers it.
     limits: Vec<Vec<Place>>,
+    /// The exceptions of a rule, which do not belong to the extent.
+    except: Vec<Place>,
     period: Period,
+}
+
+/// Where and when a member grants something.
+struct Granted {
+    places: Vec<Place>,
+    except: Vec<Place>,
+    bounds: Bounds,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -63,8 +72,26 @@ impl<'a> Extents<'a> {
     /// The conflicts that are new, or have more places or a longer period than earlier. `moved` are
     /// the places that have got another parent since.
     pub(crate) fn grown_since(&self, earlier: &Extents<'_>, moved: &[Place]) -> BTreeSet<Conflict> {
-        let grown = self.all.iter().filter(|extent| !self.is_within(extent, earlier, moved));
+        let mut inner = self.excepted_places(earlier);
+        inner.extend_from_slice(moved);
+
+        let grown = self.all.iter().filter(|extent| !self.is_within(extent, earlier, &inner));
         grown.map(|extent| extent.conflict.clone()).collect()
+    }
+
+    /// The places that were exceptions earlier, and their stores where a zone crosses a concept.
+    fn excepted_places(&self, earlier: &Extents<'_>) -> Vec<Place> {
+        let mut places: BTreeSet<&Place> = earlier.all.iter().flat_map(|it| &it.except).collect();
+        places.retain(|place| place.is_known(self.org));
+        if places.is_empty() {
+            return Vec::new();
+        }
+
+        let limits = self.all.iter().flat_map(|extent| &extent.limits).flatten();
+        let named = PlaceSet::new(self.org, limits.chain(places.iter().copied()));
+        let mut all = named.crossing(&named);
+        all.extend(places.iter().copied().cloned());
+        all
     }
 
     fn add_assigned(&mut self, overlap: &Overlap<'_>, holding: &Holding<'_>, other: &Holding<'_>) {
@@ -82,6 +109,7 @@ impl<'a> Extents<'a> {
             member: holding.member.clone(),
             kind: Kind::Assigned,
             limits,
+            except: Vec::new(),
             period: overlap.period,
         });
     }
@@ -93,14 +121,14 @@ impl<'a> Extents<'a> {
         other: &Holding<'_>,
         own: &[TimedPlaces],
     ) {
-        for (granted, grant_bounds) in granted_places(self.org, holding) {
+        for granted in granted_places(self.org, holding) {
             for (own_places, own_bounds) in own {
-                let period = overlap.period.within(grant_bounds);
+                let period = overlap.period.within(granted.bounds);
                 let Some(period) = period.and_then(|period| period.within(*own_bounds)) else {
                     continue;
                 };
 
-                let mut limits = vec![granted.clone(), own_places.clone()];
+                let mut limits = vec![granted.places.clone(), own_places.clone()];
                 if overlap.is_by_place {
                     limits.push(explicit(other.places));
                     limits.extend(other.member_at.map(|place| vec![place.clone()]));
@@ -110,6 +138,7 @@ impl<'a> Extents<'a> {
                     member: holding.member.clone(),
                     kind: Kind::Effective,
                     limits,
+                    except: granted.except.clone(),
                     period,
                 });
             }
@@ -117,11 +146,12 @@ impl<'a> Extents<'a> {
     }
 
     /// Whether each place of an extent was in an earlier one, for the whole period. One change can
-    /// merge assignments, so several earlier extents may be needed.
-    fn is_within(&self, extent: &Extent, earlier: &Extents<'_>, moved: &[Place]) -> bool {
+    /// merge assignments, so several earlier extents may be needed. The `inner` places are checked
+    /// separately, because an earlier extent may have covered only their surroundings.
+    fn is_within(&self, extent: &Extent, earlier: &Extents<'_>, inner: &[Place]) -> bool {
         // A zone or a concept includes the places that are created in it later.
         let (mut existing, mut created): (Vec<Place>, Vec<Place>) = extent
-            .places(self.org, moved)
+            .places(self.org, inner)
             .into_iter()
             .partition(|place| place.is_known(earlier.org));
 
@@ -134,18 +164,21 @@ impl<'a> Extents<'a> {
 }
 
 impl Extent {
-    /// The largest places of the extent, and the moved places inside them.
-    fn places(&self, org: &OrgState, moved: &[Place]) -> Vec<Place> {
+    /// The largest places of the extent, and those of `inner` that belong to it.
+    fn places(&self, org: &OrgState, inner: &[Place]) -> Vec<Place> {
         let mut places = vec![Place::Org];
         for limit in &self.limits {
             places = intersection(org, &places, limit);
         }
 
         if self.kind == Kind::Effective {
-            let inside = moved.iter().filter(|place| cover(&places, org, place));
+            let inside = inner.iter().filter(|place| cover(&places, org, place));
             let inside: Vec<Place> = inside.cloned().collect();
             places.extend(inside);
         }
+
+        let excepted = PlaceSet::new(org, &self.except);
+        places.retain(|place| !excepted.covers(place));
         places
     }
 
@@ -160,17 +193,28 @@ impl Extent {
     fn remove_covered(&self, org: &OrgState, places: &mut Vec<Place>) {
         let limits: Vec<PlaceSet<'_>> =
             self.limits.iter().map(|limit| PlaceSet::new(org, limit)).collect();
-        places.retain(|place| !limits.iter().all(|limit| limit.covers(place)));
+        let excepted = PlaceSet::new(org, &self.except);
+        places.retain(|place| {
+            excepted.covers(place) || !limits.iter().all(|limit| limit.covers(place))
+        });
+    }
+}
+
+impl Granted {
+    fn new(places: &[Place], except: &[Place], bounds: Bounds) -> Self {
+        Self { places: explicit(places), except: except.to_vec(), bounds }
     }
 }
 
 /// Where an assignment grants something. For a membership, the group's assignments decide that.
-fn granted_places(org: &OrgState, holding: &Holding<'_>) -> Vec<TimedPlaces> {
+fn granted_places(org: &OrgState, holding: &Holding<'_>) -> Vec<Granted> {
     let ObjectId::UserGroup(_, id) = &holding.member else {
-        return vec![(explicit(holding.places), Bounds::ALWAYS)];
+        return vec![Granted::new(holding.places, &[], Bounds::ALWAYS)];
     };
 
-    org.places_granted_by(id).map(|(places, bounds)| (explicit(places), bounds)).collect()
+    let assigned = org.places_assigned_to(id).map(|(at, bounds)| Granted::new(at, &[], bounds));
+    let rules = org.rules.of_group(id).map(|rule| &rule.terms);
+    assigned.chain(rules.map(|it| Granted::new(&it.at, &it.except, it.bounds))).collect()
 }
 
 /// An assignment without places holds in the whole organisation.

@@ -75,3 +75,18 @@ fn um_47_a_copy_of_a_rule_is_reported_as_a_bypass() {
     assert_silent(&mut world, rule("own", "managers", "refund/issue", &["context.mfa = true"]));
     assert_warns(&mut world, rule("own", "managers", "refund/issue", &[]), "by other means");
 }
+
+#[test]
+fn um_47_leaving_an_exception_does_not_extend_an_existing_violation() {
+    let mut world = with_duties();
+    world.ok(rule_except("till", &["store:deal", "store:nice"]));
+    world.ok(staff("cashiers", Verb::Add, &["nor"]));
+    exclude(&mut world, both_groups(false));
+
+    assert_refused(&mut world, rule_except("till", &[]), VIOLATED);
+    assert_refused(&mut world, rule("sell", "cashiers", "sale/open", &[]), VIOLATED);
+    world.ok(rule_except("till", &["store:deal"]));
+
+    world.ok(rule_except("till", &["zone:north"]));
+    assert_refused(&mut world, rule_except("till", &["store:deal"]), VIOLATED);
+}
