@@ -9,7 +9,7 @@ use crate::model::action_table::STAND_IN_PREFIX;
 use crate::model::action_table_lint::{RowFlaw, lacking_lower_limit};
 use crate::model::alternatives::Origin;
 use crate::model::condition::{Clause, Property, Test};
-use crate::model::ids::{ObjectId, OrgCode, RuleId, ScopeId};
+use crate::model::ids::{ObjectId, OrgCode, RuleId, ScopeId, UserGroupId};
 use crate::model::place::{Bounds, Place};
 use crate::model::place_set::PlaceSet;
 use crate::model::scopes;
@@ -60,6 +60,49 @@ pub(crate) fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
         }
     }
     warnings
+}
+
+/// Warns of the limits that become ineffective because their group gets further scopes.
+pub(crate) fn warn_of_controls(
+    state: &State,
+    old: &OrgState,
+    org: &OrgState,
+    changes: &[Delta],
+) -> Vec<Arc<str>> {
+    let groups = groups_with_changed_controls(org, changes);
+
+    let mut by_action = BTreeMap::new();
+    let mut warnings = Vec::new();
+    for rule in groups.iter().flat_map(|group| org.rules.of_group(group)) {
+        let scoped = by_action.entry(&rule.terms.allow).or_insert_with(|| {
+            let mut all = without_exceptions(org, &rule.terms.allow);
+            all.retain(|(origin, _)| origin.rule().is_none());
+            all
+        });
+
+        let earlier = Limit { state, org: old, rule };
+        let limit = Limit { state, org, rule };
+        if let Some(flaw) = limit.find_wider(scoped)
+            && earlier.find_wider(scoped).is_none()
+        {
+            warnings.push(format!("rule `{}` {flaw}", rule.id).into());
+        }
+    }
+    warnings
+}
+
+fn groups_with_changed_controls(org: &OrgState, changes: &[Delta]) -> BTreeSet<UserGroupId> {
+    let mut groups = BTreeSet::new();
+    for change in changes {
+        match &change.after {
+            Some(Stored::UserGroup(group)) => _ = groups.insert(group.id.clone()),
+            Some(Stored::Control(control)) => {
+                groups.extend(org.control_groups.get(&control.id).into_iter().flatten().cloned());
+            }
+            _other => {}
+        }
+    }
+    groups
 }
 
 /// The alternatives of one action that a change writes.

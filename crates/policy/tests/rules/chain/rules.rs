@@ -208,3 +208,18 @@ fn ag_37_removing_a_store_finds_the_places_that_are_not_indexed() {
     world.ok(give("lee", "membercare-explore", "store:deal"));
     assert_eq!(world.rejection(remove(store_id("deal"))).examples.join(" "), "user:bob user:lee");
 }
+
+#[test]
+fn ac_26_a_control_that_makes_a_limit_ineffective_warns_once() {
+    let mut world = chain();
+    let controls = json!({"reader": {"name": "Reader", "scopes": ["pay.pay_read"]}});
+    world.ok(apply(&world, json!({"entities": {"pay": "Pay"}, "access-controls": controls})));
+    world.ok(rule("till", "cashiers", "pay/read", UP_TO_50));
+
+    for (name, expected) in [("Cashiers", 1), ("Till staff", 0)] {
+        let group = json!({"name": name, "controls": [{"id": "reader"}]});
+        let done = world.ok(apply(&world, json!({"user-groups": {"cashiers": group}})));
+        let warnings = done.warnings.iter().filter(|it| it.contains("`till` limits nothing"));
+        assert_eq!(warnings.count(), expected, "{name}");
+    }
+}
