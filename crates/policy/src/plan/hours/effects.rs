@@ -71,20 +71,29 @@ impl Prerequisite {
         (!new.is_empty()).then(|| format!("{}: {}", self.warning, list_items(new)))
     }
 
-    /// The stores that lie in the places of a rule with this prerequisite, and lack it.
+    /// The stores at which a rule with this prerequisite applies, and that lack it.
     fn unmet_at<'s>(
         &self,
         org: &OrgState,
         clock: Tick,
         stores: impl Iterator<Item = &'s StoreCode>,
     ) -> BTreeSet<&'s StoreCode> {
-        let rules = unexpired(org, clock, self.is_needed_by);
-        let places: BTreeSet<Place> = rules.into_iter().flat_map(places_of).collect();
-        let needed = PlaceSet::new(org, &places);
+        let mut by_exceptions: BTreeMap<&[Place], Vec<Place>> = BTreeMap::new();
+        for rule in unexpired(org, clock, self.is_needed_by) {
+            by_exceptions.entry(rule.terms.except.as_slice()).or_default().extend(places_of(rule));
+        }
+
+        let areas: Vec<_> = by_exceptions
+            .iter()
+            .map(|(&except, at)| (PlaceSet::new(org, at), PlaceSet::new(org, except)))
+            .collect();
+        let is_needed_at = |place: &Place| {
+            areas.iter().any(|(at, except)| at.covers(place) && !except.covers(place))
+        };
 
         stores
-            .filter(|&store| needed.covers(&Place::Store(store.clone())))
             .filter(|&store| org.stores.contains_key(store) && !(self.is_met_at)(org, store))
+            .filter(|&store| is_needed_at(&Place::Store(store.clone())))
             .collect()
     }
 }

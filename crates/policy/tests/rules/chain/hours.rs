@@ -80,3 +80,14 @@ fn ac_29_edits_and_moves_name_the_changed_hours_and_the_affected_rules() {
     world.ok(rule_except("till", &["zone:north"]));
     assert_silent(&mut world, weekly_hours("store:york", &[]));
 }
+
+#[test]
+fn ac_29_excepted_stores_need_no_hours() {
+    let mut world = chain();
+    world.ok(weekly_hours("zone:north", &["Mon-Sat 08:00-20:00"]));
+
+    let open = terms("cashiers", "refund/issue", &["store is open"]);
+    let open = RuleTerms { except: places(&["zone:south"]), ..open };
+    assert_silent(&mut world, set_rule("till", open));
+    assert_warns(&mut world, rule_except("till", &[]), "closed for `store is open`: `nice`");
+}
