@@ -112,15 +112,20 @@ impl Exclusion {
     pub(crate) fn possible_violators(&self, org: &OrgState) -> BTreeSet<ObjectId> {
         let code = &org.org.org;
         let of_sets = self.permission_sets.iter().map(|set| org.set_holders(set));
-        let of_groups = self.user_groups.iter().map(|group| org.members_of(group));
         let of_roles = self.roles.iter().filter_map(|role| org.role_users.get(role));
-        let mut by_member: Vec<OrdSet<_>> =
-            of_sets.chain(of_groups).chain(of_roles.cloned()).collect();
+        let mut by_member: Vec<(OrdSet<_>, Option<&UserGroupId>)> =
+            of_sets.chain(of_roles.cloned()).map(|holders| (holders, None)).collect();
+        for group in &self.user_groups {
+            by_member.push((org.group_users.get(group).cloned().unwrap_or_default(), Some(group)));
+        }
 
-        // A violator is in two of the lists, so the longest need not be read.
-        by_member.sort_by_key(OrdSet::len);
+        // A violator holds two members, so the longest list and its placed members are not read.
+        by_member.sort_by_key(|(holders, _)| holders.len());
         by_member.pop();
-        let users = by_member.iter().flatten().map(|id| ObjectId::User(code.clone(), id.clone()));
+        let groups = by_member.iter().filter_map(|(_, group)| *group);
+        let placed = groups.flat_map(|group| org.attachments.placed_members(group));
+        let users = by_member.iter().flat_map(|(holders, _)| holders).chain(placed);
+        let users = users.map(|id| ObjectId::User(code.clone(), id.clone()));
 
         let applications = self.roles.iter().filter_map(|role| org.role_applications.get(role));
         let applications =
