@@ -108,16 +108,19 @@ fn replacement_warnings(current: &RuleTerms, given: &RuleLimits) -> Vec<String> 
     warnings.into_iter().flatten().collect()
 }
 
-/// Repeating one of the current values shows that the replacement is intended.
+/// A list that repeats a current value and is no shorter is taken as an intended replacement.
 fn dropped_values<T: PartialEq + Display>(
     flag: &str,
     current: &[T],
     given: &[T],
 ) -> Option<String> {
-    if current.is_empty() || given.is_empty() || given.iter().any(|value| current.contains(value)) {
+    let dropped = current.iter().filter(|value| !given.contains(value));
+    let dropped: Vec<String> = dropped.map(|value| format!("`{value}`")).collect();
+
+    let is_intended = dropped.len() < current.len() && given.len() >= current.len();
+    if given.is_empty() || dropped.is_empty() || is_intended {
         return None;
     }
-    let dropped: Vec<String> = current.iter().map(|value| format!("`{value}`")).collect();
     Some(format!("{flag} replaces the whole list, so the rule loses {}", dropped.join(", ")))
 }
 

@@ -163,11 +163,13 @@ fn edit_replaces_the_given_fields_and_set_replaces_all() {
 #[test]
 fn an_edit_that_looks_like_an_addition_names_what_it_drops() {
     let fake = shop();
-    let edit = "preview rule edit till-refund --if 'creator != subject'";
-    assert_has(&done(&fake, edit).stderr, "the rule loses `resource.amount in 0..50`");
+    let edit = "rule edit till-refund --if 'creator != subject'";
+    let warning = "the rule loses `resource.amount in 0..50`";
+    assert_has(&done(&fake, &format!("preview {edit}")).stderr, warning);
 
     let repeated = done(&fake, &format!("{edit} --if 'resource.amount in 0..50'"));
     assert!(!repeated.stderr.contains("the rule loses"), "{repeated:?}");
+    assert_has(&done(&fake, edit).stderr, warning);
 }
 
 #[test]
