@@ -102,6 +102,7 @@ fn schemas() -> Vec<(&'static str, Value)> {
         object(required, &[&common, more].concat())
     };
     let options = object(&[], &[("evaluations_semantic", &text), ("include_reasons", &flag)]);
+    let filter_options = object(&[], &[("supports_operands", &flag)]);
     let paging = object(&[], &[("token", &text), ("limit", &count)]);
     let (obligations, context) = (list("Entity"), reference("DecisionContext"));
     let result = [
@@ -132,6 +133,7 @@ fn schemas() -> Vec<(&'static str, Value)> {
         ("type", &text),
         ("operator", &text),
         ("values", &texts),
+        ("operand", &text),
         ("negated", &flag),
     ];
     vec![
@@ -141,7 +143,10 @@ fn schemas() -> Vec<(&'static str, Value)> {
         ("Evaluation", request(&["subject", "action", "resource"], &[])),
         ("BatchItem", request(&[], &[])),
         ("Batch", request(&[], &[("evaluations", &list("BatchItem")), ("options", &options)])),
-        ("Search", request(&["subject", "resource"], &[("page", &paging)])),
+        (
+            "Search",
+            request(&["subject", "resource"], &[("page", &paging), ("options", &filter_options)]),
+        ),
         ("DecisionContext", object(&[], &reasons)),
         ("Decision", object(&["decision"], &[("decision", &flag), ("context", &context)])),
         (
@@ -154,7 +159,7 @@ fn schemas() -> Vec<(&'static str, Value)> {
         ("Page", object(&["next_token", "count"], &[("next_token", &text), ("count", &count)])),
         ("Result", object(&[], &result)),
         ("Results", object(&["page", "results"], &[("page", &page), ("results", &list("Result"))])),
-        ("FilterTest", object(&test.map(|(name, _)| name), &test)),
+        ("FilterTest", object(&["property", "type", "operator", "values", "negated"], &test)),
         (
             "FilterClause",
             object(&["places", "except_stores", "own_only", "tests", "obligations"], &clause),
@@ -166,6 +171,7 @@ fn schemas() -> Vec<(&'static str, Value)> {
                 &[
                     ("page", &page),
                     ("clauses", &list("FilterClause")),
+                    ("incomplete", &flag),
                     ("limited_to", &json!({"type": "string"})),
                 ],
             ),
