@@ -1,6 +1,7 @@
 //! Permission matrices: cells agree with checks, windows and switches agree with the whole matrix,
 //! and hidden objects have no influence.
 
+mod built_ins;
 mod cells;
 mod hidden;
 mod windows;
@@ -25,7 +26,12 @@ fn id<T: FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
 
 /// A state that always has a catalogue, zones and concepts, and usually users.
 fn populated_state() -> impl Strategy<Value = State> {
-    let parts = (state(), platform(), clock(), vec(people_object(), 40..120));
+    let parts = (
+        prop_oneof![state(), state_with_rules()],
+        platform(),
+        clock(),
+        vec(people_object(), 40..120),
+    );
     parts.prop_map(|(mut state, platform, clock, people)| {
         for object in [platform, clock].into_iter().chain(sites(ORG)).chain(people) {
             state.put(&object);

@@ -1,5 +1,7 @@
 //! Access reviews (UM-33 to UM-38).
 
+mod memberships;
+
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, Verb};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::{

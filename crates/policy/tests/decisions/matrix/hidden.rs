@@ -8,6 +8,7 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Module;
+use bailiwick_policy::report::built_ins::UnusedBuiltIns;
 use bailiwick_policy::stored::Stored;
 use proptest::sample::{Index, subsequence};
 
@@ -84,6 +85,12 @@ proptest! {
         let (state, altered) = (&state, &alter_hidden(&state, viewer));
         let (original, altered) = (Viewpoint { state, viewer }, Viewpoint { state: altered, viewer });
         for kind in MatrixKind::ALL {
+            let in_use = |viewpoint| {
+                let unused = UnusedBuiltIns::new(&id(ORG), viewpoint, None);
+                matrix_without(&id(ORG), &whole(kind), viewpoint, None, &unused)
+            };
+            prop_assert_eq!(in_use(original), in_use(altered));
+
             for place in [None, Some(home.get(&places)), Some(limit.get(&places))] {
                 let query = MatrixQuery { place: place.cloned(), granted_only, ..whole(kind) };
                 let window = matrix(&id(ORG), &query, original, None);

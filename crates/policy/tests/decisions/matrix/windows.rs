@@ -11,6 +11,7 @@ use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Module;
 use bailiwick_policy::reach::Reach;
+use bailiwick_policy::report::built_ins::UnusedBuiltIns;
 use bailiwick_policy::stored::Stored;
 use proptest::sample::select;
 
@@ -57,7 +58,11 @@ const USER_KINDS: [MatrixKind; 2] = [MatrixKind::UsersSets, MatrixKind::UsersMod
 
 fn acts_at(state: &State, user: &str, store: &Place) -> bool {
     let Some(org) = state.orgs.get(ORG) else { return false };
-    org.users.get(user).is_some_and(|user| Reach::of_user(user).covers(org, store))
+    let Some(user) = org.users.get(user) else { return false };
+    let mut memberships = org.memberships_of(user).filter(|it| it.bounds.hold(state.clock));
+
+    Reach::of_user(user).covers(org, store)
+        || memberships.any(|it| it.reach(user).covers(org, store))
 }
 
 proptest! {
@@ -91,7 +96,7 @@ proptest! {
         let current = Viewpoint { state: &current, viewer };
         let earlier = is_comparison.then_some(Viewpoint { state: &earlier, viewer });
 
-        let layout = UserLayout::new(org, &query, current, earlier);
+        let layout = UserLayout::new(org, &query, current, earlier, &UnusedBuiltIns::default());
         for (offset, count) in [(0, usize::MAX), (0, 1), (1, 2), (2, 0), (9, 1)] {
             let columns = Span { offset, count };
             let query = MatrixQuery { columns, rows: Span { offset, count: 9 }, ..query.clone() };
