@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::lint::{self, Finding};
+use bailiwick_policy::report::built_ins::UnusedBuiltIns;
 use bailiwick_policy::state::OrgState;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::LintRequest;
@@ -13,13 +14,7 @@ use crate::{Context, Read, Snapshot};
 
 impl Read for LintRequest {
     async fn serve(self, cx: Context) -> Result<LintReply, Error> {
-        let snapshot = cx.snapshot(&At::Local).await?;
-        let host = cx.clone();
-        cx.run_blocking(move || {
-            let org = whole_org(&snapshot, self.org)?;
-            Ok(lint(&snapshot, org, host.key_set_findings(snapshot.state(), org)))
-        })
-        .await
+        lint(cx, self, |_, _| Ok(UnusedBuiltIns::default())).await
     }
 }
 
@@ -34,9 +29,28 @@ fn whole_org(snapshot: &Snapshot, org: Option<OrgCode>) -> Result<&OrgState, Err
     Ok(snapshot.state().orgs.get(&org).ok_or_else(|| Error::org_not_found(&org))?)
 }
 
-/// Adds the findings about the policy to those that the node has made.
-fn lint(snapshot: &Snapshot, org: &OrgState, mut findings: Vec<Finding>) -> LintReply {
-    findings.extend(lint::all(snapshot.state(), org));
+/// The node's findings and those about the policy. `skipped` finds the objects to leave out.
+pub(crate) async fn lint(
+    cx: Context,
+    request: LintRequest,
+    skipped: fn(&Snapshot, Option<OrgCode>) -> Result<UnusedBuiltIns, Error>,
+) -> Result<LintReply, Error> {
+    let snapshot = cx.snapshot(&At::Local).await?;
+    let host = cx.clone();
+    cx.run_blocking(move || {
+        let org = whole_org(&snapshot, request.org.clone())?;
+        let mut findings = host.key_set_findings(snapshot.state(), org);
+        findings.extend(lint::all_without(
+            snapshot.state(),
+            org,
+            &skipped(&snapshot, request.org)?,
+        ));
+        Ok(lint_reply(&snapshot, findings))
+    })
+    .await
+}
+
+fn lint_reply(snapshot: &Snapshot, mut findings: Vec<Finding>) -> LintReply {
     let mut counts = BTreeMap::new();
     for finding in &findings {
         *counts.entry(finding.code.to_string()).or_default() += 1;

@@ -5,6 +5,7 @@ mod layouts;
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::report::built_ins::UnusedBuiltIns;
 use bailiwick_policy::report::matrix::{
     self, MatrixError, MatrixQuery, MatrixWindow, UserLayout, Viewpoint,
 };
@@ -21,12 +22,7 @@ impl Read for MatrixRequest {
 
     async fn serve(self, cx: Context) -> Result<MatrixReply, Error> {
         let source = Source::load(&cx, &self).await?;
-        cx.run_blocking(move || {
-            let (revision, staleness_ms) =
-                (source.current.revision(), source.current.staleness_ms());
-            Ok(MatrixReply { window: source.window(&self.query)?, revision, staleness_ms })
-        })
-        .await
+        cx.run_blocking(move || source.reply(&self.query)).await
     }
 }
 
@@ -37,6 +33,8 @@ pub struct Source {
     pub viewer: Viewer,
     earlier: Option<(Snapshot, Viewer)>,
     layouts: LayoutCache,
+    /// The objects to leave out.
+    unused: UnusedBuiltIns,
 }
 
 impl Source {
@@ -60,20 +58,49 @@ impl Source {
             }
             None => None,
         };
-        Ok(Self { org, current, viewer, earlier, layouts: cx.matrix_layouts() })
+        Ok(Self {
+            org,
+            current,
+            viewer,
+            earlier,
+            layouts: cx.matrix_layouts(),
+            unused: UnusedBuiltIns::default(),
+        })
     }
 
     /// Computes a window, limited to what the caller may see.
     pub fn window(&self, query: &MatrixQuery) -> Result<MatrixWindow, Error> {
+        let (current, earlier) = self.viewpoints();
+        if !UserLayout::supports(query.kind) {
+            return matrix::matrix_without(&self.org, query, current, earlier, &self.unused)
+                .map_err(to_error);
+        }
+
+        let layout =
+            self.layouts.get(&self.org, query, current, earlier, &self.unused).map_err(to_error)?;
+        layout.window(&self.org, query, current, earlier).map_err(to_error)
+    }
+
+    /// Leaves the unused built-in objects out of all windows.
+    pub(crate) fn without_unused(self) -> Self {
+        let (current, earlier) = self.viewpoints();
+        let unused = UnusedBuiltIns::new(&self.org, current, earlier);
+        Self { unused, ..self }
+    }
+
+    pub(crate) fn reply(&self, query: &MatrixQuery) -> Result<MatrixReply, Error> {
+        Ok(MatrixReply {
+            window: self.window(query)?,
+            revision: self.current.revision(),
+            staleness_ms: self.current.staleness_ms(),
+        })
+    }
+
+    fn viewpoints(&self) -> (Viewpoint<'_>, Option<Viewpoint<'_>>) {
         let current = Viewpoint { state: self.current.state(), viewer: &self.viewer };
         let earlier = self.earlier.as_ref();
         let earlier = earlier.map(|(earlier, viewer)| Viewpoint { state: earlier.state(), viewer });
-        if !UserLayout::supports(query.kind) {
-            return matrix::matrix(&self.org, query, current, earlier).map_err(to_error);
-        }
-
-        let layout = self.layouts.get(&self.org, query, current, earlier).map_err(to_error)?;
-        layout.window(&self.org, query, current, earlier).map_err(to_error)
+        (current, earlier)
     }
 }
 

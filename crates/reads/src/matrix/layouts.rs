@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::report::built_ins::UnusedBuiltIns;
 use bailiwick_policy::report::matrix::{MatrixError, MatrixQuery, Span, UserLayout, Viewpoint};
 use bailiwick_policy::state::OrgState;
 
@@ -29,6 +30,7 @@ struct Key {
     query: MatrixQuery,
     current: Side,
     earlier: Option<Side>,
+    unused: UnusedBuiltIns,
 }
 
 /// A viewpoint that does not keep its state alive.
@@ -47,18 +49,20 @@ impl LayoutCache {
         query: &MatrixQuery,
         current: Viewpoint<'_>,
         earlier: Option<Viewpoint<'_>>,
+        unused: &UnusedBuiltIns,
     ) -> Result<Arc<UserLayout>, MatrixError> {
         let key = Key {
             query: MatrixQuery { rows: Span::default(), columns: Span::default(), ..query.clone() },
             current: Side::new(org, current),
             earlier: earlier.map(|earlier| Side::new(org, earlier)),
+            unused: unused.clone(),
         };
         if let Some(layout) = self.find(&key) {
             return Ok(layout);
         }
 
         // A small layout is cheap, and must not displace a large one.
-        let layout = Arc::new(UserLayout::new(org, query, current, earlier)?);
+        let layout = Arc::new(UserLayout::new(org, query, current, earlier, unused)?);
         if layout.column_total() > PAGE_ROWS_MAX {
             self.insert(key, layout.clone());
         }
@@ -153,7 +157,9 @@ mod tests {
     fn only_windows_of_the_same_matrix_share_a_layout() {
         let cache = LayoutCache::default();
         let get = |state: &State, viewer: &Viewer, query: &MatrixQuery| {
-            cache.get(&acme(), query, Viewpoint { state, viewer }, None).unwrap()
+            cache
+                .get(&acme(), query, Viewpoint { state, viewer }, None, &UnusedBuiltIns::default())
+                .unwrap()
         };
         let state = large_org();
         let operator = viewer(&CredentialKind::Operator);
