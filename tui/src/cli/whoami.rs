@@ -1,23 +1,28 @@
 //! The `whoami` command: the caller's identity and rights (APP-17).
 
 use bailiwick_admin::results::access::{Identity, ScopeGrant};
+use bailiwick_admin::results::actions::ConditionalAction;
+use bailiwick_admin::results::memberships::PlacedMembershipRecord;
 use bailiwick_admin::results::people::ModuleGrantRecord;
+use bailiwick_policy::ids::UserId;
 use bailiwick_policy::impact::among;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::whoami::{Who, WhoAmI as Holdings};
-use bailiwick_rpc::api::HoldingsRequest;
-use bailiwick_rpc::call::WhoAmIRequest;
+use bailiwick_rpc::api::{At, HoldingsRequest, PlacedMemberFilter};
+use bailiwick_rpc::call::{ActionsRequest, WhoAmIRequest};
 use serde::Serialize;
 
 use super::context::Context;
 use super::exit::CliError;
-use super::group_sets;
 use super::render::{Render, Text};
-use super::who_can::SCOPE_COLUMNS;
+use super::who_can::{SCOPE_COLUMNS, read_actions, render_actions};
+use super::{group_sets, rows};
 use crate::api::Api;
 use crate::show;
 use crate::time::moment;
+
+const PLACED_COLUMNS: [&str; 4] = ["group", "place", "from", "until"];
 
 /// Reads the caller's identity and, for a user or an application, its rights.
 pub(crate) async fn whoami<A: Api>(context: &Context<'_, A>) -> Result<Identity, CliError> {
@@ -27,14 +32,41 @@ pub(crate) async fn whoami<A: Api>(context: &Context<'_, A>) -> Result<Identity,
         let request = HoldingsRequest { at: context.at(), ..HoldingsRequest::default() };
         holds = Some(context.api.call(request).await?.held);
     }
-    let inherited_sets = match (&holds, &caller.user) {
-        (Some(held), Some(user)) if !held.groups.is_empty() => {
-            let (org, subject) = (held.org.clone(), format!("user:{user}"));
-            group_sets::inherited(context.api, org, subject, held.revision).await?
+
+    let mut identity = Identity::new(caller, holds);
+    if let Some(held @ Holdings { who: Who::User { id, .. }, .. }) = &identity.holds {
+        identity.placed_memberships = placed_memberships(context.api, held, id).await?;
+
+        let subject = format!("user:{id}");
+        identity.rules = rules(context.api, held, subject.clone()).await?;
+        if !held.groups.is_empty() || !identity.placed_memberships.is_empty() {
+            identity.inherited_sets =
+                group_sets::inherited(context.api, held.org.clone(), subject, held.revision)
+                    .await?;
         }
-        _without_groups => Vec::new(),
-    };
-    Ok(Identity { caller, holds, inherited_sets })
+    }
+    Ok(identity)
+}
+
+async fn placed_memberships(
+    api: &impl Api,
+    held: &Holdings,
+    user: &UserId,
+) -> Result<Vec<PlacedMembershipRecord>, CliError> {
+    let filter = PlacedMemberFilter { user: Some(user.clone()), ..PlacedMemberFilter::default() };
+    let reply = rows::read_at_revision(api, &held.org, filter, held.revision).await?;
+    Ok(reply.rows.into_iter().map(Into::into).collect())
+}
+
+async fn rules(
+    api: &impl Api,
+    held: &Holdings,
+    subject: String,
+) -> Result<Vec<ConditionalAction>, CliError> {
+    let at = At::AtExactly(held.revision);
+    let request = ActionsRequest::new(Some(held.org.clone()), subject, None, at).with_rules();
+    let actions = read_actions(api, request).await?;
+    Ok(actions.iter().filter(|action| action.rule.is_some()).map(Into::into).collect())
 }
 
 impl Render for Identity {
@@ -48,14 +80,18 @@ impl Render for Identity {
         text.lines(caller.until.map(|until| format!("expires     {}", moment(until))));
         text.line(format!("cluster     {}, answered by node {}", caller.cluster, caller.node));
         if let Some(held) = &self.holds {
-            render_summary(held, text);
-            render_rights(held, text);
+            render_summary(held, &self.placed_memberships, text);
+            render_rights(held, &self.placed_memberships, text);
             group_sets::render(&self.inherited_sets, text);
+        }
+        if !self.rules.is_empty() {
+            text.line("");
+            render_actions(&self.rules, text);
         }
     }
 }
 
-fn render_summary(held: &Holdings, text: &mut Text) {
+fn render_summary(held: &Holdings, placed: &[PlacedMembershipRecord], text: &mut Text) {
     let suspended = if held.active { "" } else { ", suspended" };
     text.line(format!("name        {}{suspended}", held.name));
     let mut nothing = "none";
@@ -77,6 +113,7 @@ fn render_summary(held: &Holdings, text: &mut Text) {
         }
     }
     let holds_nothing = held.groups.is_empty()
+        && placed.is_empty()
         && held.sets.is_empty()
         && held.roles.is_empty()
         && held.access_group.is_none()
@@ -94,8 +131,9 @@ fn render_summary(held: &Holdings, text: &mut Text) {
 }
 
 /// Adds a table for each kind of right that is held.
-fn render_rights(held: &Holdings, text: &mut Text) {
+fn render_rights(held: &Holdings, placed: &[PlacedMembershipRecord], text: &mut Text) {
     let groups = held.groups.iter().map(|group| timed_row([cell(&group.group)], group.bounds));
+    let placed = placed.iter().map(|it| show::cells(&show::fields(it), &PLACED_COLUMNS));
     let sets = held.sets.iter().map(|set| {
         let grants: Vec<ModuleGrantRecord> = set.grants.iter().map(Into::into).collect();
         timed_row([cell(&set.set), cell(&grants), cell(&set.places)], set.bounds)
@@ -109,8 +147,9 @@ fn render_rights(held: &Holdings, text: &mut Text) {
         .scopes
         .iter()
         .map(|scope| show::cells(&show::fields(&ScopeGrant::from(scope)), &SCOPE_COLUMNS));
-    let tables: [(&[&str], Vec<Vec<String>>); 5] = [
+    let tables: [(&[&str], Vec<Vec<String>>); 6] = [
         (&["group", "from", "until"], groups.collect()),
+        (&PLACED_COLUMNS, placed.collect()),
         (&["set", "grants", "places", "from", "until"], sets.collect()),
         (&["role", "without_effect", "rights", "from", "until"], roles.collect()),
         (&["access_group"], access_group.collect()),

@@ -91,3 +91,27 @@ fn nodes_that_predate_the_feature_have_no_sets_and_are_sent_none() {
     assert_eq!(seen.exit, Exit::Failed);
     assert!(seen.stderr.contains("bailiwick cluster upgrade"), "{}", seen.stderr);
 }
+
+#[test]
+fn whoami_lists_a_loan_with_its_sets_and_rules() {
+    let fake = acme(ClusterVersion::V4);
+    for line in [
+        ASSIGN,
+        "rule set till --group Managers --allow refund/issue",
+        "user create kim --place store:east-1",
+        "user-group members add Managers kim --place store:north-7",
+        "credential create user kim-1 --user kim",
+    ] {
+        done(&fake, line);
+    }
+    let fake = fake.acting_as("kim-1".parse().unwrap());
+
+    let identity = done(&fake, "--json whoami").json();
+    assert_eq!(identity["holds"]["groups"], json!([]));
+    assert_eq!(identity["placed_memberships"][0]["place"], "store:north-7");
+    assert_eq!(identity["inherited_sets"][0]["places"], json!(["store:north-7"]));
+    assert_eq!(identity["rules"][0]["rule"], "till");
+
+    let text = done(&fake, "whoami").stdout;
+    assert!(text.contains("managers  store:north-7") && text.contains("refund"), "{text}");
+}
