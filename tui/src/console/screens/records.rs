@@ -10,6 +10,7 @@ mod overview;
 pub mod report_tabs;
 pub mod styled;
 pub(super) mod transfer;
+mod user_group;
 mod view;
 
 use std::cell::LazyCell;
@@ -353,6 +354,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     }
     queries.extend(attached::query(model));
     queries.extend(group_sets::query(model));
+    queries.extend(user_group::queries(model));
     if let Some(read) = tab_read(model) {
         // Usage is collected from all nodes, so it is read only once.
         let fresh = if matches!(read, Read::Usage(_)) { Fresh::Once } else { Fresh::OnChange };

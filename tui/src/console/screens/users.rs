@@ -215,7 +215,7 @@ pub static GROUPS: Screen = Screen {
                 }
             },
             fields: &[field("id", 10, 20, 0), field("name", 12, 30, 1), field("type", 8, 8, 2)],
-            empty: ("No members", "Press + to add a member."),
+            empty: ("No ordinary members", "Press + to add one. Overview lists members at places."),
         },
         GRANTS,
         HISTORY,

@@ -42,3 +42,26 @@ fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
     driver.press("ctrl-t").press("enter enter").press("p enter y").seconds(1);
     assert_eq!(count(&driver), 0, "{}", driver.screen());
 }
+
+#[test]
+fn cards_show_rules_and_placed_memberships() {
+    let world = staffed();
+    world.state.borrow_mut().cluster_version = ClusterVersion::V4;
+    let mut driver = Driver::over(world);
+    for line in [
+        "user-group create Cover",
+        "rule set till --group Cover --allow refund/issue",
+        "user-group members add Cover mia --place zone:north",
+        "user-group may-assign add Pickers Cover",
+    ] {
+        driver.press("!").type_text(line).press("enter").seconds(1).press("p enter y").seconds(1);
+    }
+
+    for (view, filter, expected) in [
+        (View::UserGroups, "cover", &["cover may refund/issue", "Members at places", "Mia"][..]),
+        (View::UserGroups, "pickers", &["Its admins may assign", "Cover"]),
+        (View::Users, "mia", &["Cover · "]),
+    ] {
+        assert_shows(at(driver.world.copy(), view, filter).press("enter").seconds(1), expected);
+    }
+}

@@ -1,7 +1,10 @@
 //! The attachments of the selected record, which are read separately from its list.
 
 use bailiwick_admin::results::attachments::AttachedFields;
+use bailiwick_policy::model::memberships::PlacedMembership;
+use bailiwick_policy::object::User;
 use bailiwick_policy::report::attachments::kinds_of;
+use bailiwick_policy::stored::{Attachment, AttachmentValue};
 use bailiwick_rpc::api::AttachmentsRequest;
 
 use crate::cli::attachments::target_of;
@@ -31,6 +34,20 @@ pub(super) fn fields(model: &Model, item: &Item) -> Option<AttachedFields> {
     };
     let values = all.iter().map(|attachment| &attachment.value);
     request.targets.contains(&object.id()).then(|| AttachedFields::new(&kinds_of(&object), values))
+}
+
+/// The placed memberships of the selected user. Empty until they have been read.
+pub(super) fn placed_memberships<'a>(model: &'a Model, user: &User) -> Vec<&'a PlacedMembership> {
+    let Some((_, Response::Attachments(all))) = model.requests.reply(key(model)) else {
+        return Vec::new();
+    };
+    let of_user = all.iter().filter_map(|Attachment { target, value, .. }| match (target, value) {
+        (ObjectId::User(_, id), AttachmentValue::PlacedMemberships(placed)) if *id == user.id => {
+            Some(placed)
+        }
+        _other => None,
+    });
+    of_user.flatten().collect()
 }
 
 /// Whether the selected record is known to be managed by a directory.

@@ -16,7 +16,7 @@ use bailiwick_policy::state::Via;
 
 use super::card::Card;
 use super::styled::{self, Spans};
-use super::{attached, directory, group_sets};
+use super::{attached, directory, group_sets, user_group};
 use crate::console::screens::access_groups::default_word;
 use crate::console::screens::bundles::is_predefined;
 use crate::console::screens::credentials;
@@ -78,6 +78,10 @@ pub fn card<'a>(model: &'a Model, item: &Item) -> Card<'a> {
         for (key, value) in labels {
             card.fact("", format!("{key}={value}"));
         }
+    }
+    card.section("Its admins may assign");
+    for group in attached.may_assign.iter().flatten() {
+        card.named("", format!("user-group:{group}"), model.theme.text);
     }
     if let Some(is_allowed) = attached.allow_search {
         card.section("Credential");
@@ -305,9 +309,12 @@ fn add_grants(card: &mut Card<'_>, model: &Model, group: &Group) {
 
 fn add_user(card: &mut Card<'_>, model: &Model, item: &Item, user: &User) {
     let (theme, more) = (&model.theme, user.more());
+    let placed = attached::placed_memberships(model, user);
     card.section("Access");
     if user.user_type == UserType::Owner {
         card.fact("Rights", "all, everywhere");
+    } else if more.places.is_empty() && !placed.is_empty() {
+        card.fact("Places", "only those of the memberships below");
     } else if more.places.is_empty() {
         card.styled("Places", "▲ none: the user cannot act anywhere", theme.warn);
     } else {
@@ -347,7 +354,9 @@ fn add_user(card: &mut Card<'_>, model: &Model, item: &Item, user: &User) {
         );
         add_assignment(card, model, &name, Some(&held.grant.places), held.bounds);
     }
-    if more.sets.is_empty() && inherited.is_empty() && user.user_type != UserType::Owner {
+    if group_sets::all(model).any(|(group, _)| placed.iter().any(|it| it.group == *group)) {
+        card.styled("", "Memberships at places give further sets: see Rights", theme.dim);
+    } else if more.sets.is_empty() && inherited.is_empty() && user.user_type != UserType::Owner {
         card.styled("", "none", theme.dim);
     }
     card.section("User groups");
@@ -359,6 +368,11 @@ fn add_user(card: &mut Card<'_>, model: &Model, item: &Item, user: &User) {
             None,
             membership.bounds,
         );
+    }
+    for membership in placed {
+        let name = format!("user-group:{}", membership.group);
+        let places = std::slice::from_ref(&membership.place);
+        add_assignment(card, model, &name, Some(places), membership.bounds);
     }
     add_roles(card, model, &more.roles);
     card.section("Contact");
@@ -373,6 +387,8 @@ fn add_user_group(card: &mut Card<'_>, model: &Model, group: &UserGroup, members
     card.section("Members");
     card.fact("Users", count(members));
     card.fact("Audience", group.audience);
+    user_group::add_placed_members(card, model);
+    user_group::add_rules(card, model);
     card.section("Access controls");
     for grant in group.controls.iter() {
         add_assignment(
@@ -469,7 +485,7 @@ fn add_roles(card: &mut Card<'_>, model: &Model, roles: &[RoleGrant]) {
     }
 }
 
-fn add_assignment(
+pub(super) fn add_assignment(
     card: &mut Card<'_>,
     model: &Model,
     name: &str,
