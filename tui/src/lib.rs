@@ -7,6 +7,7 @@ use bailiwick_admin::parse;
 use bailiwick_policy::moment as time;
 
 mod api;
+mod built_ins;
 mod irreversible;
 mod last_change;
 mod remote;

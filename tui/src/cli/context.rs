@@ -16,6 +16,7 @@ use tokio::time::sleep;
 use super::args::{Common, When};
 use super::exit::CliError;
 use crate::api::{Api, CallError};
+use crate::built_ins::BuiltIns;
 use crate::time::Moment;
 
 /// How often a long list is started again because its revision is no longer held.
@@ -280,7 +281,7 @@ impl<A: Api> Context<'_, A> {
             anchor: Anchor::Start,
             limit: PAGE_ROWS_MAX,
         };
-        Ok(list_all(self.api, &query, limit, &at).await?)
+        Ok(list_all(self.api, &query, limit, &at, BuiltIns::All).await?)
     }
 }
 
@@ -290,10 +291,11 @@ pub(crate) async fn list_all<A: Api>(
     query: &ListQuery,
     limit: Option<usize>,
     at: &At,
+    built_ins: BuiltIns,
 ) -> Result<Listed, CallError> {
     let mut attempt = 1;
     loop {
-        match pages(api, query.clone(), limit, at.clone()).await {
+        match pages(api, query.clone(), limit, at.clone(), built_ins).await {
             Err(CallError::Api(error)) if moved_on(&error) && attempt < LIST_ATTEMPTS => {
                 attempt += 1
             }
@@ -307,6 +309,7 @@ async fn pages<A: Api>(
     mut query: ListQuery,
     limit: Option<usize>,
     mut at: At,
+    built_ins: BuiltIns,
 ) -> Result<Listed, CallError> {
     let mut listed = Listed::default();
     loop {
@@ -316,7 +319,7 @@ async fn pages<A: Api>(
         if query.limit == 0 {
             return Ok(listed);
         }
-        let reply = api.call(ListRequest::new(query.clone(), at)).await?;
+        let reply = built_ins.call(api, ListRequest::new(query.clone(), at)).await?;
         at = At::AtExactly(reply.revision);
         if listed.items.is_empty() {
             (listed.revision, listed.staleness_ms) = (reply.revision, reply.staleness_ms);

@@ -21,6 +21,7 @@ use super::exit::CliError;
 use super::input::{file_error, read_sets, read_table};
 use super::render::{Render, Text};
 use crate::api::Api;
+use crate::built_ins::BuiltIns;
 
 /// Maximum number of rows for each code, unless `--all` is given.
 const ROWS_PER_CODE_MAX: usize = 10;
@@ -36,8 +37,13 @@ pub(crate) struct LintView {
 }
 
 /// Checks the organisation.
-pub(crate) async fn org<A: Api>(context: &Context<'_, A>, all: bool) -> Result<LintView, CliError> {
-    let reply = context.api.call(LintRequest::new(Some(context.org().await?))).await?;
+pub(crate) async fn org<A: Api>(
+    context: &Context<'_, A>,
+    all: bool,
+    built_in: bool,
+) -> Result<LintView, CliError> {
+    let built_ins = BuiltIns::all_if(built_in || context.common.json);
+    let reply = built_ins.call(context.api, LintRequest::new(Some(context.org().await?))).await?;
     let source = LintSource::Org { revision: reply.revision };
     Ok(LintView { report: LintReport::new(source, reply.findings, reply.counts), all })
 }

@@ -23,6 +23,7 @@ use super::exit::CliError;
 use super::new_file;
 use super::render::{Block, Render, Text};
 use crate::api::Api;
+use crate::built_ins::BuiltIns;
 
 /// The number of matrix columns that fit in a spreadsheet, next to the three of the row heading.
 const SPREADSHEET_COLUMNS: usize = 16_384 - 3;
@@ -60,10 +61,15 @@ pub(crate) async fn matrix<A: Api>(
     {
         return Err(write_error(path, &ErrorKind::AlreadyExists.into()));
     }
-    let matrix = read(context, verb).await?;
 
     let is_csv = !json && (flags.csv || flags.delimiter.is_some() || flags.out.is_some());
+    let built_ins = BuiltIns::all_if(flags.built_in || json || is_csv);
+    let matrix = read(context, verb, built_ins).await?;
+
     let mut remarks = Vec::new();
+    if flags.rows.is_empty() || flags.columns.is_empty() {
+        remarks.extend(built_ins.hint().map(str::to_owned));
+    }
     if context.sees_a_part().await {
         remarks.push("the matrix contains only what you are permitted to see".to_owned());
     }
@@ -100,7 +106,11 @@ pub(crate) async fn matrix<A: Api>(
 }
 
 /// Reads all windows at the revision of the first.
-async fn read<A: Api>(context: &Context<'_, A>, verb: &MatrixVerb) -> Result<Matrix, CliError> {
+async fn read<A: Api>(
+    context: &Context<'_, A>,
+    verb: &MatrixVerb,
+    built_ins: BuiltIns,
+) -> Result<Matrix, CliError> {
     let flags = verb.flags();
     let mut reader = MatrixReader::new(MatrixQuery {
         kind: verb.kind(),
@@ -117,7 +127,7 @@ async fn read<A: Api>(context: &Context<'_, A>, verb: &MatrixVerb) -> Result<Mat
     let (mut at, mut revision) = (context.at(), Revision::default());
     while let Some(query) = reader.next_query() {
         let request = MatrixRequest { org: Some(org.clone()), query, at, compare_with };
-        let reply = context.api.call(request).await?;
+        let reply = built_ins.call(context.api, request).await?;
         revision = reply.revision;
         at = At::AtExactly(revision);
         reader.add(reply.window);

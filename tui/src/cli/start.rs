@@ -71,7 +71,7 @@ pub fn main() -> ExitCode {
             .map(|()| Exit::Done)
             .map_err(|error| CliError::Local(error.to_string())),
         // Looks through a file: no cluster is needed.
-        Some(Verb::Subcommand(Subcommand::Lint(Lint { what: Some(verb), all }))) => {
+        Some(Verb::Subcommand(Subcommand::Lint(Lint { what: Some(verb), all, .. }))) => {
             lint::file(verb, *all).and_then(|report| out.report(&report))
         }
         Some(Verb::Subcommand(Subcommand::Login(args))) => match &args.code {

@@ -7,10 +7,12 @@ use bailiwick_policy::ids::{
 use bailiwick_policy::report::list::{GroupFilter, List};
 use crossterm::event::KeyCode;
 
+use super::built_ins;
 use super::effect::{Read, Response};
 use super::model::{Model, Tone};
 use super::query::{Fresh, Query, QueryKey, cancelled};
 use super::screens::answers;
+use super::screens::records;
 use super::stage::{Baseline, Phase, Staged, pipeline};
 use super::widgets::dialog::Form;
 use crate::api::CallError;
@@ -256,6 +258,7 @@ pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<
         _ => of_org(model.org.as_ref(), &[noun, "list"]),
     };
     words.extend(flags.into_iter().flatten());
+    words.extend(built_ins::flag(model).filter(|_| records::pane(model) == 0));
     // A text that starts with a dash isn't a flag.
     words.extend(text.starts_with('-').then(|| "--".to_owned()));
     words.extend((!text.is_empty()).then(|| text.to_owned()));

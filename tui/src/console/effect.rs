@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::report::list::{Item, ListQuery};
 use bailiwick_policy::report::overview::ChangeSummary;
 use bailiwick_policy::stored::Attachment;
@@ -13,8 +14,9 @@ use bailiwick_rpc::api::{
     CheckRequest, ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply,
     DenialsRequest, DirectoriesReply, DirectoriesRequest, ExplainReply, GetReply, HistoryReply,
     HoldersReply, HoldersRequest, LintReply, ListReply, MatrixReply, MatrixRequest, OutcomeReply,
-    OverviewReply, OverviewRequest, PreviewReply, PreviewRequest, ReviewReply, ReviewRequest,
-    ReviewsReply, ReviewsRequest, RevisionAtReply, RevisionAtRequest, RightsReply, RightsRequest,
+    OverviewReply, OverviewRequest, PlacedMemberFilter, PlacedMemberRow, PreviewReply,
+    PreviewRequest, ReviewReply, ReviewRequest, ReviewsReply, ReviewsRequest, RevisionAtReply,
+    RevisionAtRequest, RightsReply, RightsRequest, RowsReply, RowsRequest, RuleFilter,
     SchedulesReply, SchedulesRequest, SubmitRequest, UsageReply, UsageRequest, VersionReport,
     WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
@@ -36,6 +38,8 @@ pub type Effects = Vec<Effect>;
 /// A read from the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Read {
+    /// A list, a matrix, the lint or the overview without unused built-in objects.
+    InUse(Box<Read>),
     WhoAmI,
     List(ListQuery, At),
     /// A whole list, page by page, up to this number of rows.
@@ -73,6 +77,8 @@ pub enum Read {
     Usage(UsageRequest),
     /// All pages of attachments.
     Attachments(AttachmentsRequest),
+    Rules(RowsRequest<RuleFilter>),
+    PlacedMembers(RowsRequest<PlacedMemberFilter>),
     Directories(DirectoriesRequest),
     Reviews(ReviewsRequest),
     /// The rights of a review, page by page, up to about this number.
@@ -98,6 +104,8 @@ pub enum Response {
     Watch(WatchReply),
     Status(ClusterStatus),
     Versions(VersionReport),
+    Rules(RowsReply<Object>),
+    PlacedMembers(RowsReply<PlacedMemberRow>),
     /// With a request id under which what was previewed can be sent.
     Preview(RequestId, PreviewReply),
     Explain(ExplainReply),

@@ -9,6 +9,7 @@
 //! `update`, one of `screens`, `runtime`.
 
 mod abilities;
+mod built_ins;
 mod command_line;
 mod effect;
 mod filter;

@@ -1,7 +1,7 @@
 //! The state of the console, as one plain value. Only `update` changes it; the code that draws only
 //! reads it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bailiwick_policy::ids::{GroupId, OrgCode, ResourceId, Revision};
@@ -111,6 +111,8 @@ pub struct Model {
     pub typeahead: Vec<Event>,
     /// Whether the console is frozen and doesn't follow changes.
     pub frozen: bool,
+    /// The screens on which the user has asked for unused built-in objects.
+    pub views_with_built_ins: BTreeSet<View>,
     pub toast: Option<Toast>,
     pub stage: Stage,
     pub pending: pending::Pending,

@@ -19,7 +19,7 @@ use super::screens::home::CHANGES_MAX;
 use super::screens::{matrices, records};
 use super::widgets::table::{Cell, first_shown, natural};
 use super::widgets::{dialog, picker};
-use super::{abilities, command_line, names};
+use super::{abilities, built_ins, command_line, names};
 use crate::api::CallError;
 
 /// Milliseconds that a query waits for the next key while something is being typed, and a detail
@@ -387,7 +387,7 @@ fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
     // The delay doesn't count as waiting: the time starts when the read is sent.
     let ticket =
         model.requests.issue(key, read, model.revision, model.now_ms.saturating_add(delay_ms));
-    fx.push(Effect::Read { ticket, read: sent, delay_ms });
+    fx.push(Effect::Read { ticket, read: built_ins::restrict(model, key, sent), delay_ms });
 }
 
 /// The error of a read that Esc gave up.

@@ -36,6 +36,7 @@ use super::terminal::SUSPEND;
 use super::update::update;
 use super::widgets::canvas::width;
 use crate::api::{Api, CallError};
+use crate::built_ins::BuiltIns;
 use crate::cli::answer::{answer, run_confirmed};
 use crate::cli::exit::{CliError, Exit};
 use crate::cli::{attachments, denies, list_all};
@@ -320,10 +321,17 @@ pub fn text_of(buffer: &Buffer) -> String {
 
 /// Sends a read to the cluster.
 pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError> {
+    let (read, built_ins) = match read {
+        Read::InUse(read) => (*read, BuiltIns::InUse),
+        read => (read, BuiltIns::All),
+    };
+
     match read {
         Read::WhoAmI => api.call(WhoAmIRequest::new()).await.map(Response::WhoAmI),
-        Read::List(query, at) => api.call(ListRequest::new(query, at)).await.map(Response::List),
-        Read::ListAll(query, at, most) => list_all(api, &query, Some(most), &at)
+        Read::List(query, at) => {
+            built_ins.call(api, ListRequest::new(query, at)).await.map(Response::List)
+        }
+        Read::ListAll(query, at, most) => list_all(api, &query, Some(most), &at, built_ins)
             .await
             .map(|listed| Response::ListAll(listed.items, listed.more)),
         Read::Get(id, at) => api.call(GetRequest::new(id, at)).await.map(Response::Get),
@@ -358,7 +366,9 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
             .await
             .map(|entry| Response::AuditEntry(Box::new(entry))),
 
-        Read::Matrix(request) => api.call(request).await.map(Box::new).map(Response::Matrix),
+        Read::Matrix(request) => {
+            built_ins.call(api, request).await.map(Box::new).map(Response::Matrix)
+        }
         Read::Holders(request) => api.call(request).await.map(Box::new).map(Response::Holders),
         Read::RevisionAt(request) => {
             api.call(request).await.map(Box::new).map(Response::RevisionAt)
@@ -374,6 +384,8 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Attachments(request) => {
             attachments::read_all(api, request).await.map(Response::Attachments)
         }
+        Read::Rules(request) => api.call(request).await.map(Response::Rules),
+        Read::PlacedMembers(request) => api.call(request).await.map(Response::PlacedMembers),
         Read::Reviews(request) => api.call(request).await.map(Response::Reviews),
         Read::Review(request, limit) => {
             let pages = bailiwick_admin::reviews::read(|request| api.call(request), request, limit);
@@ -382,13 +394,15 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Directories(request) => api.call(request).await.map(Response::Directories),
         Read::Schedules(request) => api.call(request).await.map(Response::Schedules),
         Read::Abilities(request) => api.call(request).await.map(Box::new).map(Response::Abilities),
-        Read::Overview(request) => api.call(request).await.map(Box::new).map(Response::Overview),
-        Read::Lint(org) => api.call(LintRequest::new(org)).await.map(Response::Lint),
+        Read::Overview(request) => {
+            built_ins.call(api, request).await.map(Box::new).map(Response::Overview)
+        }
+        Read::Lint(org) => built_ins.call(api, LintRequest::new(org)).await.map(Response::Lint),
         Read::Directory(path) => Ok(Response::Directory(list_directory(&path))),
         // Command lines are answered on a thread of their own.
-        Read::Answer(_) => Err(CallError::Refused(
-            "internal error: a command was sent as a read request".to_owned(),
-        )),
+        Read::Answer(_) | Read::InUse(_) => {
+            Err(CallError::Refused("internal error: invalid read request".to_owned()))
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use clap::{Args, Subcommand};
 
-use super::{Listing, Transfer};
+use super::{CatalogueListing, Listing, Transfer};
 use crate::parse::parse_module_grant;
 
 /// Subcommands of `permission-set`.
@@ -29,7 +29,7 @@ pub enum SetVerb {
     },
     /// List permission sets, including the standard ones
     #[command(after_help = "Example:\n  bailiwick --dev permission-set list explore")]
-    List(Listing),
+    List(CatalogueListing),
     /// Show a permission set and its grants
     #[command(after_help = "Example:\n  bailiwick --dev permission-set show 'Membercare Explore'")]
     Show {
@@ -116,7 +116,7 @@ pub enum RoleVerb {
     },
     /// List roles, including the predefined ones
     #[command(after_help = "Example:\n  bailiwick --dev role list agent")]
-    List(Listing),
+    List(CatalogueListing),
     /// Show a role and its privileges
     #[command(after_help = "Example:\n  bailiwick --dev role show exporter")]
     Show {
@@ -209,7 +209,7 @@ pub enum ModuleVerb {
     },
     /// List the sub-modules of the platform and of the organisation
     #[command(after_help = "Example:\n  bailiwick --dev module list Till")]
-    List(Listing),
+    List(CatalogueListing),
     /// Remove a sub-module that no permission set or endpoint names
     #[command(after_help = "Example:\n  bailiwick --dev module remove Till/Refunds")]
     Remove {

@@ -172,7 +172,7 @@ pub enum GroupVerb {
     List {
         /// The filter and the row limit.
         #[command(flatten)]
-        listing: Listing,
+        listing: CatalogueListing,
         /// Show only active groups
         #[arg(long, conflicts_with = "inactive")]
         active: bool,
@@ -238,4 +238,15 @@ pub enum GroupVerb {
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
     },
+}
+
+/// The filter and the row limit of a list that has built-in objects.
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
+pub struct CatalogueListing {
+    /// The filter and the row limit.
+    #[command(flatten)]
+    pub listing: Listing,
+    /// Include the built-in objects that the organisation does not use, as TEXT and --json do
+    #[arg(long)]
+    pub built_in: bool,
 }

@@ -7,7 +7,7 @@ use bailiwick_policy::action_table::Row;
 use bailiwick_policy::object::Audience;
 use clap::{Args, Subcommand};
 
-use super::Listing;
+use super::{CatalogueListing, Listing};
 use crate::parse::parse_audience;
 
 /// Subcommands of `scope`.
@@ -29,7 +29,7 @@ pub enum ScopeVerb {
     },
     /// List the scopes defined by the platform, the organisation and its custom entities
     #[command(after_help = "Example:\n  bailiwick --dev scope list order")]
-    List(Listing),
+    List(CatalogueListing),
     /// Show a scope
     #[command(after_help = "Example:\n  bailiwick --dev scope show orders.approve")]
     Show {
@@ -172,7 +172,7 @@ pub enum ControlVerb {
     },
     /// List access controls, including the predefined ones
     #[command(after_help = "Example:\n  bailiwick --dev access-control list order")]
-    List(Listing),
+    List(CatalogueListing),
     /// Show an access control and its scopes
     #[command(after_help = "Example:\n  bailiwick --dev access-control show 'Warranty desk'")]
     Show {

@@ -46,7 +46,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a GroupVer
         }),
         GroupVerb::List { listing, active, inactive } => {
             let active = if *active { Some(true) } else { inactive.then_some(false) };
-            Action::query(read::list(context, List::Groups { active }, listing))
+            Action::query(read::catalogue(context, List::Groups { active }, listing))
         }
         GroupVerb::Show { group } => Action::query(async {
             let org = context.org().await?;

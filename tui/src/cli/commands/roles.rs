@@ -50,7 +50,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a RoleVerb
         RoleVerb::Remove { role, force } => {
             Action::command(remove_bundle(context, Kind::Role, role, *force))
         }
-        RoleVerb::List(listing) => Action::query(read::list(context, List::Roles, listing)),
+        RoleVerb::List(listing) => Action::query(read::catalogue(context, List::Roles, listing)),
         RoleVerb::Privileges(listing) => {
             Action::query(read::list(context, List::Privileges, listing))
         }

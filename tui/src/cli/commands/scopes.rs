@@ -32,7 +32,7 @@ pub(crate) fn scope_action<'a, A: Api>(
         ScopeVerb::Remove { id } => Action::command(async {
             Ok(Command::Remove { target: scope_id(context, id).await?, force: false })
         }),
-        ScopeVerb::List(listing) => Action::query(read::list(context, List::Scopes, listing)),
+        ScopeVerb::List(listing) => Action::query(read::catalogue(context, List::Scopes, listing)),
         ScopeVerb::Show { id } => {
             Action::query(async { read::show(context, scope_id(context, id).await?).await })
         }
@@ -100,7 +100,9 @@ pub(crate) fn control_action<'a, A: Api>(
         ControlVerb::Remove { control, force } => {
             Action::command(remove_bundle(context, Kind::Control, control, *force))
         }
-        ControlVerb::List(listing) => Action::query(read::list(context, List::Controls, listing)),
+        ControlVerb::List(listing) => {
+            Action::query(read::catalogue(context, List::Controls, listing))
+        }
         ControlVerb::Show { control } => {
             Action::query(show_bundle(context, Kind::Control, control))
         }

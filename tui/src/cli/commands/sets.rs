@@ -47,7 +47,7 @@ pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a SetVerb)
         SetVerb::Remove { set, force } => {
             Action::command(remove_bundle(context, Kind::Set, set, *force))
         }
-        SetVerb::List(listing) => Action::query(read::list(context, List::Sets, listing)),
+        SetVerb::List(listing) => Action::query(read::catalogue(context, List::Sets, listing)),
         SetVerb::Modules(listing) => Action::query(read::list(context, List::Modules, listing)),
         SetVerb::Show { set } => Action::query(show(context, set)),
     }
@@ -59,7 +59,7 @@ pub(crate) fn module_action<'a, A: Api>(
 ) -> Action<'a> {
     let (id, offered) = match verb {
         ModuleVerb::List(listing) => {
-            return Action::query(read::list(context, List::Modules, listing));
+            return Action::query(read::catalogue(context, List::Modules, listing));
         }
         ModuleVerb::Set { id, actions } => (id, *actions),
         ModuleVerb::Remove { id } => (id, Actions::empty()),

@@ -15,6 +15,7 @@ use super::grants::{self, EDIT, NEW, NEW_LIKE, Sheet};
 use super::prelude::*;
 use super::stores::TILLS;
 use crate::cli::args::GroupVerb;
+use crate::console::built_ins;
 use crate::console::effect::Effects;
 use crate::console::filter::with_column;
 use crate::console::stage::Bundle;
@@ -64,6 +65,7 @@ pub static SCREEN: Screen = Screen {
             cycle_status_filter,
         )
         .rowless(),
+        built_ins::TOGGLE,
     ],
     noun: "access-group",
     list: |text| only(List::Groups { active: None }, text),

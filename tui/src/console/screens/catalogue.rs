@@ -3,6 +3,7 @@
 use super::endpoints;
 use super::prelude::*;
 use crate::cli::args::{EntityVerb, ResourceVerb, ScopeVerb};
+use crate::console::built_ins;
 
 pub static RESOURCES: Screen = Screen {
     title: "Resources",
@@ -29,7 +30,7 @@ pub static RESOURCES: Screen = Screen {
 pub static SCOPES: Screen = Screen {
     title: "Scopes",
     noun: "scope",
-    keys: &[OPEN, NEW, REMOVE],
+    keys: &[OPEN, NEW, REMOVE, built_ins::TOGGLE],
     new: new_scope,
     list: |text| only(List::Scopes, text),
     fields: &[

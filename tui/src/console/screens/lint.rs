@@ -5,7 +5,7 @@ use bailiwick_policy::name::fold;
 
 use super::answers::sheet::padded;
 use super::prelude::*;
-use crate::console::names;
+use crate::console::{built_ins, names};
 use crate::sentence::capitalised;
 
 const FINDINGS: QueryKey = QueryKey::Data(View::Lint, 0);
@@ -14,6 +14,7 @@ const DETAIL_LINES: u16 = 4;
 
 pub static SCREEN: Screen = Screen {
     title: "Lint",
+    keys: &[built_ins::TOGGLE],
     filter: Some("any text in a row"),
     age_query: Some(FINDINGS),
     queries: |model| {
@@ -24,7 +25,14 @@ pub static SCREEN: Screen = Screen {
     },
     focus: |model| Focus::Rows(findings(model).0.len()),
     draw,
-    command_line: |model| Some(of_org(model.org.as_ref(), &["lint"])),
+    command_line: |model| {
+        Some(
+            of_org(model.org.as_ref(), &["lint"])
+                .into_iter()
+                .chain(built_ins::flag(model))
+                .collect(),
+        )
+    },
     ..BLANK
 };
 

@@ -55,7 +55,7 @@ fn what_only_owners_are_told_is_no_fault_and_is_not_asked_for() {
     driver.wait(60_000);
     let asks_as_owner = |effect: &Effect| match effect {
         Effect::Read { read: Read::Overview(request), .. } => request.part != OverviewPart::Summary,
-        Effect::Read { read, .. } => matches!(read, Read::Lint(_)),
+        Effect::Read { read: Read::InUse(read), .. } => matches!(**read, Read::Lint(_)),
         _ => false,
     };
     assert!(!driver.waiting.is_empty() && !driver.waiting.iter().any(asks_as_owner));

@@ -205,9 +205,10 @@ fn a_large_matrix_is_loaded_in_windows_and_says_what_is_off_screen() {
 
     driver.press("$").send(Msg::Input(event_of("end")));
     let held = driver.hold(WINDOW);
-    let Some(Effect::Read { read: Read::Matrix(request), .. }) = held.back() else {
+    let Some(Effect::Read { read: Read::InUse(read), .. }) = held.back() else {
         panic!("{held:?}")
     };
+    let Read::Matrix(request) = &**read else { panic!("{read:?}") };
     assert!(request.query.rows.count < 60 && request.query.columns.count < 40, "{request:?}");
     assert_shows(&driver, "◌ loading…");
     assert_hides(&driver, "··");

@@ -155,7 +155,12 @@ pub fn groups(model: &Model, overview: &Overview) -> Pane {
         lines.push(bar_line(model, label, group.stores, link));
     }
     let note = counted(overview.groups.total, "group");
-    list(model, "Stores per access group", note, lines, "No access groups are visible to you")
+    let empty = if model.sees_all() {
+        "No access group is in use"
+    } else {
+        "No access groups are visible to you"
+    };
+    list(model, "Stores per access group", note, lines, empty)
 }
 
 pub fn users(model: &Model, overview: &Overview) -> Pane {

@@ -9,6 +9,7 @@ use ratatui::text::Span;
 use super::cells::{self, Cells};
 use super::pane::{self, Earlier, Loaded, Located};
 use super::{WINDOW, current, describe, explain, key_of, keys, options, variants};
+use crate::console::built_ins;
 use crate::console::model::WAIT_MARK_MS;
 use crate::console::mouse::Target;
 use crate::console::screens::prelude::*;
@@ -115,7 +116,8 @@ fn empty(model: &Model, canvas: &mut Canvas<'_>, area: Rect, loaded: &Loaded, is
         (format!("No {axis} match the filters"), "Press esc to clear the filters.")
     } else {
         let text = format!("No {axis}");
-        let (text, hint) = model.none((&text, ""));
+        let hint = if built_ins::are_hidden(model) { built_ins::HINT } else { "" };
+        let (text, hint) = model.none((&text, hint));
         return canvas.centered(area, text, model.theme.text, hint);
     };
     canvas.centered(area, &text, model.theme.text, hint);

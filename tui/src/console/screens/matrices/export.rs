@@ -4,6 +4,7 @@ use bailiwick_policy::report::matrix::MatrixKind;
 
 use super::pane;
 use crate::cli::args::{AnyMatrix, MatrixFlags, MatrixVerb};
+use crate::console::built_ins;
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 
@@ -42,6 +43,7 @@ fn flags(model: &Model) -> MatrixFlags {
         place: query.place,
         selector: query.stores.and_then(|text| text.parse().ok()),
         compare_with: request.compare_with.map(|revision| revision.0),
+        built_in: !built_ins::are_hidden(model),
         ..MatrixFlags::default()
     }
 }
@@ -73,6 +75,7 @@ fn words(kind: MatrixKind, flags: &MatrixFlags) -> Vec<String> {
         ("--granted-only", flags.granted_only),
         ("--differences-only", flags.differences_only),
         ("--unfold", flags.unfold),
+        ("--built-in", flags.built_in),
     ];
     words.extend(switches.into_iter().filter(|(_, is_on)| *is_on).map(|(flag, _)| flag.to_owned()));
     words.extend(flags.place.as_ref().map(|place| format!("--place={place}")));

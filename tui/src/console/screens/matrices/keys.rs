@@ -1,6 +1,7 @@
 //! The keys of the matrix screens.
 
 use super::{edit, export, options, pane};
+use crate::console::built_ins;
 use crate::console::effect::Effects;
 use crate::console::keys::Run;
 use crate::console::navigation::step;
@@ -100,6 +101,7 @@ pub const KEYS: &[Binding] = &[
     .rowless(),
     Binding::new("export", "X", "Save", "Save the matrix as shown to a CSV file", export::open)
         .rowless(),
+    built_ins::TOGGLE,
     NEXT_VARIANT,
     Binding::new("fold-all", "Z", "", "Fold or unfold all rows", options::fold_all),
     Binding::change("range", "v", "", "Start or end a range of cells", edit::toggle_range)

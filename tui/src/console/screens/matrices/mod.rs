@@ -80,6 +80,13 @@ fn variants(view: View) -> &'static [(&'static str, MatrixKind)] {
     }
 }
 
+/// Drops the current view's window, if it has one, so that keys wait for the next.
+pub fn unload(model: &mut Model) {
+    if let Some(pane) = model.matrices.panes.get_mut(&model.view) {
+        pane.loaded = None;
+    }
+}
+
 /// The state of the current view.
 fn current(model: &Model) -> &Pane {
     static UNOPENED: LazyLock<Pane> = LazyLock::new(Pane::default);

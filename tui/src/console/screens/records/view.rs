@@ -3,6 +3,7 @@
 use super::report_tabs::{self, ReportTab};
 use super::styled::{self, padded};
 use super::{overview, tab_key, tab_response};
+use crate::console::built_ins;
 use crate::console::mouse::Target;
 use crate::console::screens::answers::sheet::output_style;
 use crate::console::screens::prelude::*;
@@ -64,6 +65,8 @@ pub fn draw_rows(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: u8, tit
     // A filter by columns alone leaves no search text by which the table would recognise it.
     let empty = if at == 0 && !model.filter_text(model.view).is_empty() {
         ("No rows match the filter", "Press esc to clear the filter.")
+    } else if at == 0 && built_ins::are_hidden(model) {
+        model.none((empty.0, built_ins::HINT))
     } else {
         model.none(empty)
     };
