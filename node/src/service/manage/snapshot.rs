@@ -76,7 +76,8 @@ impl Snapshot {
 
     /// A rule or opening hours, which have no [`Entry`].
     pub fn stored(&self, id: &ObjectId) -> Option<Stored> {
-        let is_visible = id.org() == self.org.as_ref() && visible(&self.viewer, &self.state, id);
+        let is_in_org = self.org.is_none() || id.org() == self.org.as_ref();
+        let is_visible = is_in_org && visible(&self.viewer, &self.state, id);
         let object = self.state.get(id).filter(|_| is_visible)?;
         matches!(object, Stored::Rule(_) | Stored::Hours(_)).then_some(object)
     }
