@@ -47,6 +47,8 @@ pub struct Cluster {
     pub requests: Vec<SubmitRequest>,
     /// The organisation of each change.
     changes: Vec<(Revision, OrgCode)>,
+    /// Numbers the commands of `given`, including those that change nothing.
+    given_count: u128,
 }
 
 #[derive(Default)]
@@ -88,7 +90,8 @@ impl Cluster {
     }
 
     fn given(&mut self, command: Command) {
-        let id = base_id(1_000 + u128::from(self.state.revision.0));
+        self.given_count += 1;
+        let id = base_id(1_000 + self.given_count);
         let reply = self.execute(self.actor(), id, command);
         assert!(matches!(reply, SubmitReply::Committed { .. }), "{reply:?}");
     }

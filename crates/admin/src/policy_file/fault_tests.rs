@@ -58,7 +58,7 @@ const FAULTS: &[(&str, &str, &str)] = &[
     ("user-groups", "helpers", "{name: Staff}"),
     ("user-groups", "temps", "{name: Temps, may-assign: [desk]}"),
     ("user-groups", "temps", "{name: Temps, may-assign: [temps]}"),
-    ("rules", "Till", "{group: staff, allow: refund/issue}"),
+    ("rules", "till refund", "{group: staff, allow: refund/issue}"),
     ("rules", "till", "{allow: refund/issue}"),
     ("rules", "till", "{group: desk, allow: refund/issue}"),
     ("rules", "till", "{group: staff, allow: refund}"),
