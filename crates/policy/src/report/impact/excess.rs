@@ -70,7 +70,7 @@ impl Excess<'_, '_> {
         let mut found = BTreeSet::new();
         for (held_at, own) in held {
             let moved = self.moved.iter().filter(|place| held_at.covers(ways.org, place));
-            let places = moved.chain([held_at]);
+            let places = moved.filter(|place| self.is_compared(place)).chain([held_at]);
             if exceptions.is_empty() && !has_longer_hours {
                 for place in places {
                     found.extend(self.at(place, own).into_iter().map(|it| (place.clone(), it)));
@@ -84,6 +84,13 @@ impl Excess<'_, '_> {
             }
         }
         found
+    }
+
+    /// Whether a moved place is compared. Nobody can act at a suspended one, but the released
+    /// previews of action tables list it, and their digests must not change.
+    fn is_compared(&self, place: &Place) -> bool {
+        let [org, other_org] = [self.own, self.other].map(|(ways, _)| ways.org);
+        org.is_place_open(place) || (org.rules.is_empty() && other_org.rules.is_empty())
     }
 
     /// The exceptions of the rules that the subject holds on either side.

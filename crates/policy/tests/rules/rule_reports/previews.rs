@@ -82,6 +82,15 @@ fn moving_or_removing_an_excepted_place_is_a_gain() {
 }
 
 #[test]
+fn moving_a_suspended_store_changes_no_action() {
+    let mut world = with_rule(&[]);
+    world.ok(rule_at("till", &["zone:south"]));
+    world.ok(suspend(store_id("york")));
+
+    assert_eq!(shown(&world, &move_store("york", "south"), "ann"), NOTHING);
+}
+
+#[test]
 fn changed_hours_name_the_rules_that_read_them() {
     let mut world = with_rule(&["store is open"]);
     world.ok(weekly_hours("org", &["Mon-Sat 08:00-22:00"]));

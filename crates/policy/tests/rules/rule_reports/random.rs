@@ -72,6 +72,7 @@ fn retailer(history: Vec<Command>) -> World {
     world.ok(apply(&world, file));
     world.ok(weekly_hours("org", &[WINDOWS[0]]));
     world.ok(rule("a", "cashiers", "pay/issue", &["store is open", "resource.amount in 0..50"]));
+    world.ok(rule("unrelated", "cashiers", "sale/void", &[]));
     world.ok(loan("joe", "managers", "store:nice", days(0, 1)));
 
     // Some random changes are refused, such as an exception outside its rule's places.
@@ -181,7 +182,7 @@ fn listed<'a>(found: &'a Impact, user: &str, is_gain: bool) -> (Vec<&'a Entitlem
         } else {
             (&row.lost_examples, row.lost)
         };
-        all.extend(examples.iter().filter(|it| it.to_string().starts_with("action ")));
+        all.extend(examples.iter().filter(|it| it.to_string().starts_with("action pay/")));
         is_complete &= examples.len() as u64 == count;
     }
     (all, is_complete)
