@@ -15,7 +15,7 @@ const LOAN: &str = "user-group members add Cashiers max --place store:east-1 --u
 #[test]
 fn every_report_names_the_rule_and_the_place_of_a_loan() {
     let fake = shop();
-    let preview = done(&fake, &format!("{LOAN} --dry-run")).stdout;
+    let preview = done(&fake, &format!("preview {LOAN}")).stdout;
     assert_has(
         &preview,
         "refund/issue if resource.amount in 0..50 (rule till-refund) at store:east-1",
