@@ -8,6 +8,7 @@ use super::invariants::Transition;
 use super::objects::list_names;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
+use crate::model::access_rule::{AccessRule, RuleTerms};
 use crate::model::command::Actor;
 use crate::model::exclusion::{Bypass, BypassSearch, Conflict, Exclusions, Extents, Holder};
 use crate::model::group_sets::group_of_sets;
@@ -276,6 +277,16 @@ fn orgs<'a>(
     sides.filter(|(_, new)| !new.exclusions().is_empty()).collect()
 }
 
+/// Whether only the tests of a rule change, and no other rule has the new ones. Such an edit can
+/// neither violate nor bypass an exclusion, however many members the group has.
+fn is_new_limit(org: &OrgState, old: &AccessRule, new: &AccessRule) -> bool {
+    let RuleTerms { allow, tests, .. } = &new.terms;
+    let keeps_the_rest = new.terms == RuleTerms { tests: tests.clone(), ..old.terms.clone() };
+
+    let mut others = org.rules.of_action(&allow.entity, &allow.action).filter(|it| it.id != new.id);
+    keeps_the_rest && !others.any(|other| tests.iter().all(|test| other.terms.tests.contains(test)))
+}
+
 /// The users and applications whose assignments or places the changes can add to.
 fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
     let mut users: BTreeSet<UserId> = BTreeSet::new();
@@ -290,6 +301,7 @@ fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
             {
                 groups.insert(new.id.clone());
             }
+            (Some(Stored::Rule(old)), Some(Stored::Rule(new))) if is_new_limit(org, old, new) => {}
             (_, Some(Stored::Rule(rule))) => _ = groups.insert(rule.terms.group.clone()),
             (_, Some(object)) | (Some(object), None) => {
                 groups.extend(group_of_sets(object));
