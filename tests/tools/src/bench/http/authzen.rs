@@ -117,7 +117,7 @@ fn refund(amount: u32, seller: &str) -> Value {
     json!({
         "subject": {"type": "user", "id": "morty", "properties": {"cerbos.roles": ["editor"]}},
         "action": {"name": "issue"},
-        "resource": {"type": "payback", "id": "7", "properties": properties},
+        "resource": {"type": "refund", "id": "7", "properties": properties},
     })
 }
 

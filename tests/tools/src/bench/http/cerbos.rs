@@ -11,7 +11,7 @@ use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::{BOUND, ports, process, until};
 
 const POLICIES: [(&str, &str); 3] = [
-    ("payback.yaml", include_str!("../../../../data/authzen/cerbos/payback.yaml")),
+    ("refund.yaml", include_str!("../../../../data/authzen/cerbos/refund.yaml")),
     ("todo.yaml", include_str!("../../../../data/authzen/cerbos/todo.yaml")),
     ("user.yaml", include_str!("../../../../data/authzen/cerbos/user.yaml")),
 ];

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bailiwick_node::follower::Upstream;
 use bailiwick_node::lease::{Lease, Packed, Poll, Update};
 use bailiwick_policy::stored::Stored;
+use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::token::Token;
 use bailiwick_storage::codec::strict;
@@ -20,6 +21,7 @@ const LOCAL: Option<&str> = Some("ratio 2");
 /// The target for a report on the whole organisation.
 const LINEAR: Option<&str> = Some("ratio 12");
 const PAGE_ROWS: usize = 50;
+const MFA: &str = "context.mfa = true";
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Operation {
@@ -165,11 +167,11 @@ async fn suspend_at_follower(node: &Deployment, key: Token) -> Result<Cost, Stri
     let addresses = vec![node.cluster.node(1).web_addr.clone()];
     let mut upstream = Upstream::new(Arc::new(Tcp), addresses, node.cluster.ca(), key)
         .map_err(|error| error.to_string())?;
-    let first = upstream.poll(&Poll::default()).await.map_err(|error| error.to_string())?;
+    let poll = Poll { version: Some(VersionRange::SUPPORTED.max), ..Poll::default() };
+    let first = upstream.poll(&poll).await.map_err(|error| error.to_string())?;
     let lease: Lease =
         strict::from_slice("lease", &first.lease.message).map_err(|error| error.to_string())?;
-    let poll =
-        Poll { waits: true, position: lease.position, terms: lease.terms, ..Poll::default() };
+    let poll = Poll { waits: true, position: lease.position, terms: lease.terms, ..poll };
 
     let clerk = node.retailer.clerk_at(0);
     let meter = Meter::start(node.pid).await?;
@@ -195,9 +197,8 @@ async fn describe_group(node: &Deployment, run: usize) -> Result<Cost, String> {
 
 /// Previews a refund limit for managers that is higher than any that `confirm_limit` sets.
 async fn preview_limit(node: &Deployment, run: usize) -> Result<Cost, String> {
-    let tests = format!("resource.amount <= {} and context.mfa = true", 1_000 + run);
-    let args =
-        ["preview", "entity", "actions", "edit", "payout", "--row", "2", "--require", &tests];
+    let limit = format!("resource.amount <= {}", 1_000 + run);
+    let args = ["preview", "rule", "edit", "office-refund", "--if", &limit, "--if", MFA];
     let (cost, preview) = node.measure_json(&args).await?;
 
     let mut subjects = 0;
@@ -211,30 +212,27 @@ async fn preview_limit(node: &Deployment, run: usize) -> Result<Cost, String> {
 
 /// Uses REST, because the CLI takes a digest only with `apply`, which also reads the whole policy.
 async fn confirm_limit(node: &Deployment, run: usize) -> Result<Cost, String> {
-    const TABLE: &str = "entities/payout";
+    const RULE: &str = "rules/office-refund";
 
     let limit = format!("resource.amount <= {}", 501 + run);
-    let mut entity = node.rest("GET", TABLE, String::new()).await?;
-    let test = entity.pointer_mut("/actions/rows/1/require/0").ok_or("the table has no limit")?;
-    *test = json!(limit);
-    let patch = json!({"actions": entity["actions"]}).to_string();
+    let patch = json!({"tests": [limit, MFA]}).to_string();
 
-    let preview = node.rest("PATCH", &format!("{TABLE}?dry_run=true"), patch.clone()).await?;
+    let preview = node.rest("PATCH", &format!("{RULE}?dry_run=true"), patch.clone()).await?;
     let digest = preview["digest"].as_str().ok_or("the preview has no digest")?;
 
     let meter = Meter::start(node.pid).await?;
-    node.rest("PATCH", &format!("{TABLE}?expect={digest}"), patch).await?;
+    node.rest("PATCH", &format!("{RULE}?expect={digest}"), patch).await?;
     let cost = meter.stop().await?;
 
-    let stored = node.rest("GET", TABLE, String::new()).await?;
-    verify("limit", &stored["actions"]["rows"][1]["require"][0], limit.as_str())?;
+    let stored = node.rest("GET", RULE, String::new()).await?;
+    verify("limit", &stored["tests"][0], limit.as_str())?;
     Ok(cost)
 }
 
 /// Every user and the owner can issue a refund up to some limit.
 async fn who_can_page(node: &Deployment) -> Result<Cost, String> {
     let limit = PAGE_ROWS.to_string();
-    let args = ["who-can", "--table", "payout", "--do", "issue", "--limit", &limit];
+    let args = ["who-can", "--table", "refund", "--do", "issue", "--limit", &limit];
     let (cost, holders) = node.measure_json(&args).await?;
 
     verify("rows", list(&holders["rows"])?.len(), PAGE_ROWS)?;
@@ -255,8 +253,9 @@ async fn matrix_csv(node: &Deployment) -> Result<Cost, String> {
 async fn who_can_csv(node: &Deployment) -> Result<Cost, String> {
     let (cost, text) = node.measure_text(&["who-can", "--scope", "payout.low", "--csv"]).await?;
 
+    // A holder has a row for each place.
     let (rows, _) = csv_size(&text)?;
-    verify("clerks and owners", rows, node.retailer.clerks() + 1)?;
+    verify("clerks, loans and owners", rows, node.retailer.clerks() + node.retailer.loans() + 1)?;
     Ok(cost)
 }
 

@@ -12,6 +12,8 @@ const DEPARTMENTS: [&str; 8] =
 const LISTS: usize = 6;
 /// One clerk in this many has a contract that ends.
 const CLERKS_PER_TEMPORARY: usize = 11;
+/// One clerk in this many is lent to the next store.
+const CLERKS_PER_LOAN: usize = 10;
 
 /// The size of the organisation.
 #[derive(Clone, Copy)]
@@ -49,7 +51,11 @@ impl Retailer {
         self.users - self.managers()
     }
 
-    /// Counts the users who act at store `s0`, including its area manager.
+    pub fn loans(&self) -> usize {
+        (0..self.users - ZONES).filter(|number| self.is_on_loan(*number)).count()
+    }
+
+    /// Counts the users with a permission set at store `s0`: its own staff and its area manager.
     pub fn users_at_first_store(&self) -> usize {
         (self.users - ZONES).div_ceil(self.stores) + 1
     }
@@ -65,11 +71,12 @@ impl Retailer {
             "stores": self.store_section(),
             "entities": entities,
             "scopes": {
-                "payout.low": {"description": "Refunds by clerks"},
-                "payout.high": {"description": "Refunds by supervisors"},
+                "payout.low": {"description": "Payouts by clerks"},
+                "payout.high": {"description": "Payouts by supervisors"},
             },
             "endpoints": endpoints(),
-            "action-tables": {"payout": refund_limits()},
+            "rules": refund_limits(),
+            "hours": {"org": {"weekly": ["Mon-Sat 07:00-22:00"]}},
             "access-controls": access_controls(),
             "permission-sets": {
                 "enquiries": {"name": "Enquiries", "grants": {"Member Care/Requests": "V"}},
@@ -115,6 +122,12 @@ impl Retailer {
         groups
     }
 
+    /// Adding the round spreads the loans over all stores.
+    fn is_on_loan(&self, number: usize) -> bool {
+        let round = number / self.stores;
+        round > 0 && (round + number % self.stores).is_multiple_of(CLERKS_PER_LOAN)
+    }
+
     fn user_section(&self) -> Map<String, Value> {
         let mut users = Map::new();
         for number in 0..self.users - ZONES {
@@ -122,11 +135,14 @@ impl Retailer {
             let store = number % self.stores;
             let place = format!("store:s{store}");
             let crew = json!({"id": format!("crew-{store}")});
-            let fields = if number < self.stores {
+            let mut fields = if number < self.stores {
                 manager(&id, &place, vec![crew])
             } else {
                 employee(&id, &place, vec![crew, clerk_membership(number)])
             };
+            if self.is_on_loan(number) {
+                fields["groups-at"] = json!([loan(number, (store + 1) % self.stores)]);
+            }
             users.insert(id, fields);
         }
 
@@ -159,25 +175,17 @@ fn endpoints() -> Map<String, Value> {
 /// The amounts have no lower limit, so that `lint` has something to find.
 fn refund_limits() -> Value {
     json!({
-        "creator-property": "seller",
-        "properties": {"resource.amount": "number", "context.mfa": "boolean"},
-        "rows": [
-            {
-                "action": "issue",
-                "require": [
-                    "resource.amount <= 50",
-                    "creator != subject",
-                    "time in Mon-Sat 07:00-22:00",
-                ],
-                "scopes": ["payout.low"],
-            },
-            {
-                "action": "issue",
-                "require": ["resource.amount <= 500", "context.mfa = true"],
-                "scopes": ["payout.high"],
-            },
-            {"action": "view", "scopes": ["payout.low"]},
-        ],
+        "till-refund": {
+            "group": "clerks",
+            "allow": "refund/issue",
+            "if": ["resource.amount <= 50", "creator != subject", "store is open"],
+        },
+        "office-refund": {
+            "group": "supervisors",
+            "allow": "refund/issue",
+            "if": ["resource.amount <= 500", "context.mfa = true"],
+        },
+        "view-refund": {"group": "clerks", "allow": "refund/view"},
     })
 }
 
@@ -223,4 +231,9 @@ fn clerk_membership(number: usize) -> Value {
     let month = number % 12 + 1;
     let day = number / 12 % 28 + 1;
     json!({"id": "clerks", "until": format!("2090-{month:02}-{day:02}")})
+}
+
+fn loan(number: usize, host: usize) -> Value {
+    let day = number % 28 + 1;
+    json!({"id": "clerks", "at": [format!("store:s{host}")], "until": format!("2090-01-{day:02}")})
 }

@@ -1,6 +1,6 @@
 apiVersion: api.cerbos.dev/v1
 resourcePolicy:
-  resource: payback
+  resource: refund
   version: default
   rules:
     - actions: [issue]
