@@ -271,7 +271,9 @@ fn without_the_overview_home_says_why_and_still_lists_changes() {
     let mut driver = Driver::new(busy(), false);
     while let Some(effect) = driver.waiting.pop_front() {
         match effect {
-            Effect::Read { ticket, read: Read::Overview(_), .. } => {
+            Effect::Read { ticket, read: Read::InUse(read), .. }
+                if matches!(*read, Read::Overview(_)) =>
+            {
                 let result = Err(CallError::new(ApiError::BAD_REQUEST, "upgrade the nodes"));
                 driver.send(Msg::Reply { ticket, result });
             }

@@ -182,7 +182,7 @@ fn the_switches_hide_equal_and_empty_rows_until_esc() {
 
 #[test]
 fn folding_keeps_the_cursor_on_its_row() {
-    let mut driver = opened(retailer(), "6 down down .");
+    let mut driver = opened(retailer(), "6 down .");
     assert_shows(&driver, "/v2/customers/{id}");
     driver.press("down .");
     assert_hides(&driver, "▾");
@@ -351,7 +351,7 @@ fn cells_of_two_groups_are_one_change_with_one_undo() {
     let narrow = narrow_coupon(&world);
     let before = world.revision();
     let mut driver = opened(world, "6 |");
-    driver.type_text("Pop-up,Self").press("enter down r right w down b");
+    driver.type_text("Pop-up,Self").press("enter r right w down b");
     assert_shows(&driver, "± 3 cells staged");
     assert_shows(&driver, "±R· ±·W◦");
     assert_eq!(titles(&driver), ["Change 3 grants of Pop-up and Self-checkout"]);
@@ -376,7 +376,7 @@ fn cells_of_two_groups_are_one_change_with_one_undo() {
 #[test]
 fn cells_are_unstaged_singly_or_with_their_pending_change() {
     let mut driver = opened(retailer(), "6 |");
-    driver.type_text("Pop-up,Self").press("enter down v down right w");
+    driver.type_text("Pop-up,Self").press("enter v down right w");
     assert_shows(&driver, "± 4 cells staged");
     driver.press("u up b");
     assert_eq!(titles(&driver), ["Change 2 grants of Pop-up"]);
@@ -401,7 +401,7 @@ fn built_in_and_derived_cells_say_why_they_cannot_be_edited() {
 #[test]
 fn a_colleagues_change_to_another_cell_is_kept() {
     let mut driver = opened(retailer(), "6 |");
-    driver.type_text("Pop-up,Self").press("enter down r right w");
+    driver.type_text("Pop-up,Self").press("enter r right w");
     edit_group(&driver.world, "pop-up", grant("Points", Levels::W));
     driver.press("p").seconds(2);
     assert_eq!(titles(&driver), ["Change 2 grants of Pop-up and Self-checkout"]);
@@ -640,7 +640,7 @@ fn keys_for_the_preview_wait_until_it_has_all_staged_cells() {
 
 #[test]
 fn users_run_down_the_screen_until_the_matrix_is_transposed() {
-    let mut driver = opened(staffed(), "6 tab tab down");
+    let mut driver = opened(staffed(), "6 tab tab B down");
     assert_shows(&driver, "row 2 of 4 · column 1 of 18");
     driver.press("%");
     assert_shows(&driver, "row 1 of 18 · column 2 of 4");

@@ -13,6 +13,7 @@ use super::world::{ORG, retailer};
 use crate::cli::answer::{Answer, Request};
 use crate::cli::exit::Exit;
 use crate::cli::invocation::{Invocation, Parsed};
+use crate::console::built_ins;
 use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::query::QueryKey;
 use crate::console::screen::View;
@@ -286,6 +287,10 @@ fn the_same_on_the_command_line_lists_the_same() {
         let mut driver = Driver::over(world.copy());
         (view.screen().open)(&mut driver.model, *view);
         driver.seconds(1);
+        // JSON output includes unused built-in objects.
+        if built_ins::are_hidden(&driver.model) {
+            driver.press("B").seconds(1);
+        }
         let Some(all) = listed_both_ways(&driver, *view) else { continue };
         // Few endpoints have a name.
         let words = |row: &serde_json::Value| {

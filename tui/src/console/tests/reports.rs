@@ -901,7 +901,7 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
     driver.press("1");
     let screen = driver.screen();
     let steps = [
-        "set a default group: press 2, then ",
+        "set a default group: press 2 and B, then ",
         "`bailiwick import zones FILE`",
         "add stores: `bailiwick import stores FILE`",
         "`bailiwick import tills FILE`",
