@@ -160,7 +160,7 @@ mod tests {
             |other| VersionReport { nodes: vec![new(Some(1)), other] }.available_upgrade();
         assert_eq!(available(new(Some(1))), Some(ClusterVersion::V4));
         assert_eq!(available(new(None)), Some(ClusterVersion::V4), "an empty learner");
-        assert_eq!(available(new(Some(3))), None, "the first member only lags");
+        assert_eq!(available(new(Some(4))), None, "the first member only lags");
         assert_eq!(available(member(Some(Build::UNVERSIONED), Some(1))), None);
         assert_eq!(available(member(None, None)), None);
     }
