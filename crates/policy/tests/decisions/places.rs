@@ -49,16 +49,17 @@ fn temporary_act() -> impl Strategy<Value = Act> {
     })
 }
 
-fn own_places(org: &OrgState, user: &User) -> Vec<Place> {
+fn named_places(org: &OrgState, user: &User) -> Vec<Place> {
     if user.user_type == UserType::Owner {
         return vec![Place::Org];
     }
     let temporary = org.temporary_places(&user.id).iter().map(|it| &it.place);
-    user.more().places.iter().chain(temporary).cloned().collect()
+    let placed = org.attachments.placed_memberships(&user.id).iter().map(|it| &it.place);
+    user.more().places.iter().chain(temporary).chain(placed).cloned().collect()
 }
 
 fn scan(org: &OrgState, is_wanted: impl Fn(&Place) -> bool) -> Vec<&Arc<User>> {
-    org.users.values().filter(|user| own_places(org, user).iter().any(&is_wanted)).collect()
+    org.users.values().filter(|user| named_places(org, user).iter().any(&is_wanted)).collect()
 }
 
 proptest! {

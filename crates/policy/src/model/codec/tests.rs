@@ -340,11 +340,11 @@ fn the_released_types_read_the_same_json() {
         assert_eq!(stored.id().as_attachment(), Some((kind, attachment.target.clone())));
         assert_eq!((attachment.id(), attachment.to_object()), (stored.id(), stored));
     }
-    for (tag, json) in COMMANDS
-        .iter()
-        .filter(|(_, json)| !json.contains("sign_in_with_session") && !json.contains("reassign"))
-    {
+    for (tag, json) in COMMANDS {
         let command = apply(object(tag, json));
+        if Mutation::from(&command).operation().feature.expect(json).version > ClusterVersion::V2 {
+            continue;
+        }
         let extended = command.as_extended().map(|it| it.into_command(&acme()));
         assert_eq!(extended.or(command.as_compound().map(|it| it.into_command())), Some(command));
     }
