@@ -2,6 +2,7 @@
 //! sends.
 
 mod attachments;
+mod built_ins;
 mod changes;
 mod details;
 mod directories;
