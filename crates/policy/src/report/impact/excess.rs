@@ -44,6 +44,7 @@ impl Excess<'_, '_> {
     /// Describes the excess, at the largest places.
     pub fn entitlements(&self) -> Vec<Entitlement> {
         let (ways, _) = self.own;
+        let (other, _) = self.other;
 
         let mut found = BTreeSet::new();
         for (place, (way, requests)) in self.findings() {
@@ -52,7 +53,8 @@ impl Excess<'_, '_> {
                 Requests::InLongerHours => self.hours_remark,
                 Requests::WithoutStore => " for requests that name no store",
             };
-            found.extend(ways.describe(self.name, way, remark, place));
+            let remark = ways.creator_remark(way, other) + remark;
+            found.extend(ways.describe(self.name, way, &remark, place));
         }
 
         let by_place = ByPlace::new(ways.org, &found);

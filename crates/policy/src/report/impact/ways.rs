@@ -13,7 +13,7 @@ use crate::decide::request::{EntityAction, Subject};
 use crate::model::access_rule::AccessRule;
 use crate::model::action_table::STAND_IN_PREFIX;
 use crate::model::alternatives::Origin;
-use crate::model::condition::{Clause, Test};
+use crate::model::condition::{Clause, Properties, Test};
 use crate::model::ids::{ScopeId, Tick, UserGroupId};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
@@ -147,6 +147,21 @@ impl<'a> Ways<'a> {
     pub fn needs_store(&self, way: Way) -> bool {
         !self.exceptions(way).is_empty()
             || self.clause(way).is_some_and(|clause| clause.tests.iter().any(Test::reads_time))
+    }
+
+    /// Names the creator property if the other side has the same way, but reads another property.
+    /// The gain would otherwise read like the loss, and hide it.
+    pub fn creator_remark(&self, way: Way, other: &Ways<'a>) -> String {
+        let Some(clause) = self.clause(way) else { return String::new() };
+        let is_reinterpreted = self.creator_property != other.creator_property
+            && clause.reads_creator()
+            && other.alternatives.iter().any(|it| it.for_all == *clause || it.for_own == *clause);
+        if !is_reinterpreted {
+            return String::new();
+        }
+
+        let property = self.creator_property.map_or(Properties::CREATED_BY, Arc::as_ref);
+        format!(" with resource.{property} as the creator")
     }
 
     /// Describes a way to the named action. The remark follows its tests.

@@ -3,9 +3,11 @@
 use bailiwick_policy::command::{Command, PutMode, Verb};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::model::access_rule::{RuleEdit, TimeLimit};
+use serde_json::json;
 
 use super::{previewed, with_rule};
 use crate::chain::*;
+use crate::conditions::apply;
 use crate::people::forced;
 use crate::world::*;
 
@@ -38,6 +40,22 @@ fn a_higher_limit_is_a_gain_for_members_and_owners() {
     assert_eq!(shown(&world, &change, "ann"), [gain]);
     assert_eq!(shown(&world, &change, "kim"), [format!("{gain} at store:york")]);
     assert_eq!(shown(&world, &change, "joe"), NOTHING);
+}
+
+#[test]
+fn another_creator_property_is_a_loss_as_well_as_a_gain() {
+    let mut world = chain();
+    world.ok(apply(&world, json!({"entities": {"pay": "Pay"}})));
+    world.ok(rule("till", "cashiers", "pay/issue", &["creator != subject"]));
+    let table = json!({"creator-property": "soldBy", "rows": []});
+    let change = apply(&world, json!({"action-tables": {"pay": table}}));
+
+    let right = "action pay/issue if creator != subject (rule till)";
+    let expected = [
+        format!("loses {right} with resource.created_by as the creator at store:york"),
+        format!("gains {right} with resource.soldBy as the creator at store:york"),
+    ];
+    assert_eq!(shown(&world, &change, "kim"), expected);
 }
 
 #[test]
