@@ -41,9 +41,12 @@ impl Node {
             1,
         )
         .unwrap();
-        let Standalone { state, org, .. } =
-            Standalone::new(include_bytes!("../../../examples/refunds.yaml"), None, wall_clock())
-                .unwrap();
+        let Standalone { state, org, .. } = Standalone::new(
+            include_bytes!("../../../tests/data/refund-table.yaml"),
+            None,
+            wall_clock(),
+        )
+        .unwrap();
         let projector = Projector::new(&state, state.orgs.get(&org).unwrap());
         let local = projector.local(&Follower::new("store:dover".parse().unwrap()));
         let parts = [projector.common(|_, _| Vec::new()), local]
