@@ -34,7 +34,7 @@ use bailiwick_policy::stored::{AttachmentValue, RecordValue, Stored};
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_tests::compat::{
     FIRST_RELEASE, NEWEST_RELEASE, Programs, Release, Sandbox, commands, data, follower, formats,
-    http, options, requests,
+    http, newer_objects, options, requests,
 };
 use clap::CommandFactory;
 
@@ -218,6 +218,11 @@ async fn the_data_of_e555e51f_has_every_kind_of_attachment_and_record() {
 }
 
 #[tokio::test]
+async fn a_poll_of_f7ab172e_gets_no_newer_object_and_raises_an_alarm() {
+    newer_objects::check_polls(&Release::new("f7ab172e"), &programs()).await;
+}
+
+#[tokio::test]
 async fn every_cluster_version_has_data_that_opens() {
     let sandbox = Sandbox::new(&Release::new(NEWEST_RELEASE), &programs(), 1).await;
     let node = data::start_from(&sandbox, data::STOPPED).await;
@@ -261,12 +266,12 @@ fn assert_every_kind(objects: &[Stored]) {
     assert_every_variant!(objects, Stored:
         Cluster Org Zone Concept Store Till Resource Endpoint Group User Credential Scope Entity
         Control UserGroup Set Role Application Override Settings Platform Clock Proposal Tombstone
-        Attachment Record Erasure AuditRetention
+        Attachment Record Erasure AuditRetention Rule Hours
     );
     assert_every_variant!(attachments, AttachmentValue:
         ExternalId ServiceAccount ActionTable SearchRight Directory Link IssuerOptions SignIn
         PermissionSets Labels TemporaryPlaces Author Intent ProviderSessions Exclusions Modules
-        Follower
+        Follower PlacedMemberships MayAssign
     );
     assert_every_variant!(records, RecordValue: Schedule Review ReviewedUser);
 }

@@ -108,7 +108,7 @@ pub async fn check_live(release: &Release, node: &Programs, follower: &Programs)
 }
 
 /// Prepares a sandbox with the cluster's tokens and CA.
-async fn create_shop(cluster: &Sandbox, programs: &Programs) -> Sandbox {
+pub(super) async fn create_shop(cluster: &Sandbox, programs: &Programs) -> Sandbox {
     let shop = Sandbox::new(&cluster.release, programs, 1).await;
     super::copy_directory(&cluster.path("secrets"), &shop.path("secrets"));
     fs::copy(cluster.path("certs/ca.pem"), shop.path(CA)).expect("a copy");
@@ -116,7 +116,7 @@ async fn create_shop(cluster: &Sandbox, programs: &Programs) -> Sandbox {
 }
 
 /// Starts a follower, and waits until it has a copy.
-async fn start(shop: &Sandbox, upstream: &str) -> Node {
+pub(super) async fn start(shop: &Sandbox, upstream: &str) -> Node {
     let config = read(&shop.release.directory.join(CONFIG))
         .replace("$UPSTREAM", upstream)
         .replace("$WEB", &shop.addresses[0].web)
@@ -187,7 +187,7 @@ async fn relay(cluster: &Sandbox, address: &str, count: usize) -> Vec<Step> {
 }
 
 /// Sends a request to the cluster as the follower, and asserts that it succeeds.
-async fn post(cluster: &Sandbox, path: &str, body: Bytes) -> Bytes {
+pub(super) async fn post(cluster: &Sandbox, path: &str, body: Bytes) -> Bytes {
     let bearer = format!("Bearer {}", read(&cluster.path("secrets/follower.token")).trim());
     let headers = [("authorization", bearer.as_str()), ("content-type", "application/msgpack")];
     let web = Web::new(&cluster.addresses[0].web, Some(&cluster.path("certs/ca.pem")));

@@ -18,6 +18,7 @@ pub mod follower;
 pub mod formats;
 pub mod http;
 pub mod mixed;
+pub mod newer_objects;
 pub mod options;
 mod proxy;
 pub mod requests;

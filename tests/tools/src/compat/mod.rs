@@ -6,8 +6,8 @@ mod rolling;
 use std::path::PathBuf;
 
 use bailiwick_tests::compat::{
-    Programs, Release, Sandbox, commands, copy_directory, data, follower, http, mixed, options,
-    requests,
+    Programs, Release, Sandbox, commands, copy_directory, data, follower, http, mixed,
+    newer_objects, options, requests,
 };
 use clap::Args;
 
@@ -82,6 +82,10 @@ async fn test(release: &Release, old: &Programs, new: &Programs) {
 
         stage("a new follower of an old node");
         follower::check_live(release, old, new).await;
+
+        stage("an old follower and an old CLI beside objects that they do not know");
+        newer_objects::check_follower(release, old, new).await;
+        newer_objects::check_export(release, old, new).await;
     }
 
     stage("every command on a cluster of old and new nodes");
