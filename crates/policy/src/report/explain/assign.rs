@@ -20,6 +20,7 @@ use crate::model::scopes;
 use crate::model::state::{OrgState, State, Via};
 
 /// Number of remedies of one kind that are offered at most. The smallest come first.
+// limits.md: omitted
 pub const OFFERED_MAX: usize = 3;
 
 /// Returns assignments that might permit a user's or an application's request. The caller must try
