@@ -272,7 +272,8 @@ proptest! {
             prop_assert_eq!(open_stores(&world, &named), expected, "{} {:?}", user, row);
 
             let rights = actions::of_subject(&world.state, world.acme_state(), Subject::User(user), None, true);
-            let named = Vec::from_iter(rights.into_iter().flat_map(|right| right.places));
+            let of_action = rights.into_iter().filter(|right| right.entity.as_str() == "pay");
+            let named = Vec::from_iter(of_action.flat_map(|right| right.places));
             prop_assert_eq!(open_stores(&world, &named), permitted_stores(&world, user, &Place::Org));
         }
     }
