@@ -28,6 +28,8 @@ const BYTES_MAX: u64 = 20_000;
 struct Line {
     near: String,
     carried: Arc<AtomicU64>,
+    /// The moments from which the line is free again, one for each direction.
+    free: [Arc<Mutex<Instant>>; 2],
 }
 
 impl Line {
@@ -35,8 +37,8 @@ impl Line {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let near = listener.local_addr().expect("its address").to_string();
         let (far, carried) = (far.to_owned(), Arc::new(AtomicU64::new(0)));
-        // The moments from which the line is free again, one for each direction.
         let free = [Instant::now(); 2].map(|now| Arc::new(Mutex::new(now)));
+        let [upward, downward] = free.clone();
         let counted = Arc::clone(&carried);
         thread::spawn(move || {
             for near in listener.incoming().flatten() {
@@ -45,11 +47,21 @@ impl Line {
                     near.try_clone().expect("a second handle"),
                     far.try_clone().expect("a second handle"),
                 );
-                carry(near, far, Arc::clone(&free[0]), Arc::clone(&counted));
-                carry(forth, back, Arc::clone(&free[1]), Arc::clone(&counted));
+                carry(near, far, Arc::clone(&upward), Arc::clone(&counted));
+                carry(forth, back, Arc::clone(&downward), Arc::clone(&counted));
             }
         });
-        Self { near, carried }
+        Self { near, carried, free }
+    }
+
+    /// Waits until the line has been free for two round trips, so that no exchange is in progress.
+    async fn wait_until_idle(&self) {
+        until("the line is idle", BOUND, async || {
+            let mut free = self.free.iter().map(|it| *it.lock().expect("the lock"));
+            let is_idle = free.all(|since| since.elapsed() >= 4 * TRAVELS);
+            if is_idle { Ok(()) } else { Err(format!("it has carried {} bytes", self.carried())) }
+        })
+        .await;
     }
 
     fn carried(&self) -> u64 {
@@ -111,6 +123,9 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
     };
     step("3", "s1 Store s1");
     step("end", "s500 Store s500");
+
+    // The list of stores causes further reads, which must not count for the next screen's keys.
+    line.wait_until_idle().await;
     step("2", "Kiosk active first operator");
     console.press("/");
     let mut typed = String::new();
