@@ -105,8 +105,7 @@ pub async fn run<B: Backend, A: Api, H: Host>(
         writes: JoinSet::new(),
         started: Instant::now(),
     };
-    let size = runtime.terminal.size()?;
-    runtime.model.size = (size.width, size.height);
+    runtime.read_size()?;
     // The first frame is painted before anything is asked.
     runtime.draw()?;
     let (mut drawn, mut is_drawn) = (Instant::now(), false);
@@ -174,8 +173,20 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
     }
 
     fn take(&mut self, msg: Msg) -> Result<(), B::Error> {
+        // Frames have the terminal's size at once, but a key can overtake the event that reports
+        // it. The key must act on the screen that was shown.
+        if matches!(msg, Msg::Input(_)) {
+            self.read_size()?;
+        }
+
         let effects = update(self.model, msg);
         self.perform(effects)
+    }
+
+    fn read_size(&mut self) -> Result<(), B::Error> {
+        let size = self.terminal.size()?;
+        self.model.size = (size.width, size.height);
+        Ok(())
     }
 
     fn perform(&mut self, effects: Effects) -> Result<(), B::Error> {

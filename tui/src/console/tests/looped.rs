@@ -120,6 +120,17 @@ async fn a_change_goes_through_the_loop() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_key_that_overtakes_a_resize_acts_on_the_screen_that_is_shown() {
+    let ran = console(Arc::new(retailer()), |keys, _signals| async move {
+        // The terminal has grown again, and only the earlier size has been reported.
+        keys.unbounded_send(Input::Resize(40, 10)).expect("a running console");
+        press(&keys, "3").await;
+    })
+    .await;
+    assert_eq!(ran.model.view, View::Allocate, "{}", ran.screen);
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_import_goes_through_the_loop() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("stores.csv");
