@@ -14,6 +14,10 @@ use crate::matrix::Source;
 use crate::{Callers, Context, Cost, Read, Snapshot, advice};
 
 impl Read for InUse<ListRequest> {
+    fn is_urgent(&self) -> bool {
+        self.0.is_urgent()
+    }
+
     async fn serve(self, cx: Context) -> Result<ListReply, Error> {
         cx.evaluate(self.0.at, self.0.query, list).await
     }

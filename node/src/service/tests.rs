@@ -18,9 +18,9 @@ use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::call::{
     ActionMatrixRequest, AuditEntryRequest, DiffRequest, FaultsRequest, FollowersRequest,
-    GetRequest, HistoryRequest, HistoryStartRequest, InverseRequest, LintRequest, ListRequest,
-    OutcomeRequest, ScheduleObjectsRequest, SummariesRequest, TenuresRequest, WhoAmIRequest,
-    ZoneGroupsRequest,
+    GetRequest, HistoryRequest, HistoryStartRequest, InUse, InverseRequest, LintRequest,
+    ListRequest, OutcomeRequest, ScheduleObjectsRequest, SummariesRequest, TenuresRequest,
+    WhoAmIRequest, ZoneGroupsRequest,
 };
 use tokio::sync::Semaphore;
 
@@ -581,7 +581,10 @@ async fn the_reads_before_a_revocation_do_not_wait_for_the_quota_that_previews_f
         at_least: None,
     };
 
-    fixture.service.read(&owner, ListRequest::new(users(), At::Local)).await.unwrap();
+    let list = ListRequest::new(users(), At::Local);
+    fixture.service.read(&owner, list.clone()).await.unwrap();
+    fixture.service.read(&owner, InUse(list)).await.unwrap();
+
     let suspend = |org, stores| Command::SetStoresActive { org, stores, active: false };
     let selector = "group:Admin".parse().unwrap();
     let selection = fixture.service.plan_selection(&owner, acme(), selector, suspend).await;
