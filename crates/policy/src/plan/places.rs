@@ -91,8 +91,8 @@ pub(super) fn put_stores(
         match new {
             0 => {}
             1 => draft.warn(
-                "the organisation has no default group, so the new store is denied all access \
-                 until a group is allocated to it",
+                "the organisation has no default group, so calls by the new store and its tills \
+                 are denied until a group is allocated to it",
             ),
             _several => {
                 return Err(Rejection::new(
