@@ -49,6 +49,10 @@ impl KeySource {
 }
 
 impl Issuer {
+    pub(crate) fn names_users_by_id(&self) -> bool {
+        matches!(&self.subject, TokenSubject::User(claim) if !is_email_claim(claim))
+    }
+
     /// Returns the issuer with its lists sorted and without duplicates, as they are stored.
     pub fn in_order(mut self) -> Self {
         self.audiences.sort();

@@ -57,6 +57,7 @@ mod rules;
 mod schedules;
 mod scopes;
 mod sets;
+mod sign_in_risks;
 mod sign_ins;
 mod temporary_places;
 mod time;
@@ -364,6 +365,7 @@ fn warnings(
             all.extend(rules::warnings(org, changes, actor));
             all.extend(hours::warnings(org, changes, actor));
             all.extend(may_assign::warnings(org.old, org.new, changes));
+            all.extend(sign_in_risks::warnings(org, changes));
             all.extend(placed_memberships::warn_of_kept(org.old, org.new, changes, after.clock));
         }
     }

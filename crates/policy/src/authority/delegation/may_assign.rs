@@ -9,7 +9,6 @@
 use super::Delegation;
 use super::holder::{Holder, Right};
 use crate::model::ids::{ObjectId, UserGroupId};
-use crate::model::issuer::{Issuer, TokenSubject, is_email_claim};
 use crate::model::object::{Credential, CredentialKind, Meta, User};
 use crate::model::place::{Bounds, Place};
 use crate::model::stored::AttachmentKind;
@@ -92,7 +91,7 @@ impl Delegation<'_> {
         if user.more().email.is_some() {
             return Some("the email address that you chose".to_owned());
         }
-        let issuer = org.issuers().iter().find(|issuer| names_users_by_id(issuer))?;
+        let issuer = org.issuers().iter().find(|issuer| issuer.names_users_by_id())?;
         Some(format!("a token of issuer {} for the ID that you chose", issuer.id))
     }
 
@@ -118,8 +117,4 @@ impl Delegation<'_> {
         self.after.state.creating_user(self.after.org, id, meta)
             == Some(self.giver.user.id.as_str())
     }
-}
-
-fn names_users_by_id(issuer: &Issuer) -> bool {
-    matches!(&issuer.subject, TokenSubject::User(claim) if !is_email_claim(claim))
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::issuer::{Issuer, TokenSubject};
+use bailiwick_policy::object::UserType;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::outcome::RejectionCode::{DelegationExceedsOwn, OwnerOnly, UserUnknown};
 use bailiwick_policy::version::ClusterVersion;
@@ -15,7 +16,7 @@ use crate::chain::*;
 use crate::group_sets::{at, group_sets};
 use crate::issuers::issuer;
 use crate::maker::approve;
-use crate::people::{CARE, create_set, give, invite, put_users, redeem, user_row};
+use crate::people::{CARE, create_set, give, invite, put_users, redeem, retyped, user_row};
 use crate::reassignment::{copy, relocate};
 use crate::schedules::{HOUR, rejection_of_run, schedule};
 use crate::world::*;
@@ -161,6 +162,33 @@ fn um_4_may_assign_skips_a_new_user_whom_a_token_can_name_by_id() {
     assert_needs_second_person(&world, "eve");
     assert_eq!(refusal(&world, "max", copy("amy", None, "kim")), DelegationExceedsOwn);
     accept(&mut world, "max", hire("joe"));
+}
+
+#[test]
+fn um_4_a_later_issuer_names_the_hired_users_whose_ids_an_admin_chose() {
+    let mut world = world();
+    for command in [create_eve(), hire("eve"), hire("joe")] {
+        accept(&mut world, "max", command);
+    }
+    let mut warning_of = |issuer| {
+        let warnings = world.ok(Command::PutIssuer { org: id("acme"), issuer }).warnings;
+        warnings.into_iter().find(|warning| warning.contains("admins chose"))
+    };
+    assert_eq!(warning_of(issuer("by-email")), None);
+
+    let by_id = Issuer { subject: TokenSubject::User("sub".into()), ..issuer("by-id") };
+    let warning = warning_of(by_id.clone()).expect("a warning");
+    assert!(warning.contains("the IDs of `user:eve`, who"), "{warning}");
+    assert_eq!(warning_of(Issuer { leeway_s: 1, ..by_id }), None);
+}
+
+#[test]
+fn um_4_demoting_an_owner_warns_of_the_identifiers_that_they_could_edit() {
+    for (mut world, expected) in [(chain(), false), (world(), true)] {
+        let warnings = world.ok(retyped("bob", UserType::Standard)).warnings;
+        let warns = warnings.iter().any(|warning| warning.contains("`user:bob` could edit"));
+        assert_eq!(warns, expected, "{warnings:?}");
+    }
 }
 
 #[test]
