@@ -108,7 +108,6 @@ fn replacement_warnings(current: &RuleTerms, given: &RuleLimits) -> Vec<String> 
     warnings.into_iter().flatten().collect()
 }
 
-/// A list that repeats a current value and is no shorter is taken as an intended replacement.
 fn dropped_values<T: PartialEq + Display>(
     flag: &str,
     current: &[T],
@@ -117,8 +116,7 @@ fn dropped_values<T: PartialEq + Display>(
     let dropped = current.iter().filter(|value| !given.contains(value));
     let dropped: Vec<String> = dropped.map(|value| format!("`{value}`")).collect();
 
-    let is_intended = dropped.len() < current.len() && given.len() >= current.len();
-    if given.is_empty() || dropped.is_empty() || is_intended {
+    if given.is_empty() || dropped.is_empty() {
         return None;
     }
     Some(format!("{flag} replaces the whole list, so the rule loses {}", dropped.join(", ")))

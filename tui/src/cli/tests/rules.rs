@@ -169,6 +169,9 @@ fn an_edit_that_looks_like_an_addition_names_what_it_drops() {
 
     let repeated = done(&fake, &format!("{edit} --if 'resource.amount in 0..50'"));
     assert!(!repeated.stderr.contains("the rule loses"), "{repeated:?}");
+
+    let as_long = format!("preview {edit} --if 'context.mfa = true'");
+    assert_has(&done(&fake, &as_long).stderr, warning);
     assert_has(&done(&fake, edit).stderr, warning);
 }
 
