@@ -110,7 +110,8 @@ async fn list<A: Api>(
     let observes =
         listed.items.iter().any(inherits) && default_observes(context, org.clone()).await?;
     let attached = if kind.needs_attachments() {
-        let (org, at) = (Some(org.clone()), At::AtExactly(listed.revision));
+        let org = Some(org.clone());
+        let at = At::AtExactly(listed.revision);
         let request = AttachmentsRequest { org, at, ..AttachmentsRequest::default() };
         attachments::read_all(context.api, request).await?
     } else {

@@ -198,7 +198,9 @@ pub(super) fn report(fake: &Fake) -> VersionReport {
 pub(super) fn upgrade(fake: &Fake, request: UpgradeRequest) -> Result<UpgradeReply, CallError> {
     fake.upgrades.borrow_mut().push(request.clone());
     fake.ensure_upgraded()?;
-    let (report, from, to) = (report(fake), fake.cluster_version.get(), ClusterVersion::V4);
+    let report = report(fake);
+    let from = fake.cluster_version.get();
+    let to = ClusterVersion::V4;
     if from == to {
         return Ok(UpgradeReply { from, to, report, ..UpgradeReply::default() });
     }
