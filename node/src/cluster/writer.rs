@@ -6,11 +6,12 @@ use std::time::{Duration, Instant};
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::Reader;
 use bailiwick_pdp::task::BackgroundPool;
-use bailiwick_policy::command::{Actor, Envelope};
+use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::mutation::{Mutation, Urgency};
 use bailiwick_policy::outcome::Outcome;
+use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, SubmitReply, SubmitRequest, decode_command};
 use bailiwick_rpc::limits::FRAME_BYTES_MAX;
@@ -64,18 +65,18 @@ impl Writer {
                 time.as_secs()
             )));
         }
-        let (mut envelope, mutation) = self.prepare(&write).await?;
-        let mut redactor = None;
-        if write.size <= SMALL_COMMAND_BYTES {
-            redactor = self.prepare_erasure(&mut envelope, &mutation).await?;
-        }
+        let (mut envelope, summary) = self.prepare(&write).await?;
+        let Summary { name: command, is_undo, is_revocation, small, .. } = summary;
+        let redactor = match small {
+            Some(mutation) => self.prepare_erasure(&mut envelope, &mutation).await?,
+            None => None,
+        };
+
         let envelope = Arc::new(envelope);
-        let (command, size) = (mutation.operation().name, write.size);
-        let is_undo = matches!(mutation.without_proposal(), Mutation::Revert { .. });
+        let size = write.size;
         let bytes_max =
             if write.is_from_org && !is_undo { ORG_COMMAND_BYTES_MAX } else { COMMAND_BYTES_MAX };
-        let is_revocation = self.reader.latest().state.is_revocation(&mutation);
-        drop(mutation);
+
         let replicating = self.replicate(write, envelope, redactor, bytes_max, is_revocation);
         let proposed = tokio::select! {
             proposed = replicating => proposed?,
@@ -155,16 +156,21 @@ impl Writer {
     }
 
     /// Decodes the command, checks that the disks have room for it, and gives it a timestamp.
-    async fn prepare(&self, write: &Write<'_>) -> Result<(Envelope, Mutation), ApiError> {
+    async fn prepare(&self, write: &Write<'_>) -> Result<(Envelope, Summary), ApiError> {
         let SubmitRequest { request_id, command, reads, reason, job, expect: _ } = write.request;
         let bytes = command.clone();
-        let decode =
-            move || decode_command(&bytes).map(|command| (Mutation::from(&command), command));
-        let (mutation, command) = self.run_sized(write.size, decode).await??;
+        let size = write.size;
+        let view = self.reader.latest();
+        let decode = move || {
+            decode_command(&bytes)
+                .map(|command| (Summary::new(&command, size, &view.state), command))
+        };
+        let (summary, command) = self.run_sized(size, decode).await??;
+
         // A retry of an applied change gets the recorded outcome, whatever has happened since.
         let view = self.reader.latest();
         if !view.state.requests.contains_key(request_id) {
-            self.ensure_disk_space(view.state.urgency(&mutation), write.size)?;
+            self.ensure_disk_space(summary.urgency, size)?;
         }
         let proposed_at = self
             .clock
@@ -180,7 +186,7 @@ impl Writer {
             job: *job,
             command,
         };
-        Ok((envelope, mutation))
+        Ok((envelope, summary))
     }
 
     /// If the command is about an erasure, returns a redactor that knows the user's earlier values.
@@ -252,6 +258,30 @@ impl Writer {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
         if bytes <= INLINE_COMMAND_BYTES { Ok(work()) } else { self.pool.run_for_write(work).await }
+    }
+}
+
+/// What the writer needs to know of a command. Finding it reads the whole command, which for a large
+/// one must not happen on a thread that serves checks.
+struct Summary {
+    name: &'static str,
+    urgency: Urgency,
+    is_undo: bool,
+    is_revocation: bool,
+    /// The mutation, if it is small enough to be about an erasure.
+    small: Option<Mutation>,
+}
+
+impl Summary {
+    fn new(command: &Command, size: usize, state: &State) -> Self {
+        let mutation = Mutation::from(command);
+        Self {
+            name: mutation.operation().name,
+            urgency: state.urgency(&mutation),
+            is_undo: matches!(mutation.without_proposal(), Mutation::Revert { .. }),
+            is_revocation: state.is_revocation(&mutation),
+            small: (size <= SMALL_COMMAND_BYTES).then_some(mutation),
+        }
     }
 }
 
