@@ -55,6 +55,7 @@ mod rest;
 mod restart_all;
 mod scenarios;
 mod scim;
+mod shops;
 mod shutdown;
 mod simulation;
 mod slow;

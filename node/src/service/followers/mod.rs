@@ -13,7 +13,8 @@ use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::report::fleet::{Contact, Contacts, FollowerStatus};
-use bailiwick_policy::report::projection::assemble;
+use bailiwick_policy::report::projection::{Projector, assemble};
+use bailiwick_policy::state::State;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_rpc::tls::TlsError;
@@ -176,31 +177,13 @@ impl Service {
     }
 }
 
+/// A load balancer can send a report to a node that the follower has never polled.
 async fn import(cx: Context, body: Vec<u8>) -> Result<(), Error> {
     let (org, id) = follower_of(&cx)?;
-    let offer = cx.service.followers.publisher.latest(&org, &id);
-    let Some(Offer {
-        position, clock, content: Content::Copy { parts: [common, local], .. }, ..
-    }) = offer
-    else {
-        return Err(Error::Unavailable("poll this node before reporting to it".to_owned()));
-    };
-    let report = cx
-        .run_blocking(move || {
-            let mut report: Report = rmp_serde::from_slice(&body)
-                .map_err(|error| Error::BadRequest(format!("invalid report: {error}")))?;
-            if !report.marks.is_empty() {
-                // A follower can only have used what it has.
-                let [common, local] = [common, local]
-                    .map(|it| it.unpack().map_err(|error| Error::Unavailable(error.to_string())));
-                retain_known(
-                    &mut report.marks,
-                    &assemble([&common?, &local?], position.revision, clock),
-                );
-            }
-            Ok(report)
-        })
-        .await?;
+    let view = cx.latest();
+    let code = org.clone();
+    let report = cx.run_blocking(move || decode_report(&body, &view.state, &code, &id)).await?;
+
     if cx.latest().state.orgs.get(&org).is_none_or(|it| it.last_erasure() != report.last_erasure) {
         return Err(Error::Unavailable(
             "the report may name a user who has been erased".to_owned(),
@@ -208,6 +191,31 @@ async fn import(cx: Context, body: Vec<u8>) -> Result<(), Error> {
     }
     cx.service.pdp.deny_feed().import(org.as_str(), &report.denials);
     cx.service.usage.import(org, report.marks).await
+}
+
+/// Drops the uses of grants that the follower's copy does not have.
+fn decode_report(
+    body: &[u8],
+    state: &State,
+    org: &OrgCode,
+    id: &CredentialId,
+) -> Result<Report, Error> {
+    let mut report: Report = rmp_serde::from_slice(body)
+        .map_err(|error| Error::BadRequest(format!("invalid report: {error}")))?;
+    if report.marks.is_empty() {
+        return Ok(report);
+    }
+
+    let org = state.orgs.get(org).ok_or_else(|| Error::org_not_found(org))?;
+    let Some(follower) = org.attachments.followers().get(id) else {
+        return Err(Error::Forbidden("only a follower can send a report".to_owned()));
+    };
+    let projector = Projector::new(state, org);
+    let common = projector.common(|_, _| Vec::new()).redact();
+    let local = projector.local(follower).redact();
+
+    retain_known(&mut report.marks, &assemble([&common, &local], state.revision, state.clock));
+    Ok(report)
 }
 
 fn follower_of(cx: &Context) -> Result<(OrgCode, CredentialId), Error> {

@@ -130,10 +130,6 @@ impl Publisher {
         Ok(result)
     }
 
-    pub fn latest(&self, org: &OrgCode, id: &CredentialId) -> Option<Offer> {
-        self.fleets.lock().get(org)?.get(id)?.offers.borrow().clone()
-    }
-
     /// The followers whose copies omit objects that are too new for them.
     pub fn outdated(&self) -> Vec<CredentialId> {
         let fleets = self.fleets.lock();
