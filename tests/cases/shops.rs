@@ -8,11 +8,16 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::usage::Used;
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::token::Token;
-use bailiwick_tests::harness::script::Shell;
+use bailiwick_tests::harness::script::{Background, Shell};
 use bailiwick_tests::harness::*;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, copy_bidirectional};
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::support::{one_node, settings, until_printed};
 
+const FOLLOW: &str = "bailiwick-node follow --config shop.toml 2>>shop.log";
+const PERMIT: &str = "permit_scope";
 const ENROL: &str = "
     for user in kim lee; do operator --org acme user create $user --place store:s1; done
     operator --org acme user-group create Cashiers
@@ -27,6 +32,8 @@ const ENROL: &str = "
 struct Shop {
     cluster: Cluster,
     shell: Shell,
+    /// The follower's plain listener.
+    address: String,
 }
 
 impl Shop {
@@ -36,8 +43,52 @@ impl Shop {
 
         let shell = Shell::new(&cluster, &settings());
         shell.output(ENROL);
-        Self { cluster, shell }
+        Self { cluster, shell, address: format!("127.0.0.1:{}", ports::free(1)[0]) }
     }
+
+    /// Writes `shop.toml`, which starts with these lines.
+    fn configure(&self, lines: &str) {
+        let config = format!(
+            "{lines}\nupstream = 'https://{}'\nplain_listen = '{}'\n\
+             token_file = 'shop.token'\ndata = 'copy'\n",
+            self.cluster.node(1).web_addr,
+            self.address
+        );
+        std::fs::write(self.cluster.folder().join("shop.toml"), config).expect("a file");
+    }
+
+    fn start(&self, lines: &str) -> Background {
+        self.configure(lines);
+        self.shell.spawn(FOLLOW)
+    }
+
+    /// The command that sends a request to one of the follower's AuthZEN routes.
+    fn post(&self, route: &str, body: &Value) -> String {
+        format!(
+            "curl -s --noproxy '*' {}/access/v1/{route} \
+             -H \"Authorization: Bearer $(cat gate.token)\" \
+             -H 'Content-Type: application/json' --data '{body}'",
+            self.address
+        )
+    }
+
+    async fn until_reason(&self, request: &Value, reason: &str) {
+        let script = format!("{} | jq -r .context.reason", self.post("evaluation", request));
+        until_printed(&self.shell, &script, reason).await;
+    }
+
+    async fn until_logged(&self, text: &str) {
+        until_printed(&self.shell, &format!("grep -om1 '{text}' shop.log"), text).await;
+    }
+}
+
+fn refund(user: &str, amount: f64) -> Value {
+    let properties = json!({"place": "store:s1", "amount": amount, "card": "4111"});
+    json!({
+        "subject": {"type": "user", "id": user},
+        "action": {"name": "issue"},
+        "resource": {"type": "refund", "id": "receipt-7", "properties": properties},
+    })
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -57,4 +108,40 @@ async fn a_node_that_was_never_polled_takes_a_report() {
         "1",
     )
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_connects_through_a_proxy_with_a_password() {
+    let shop = Shop::enrol().await;
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let proxy = listener.local_addr().expect("an address");
+    let node = shop.cluster.node(1).web_addr.clone();
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            tokio::spawn(tunnel(client, node.clone()));
+        }
+    });
+
+    let refused = shop.start(&format!("proxy = 'http://shop:guess@{proxy}'"));
+    shop.until_logged("407 Proxy Authentication Required").await;
+    drop(refused);
+    assert!(!shop.shell.output("cat shop.log").contains("guess"));
+
+    let _follower = shop.start(&format!("proxy = 'http://shop:p%40ss@{proxy}'"));
+    shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+}
+
+/// Serves one client of a proxy that lets `shop:p@ss` connect to one address.
+async fn tunnel(client: TcpStream, target: String) -> std::io::Result<()> {
+    let mut client = BufReader::new(client);
+    let mut head = String::new();
+    while client.read_line(&mut head).await? > "\r\n".len() {}
+
+    if !head.starts_with(&format!("CONNECT {target} ")) || !head.contains("Basic c2hvcDpwQHNz") {
+        return client.write_all(b"HTTP/1.1 407 No\r\ncontent-length: 0\r\n\r\n").await;
+    }
+
+    let mut server = TcpStream::connect(&target).await?;
+    client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await?;
+    copy_bidirectional(&mut client, &mut server).await.map(drop)
 }

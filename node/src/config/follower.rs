@@ -6,13 +6,14 @@ use axum::http::Uri;
 use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigError, Variables, load};
+use super::{ConfigError, Proxy, Variables, load};
 
 /// A follower's settings. Those with a flag are described in [`FollowerFlags`].
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct FollowerConfig {
     pub upstream: String,
+    pub proxy: Option<Proxy>,
     pub ca: PathBuf,
     pub token_file: PathBuf,
     pub data: PathBuf,

@@ -124,7 +124,7 @@ impl Sources<'_> {
         self.merged = toml::from_str(&self.text).map_err(|error| {
             let hint =
                 error.span().and_then(|at| bailiwick_text::explain_error(&self.text, at.start));
-            fail(hint.unwrap_or_else(|| error.to_string()))
+            fail(hint.unwrap_or_else(|| describe_syntax_error(&error, &self.text)))
         })?;
         ALIASES.iter().try_for_each(|alias| rename(&mut self.merged, alias)).map_err(fail)
     }
@@ -212,6 +212,17 @@ impl Sources<'_> {
             Some(file) => format!("configuration file `{}`", file.display()),
             None => "configuration".to_owned(),
         }
+    }
+}
+
+/// The parser's own text quotes the line, which may be a URL with a password.
+fn describe_syntax_error(error: &toml::de::Error, text: &str) -> String {
+    let quoted = error.to_string();
+    match error.span().filter(|_| quoted.contains('@')) {
+        Some(at) => {
+            format!("line {}: {}", bailiwick_text::line_at(text, at.start), error.message())
+        }
+        None => quoted,
     }
 }
 

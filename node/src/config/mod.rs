@@ -11,6 +11,7 @@ mod follower;
 mod keys;
 mod load;
 mod members;
+mod proxy;
 mod quotas;
 mod raft;
 #[cfg(test)]
@@ -32,6 +33,7 @@ pub use flags::{NamesVariable, Overrides};
 pub use follower::{FollowerConfig, FollowerFlags};
 pub use keys::Setting;
 pub use load::ConfigError;
+pub use proxy::Proxy;
 pub use quotas::Shares;
 pub use raft::RaftTiming;
 pub use variables::Variables;

@@ -5,6 +5,7 @@ use std::ffi::{OsStr, OsString};
 
 use toml::{Table, Value};
 
+use super::FollowerConfig;
 use super::keys::{Kind, PREFIX, Setting};
 
 /// The ports of a member that `BAILIWICK_INITIAL_MEMBERS` lists by host alone.
@@ -29,7 +30,9 @@ impl Variables {
     /// The names that are probably misspelt: those that belong to no setting, are not in `known`,
     /// and are not meant for the CLI or injected by Kubernetes.
     pub fn unrecognised(&self, known: &[String]) -> Vec<&str> {
-        let settings: Vec<String> = Setting::all().iter().map(Setting::variable).collect();
+        let settings = [Setting::all(), Setting::below::<FollowerConfig>(Vec::new())].concat();
+        let settings: Vec<String> = settings.iter().map(Setting::variable).collect();
+
         let is_foreign = |name: &str| {
             is_service_link(name) || CLIENT_VARIABLES.contains(&name.trim_start_matches(PREFIX))
         };

@@ -5,6 +5,7 @@
 
 mod clock;
 mod disk;
+mod proxy;
 mod routes;
 mod source;
 mod sync;
@@ -23,6 +24,7 @@ use bailiwick_pdp::decision_log::DecisionLog;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_pdp::{Pdp, http};
 use bailiwick_policy::limits::{FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN};
+use bailiwick_rpc::net::Net;
 use bailiwick_rpc::signed::is_node_certificate;
 use bailiwick_rpc::tls::{CallerTls, read_certificates};
 use bailiwick_rpc::token::Token;
@@ -32,6 +34,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use self::disk::Disk;
+use self::proxy::Proxied;
 use self::source::Source;
 use self::sync::Synchroniser;
 pub use self::upstream::Upstream;
@@ -63,7 +66,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
         peer_name: config.tls.peer_name.clone(),
         key: token.hash().into(),
     };
-    let upstream = Upstream::new(host.net(), config.addresses()?, config.ca.clone(), token)?;
+    let upstream = build_upstream(host.net(), config, token)?;
     let disk = Disk::open(&config.data)?;
 
     let (source, runtime) = (Arc::new(Source::new(host.boot_id())), &Handle::current());
@@ -112,6 +115,17 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     listeners.join().await;
     synchroniser.checkpoint();
     result
+}
+
+fn build_upstream(
+    mut net: Arc<dyn Net>,
+    config: &FollowerConfig,
+    token: Token,
+) -> Result<Upstream, BoxError> {
+    if let Some(proxy) = config.proxy.clone() {
+        net = Arc::new(Proxied { net, proxy });
+    }
+    Upstream::new(net, config.addresses()?, config.ca.clone(), token)
 }
 
 fn read_token(config: &FollowerConfig) -> Result<Token, BoxError> {
