@@ -145,3 +145,14 @@ async fn tunnel(client: TcpStream, target: String) -> std::io::Result<()> {
     client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await?;
     copy_bidirectional(&mut client, &mut server).await.map(drop)
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_a_peer_ca_the_upstreams_ca_cannot_sign_a_copy() {
+    let shop = Shop::enrol().await;
+    shop.shell.output("bailiwick-node certs --dir other --cluster other --shared 127.0.0.1");
+    let _follower = shop.start("tls.peer_ca = 'other/ca.pem'");
+    shop.until_logged("not signed by a node of a trusted CA").await;
+
+    shop.shell.output("cp $BAILIWICK_CA other/ca.pem");
+    shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+}

@@ -32,6 +32,8 @@ pub struct FollowerTls {
     /// The certificate and the key of `web_listen`.
     pub certificate: Option<PathBuf>,
     pub key: Option<PathBuf>,
+    /// The CAs that verify the nodes' signatures, instead of `ca`.
+    pub peer_ca: Option<PathBuf>,
     /// The nodes' `tls.peer_name`, if they set one.
     pub peer_name: Option<String>,
 }

@@ -14,6 +14,7 @@ mod tests;
 mod upstream;
 mod verify;
 
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -59,13 +60,8 @@ pub fn serve(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
 async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let (mut signals, _ignored) = (StopSignals::default(), host.signal(SignalKind::hangup())?);
     signals.listen(host)?;
-    let token = read_token(config)
-        .map_err(|error| format!("`token_file` {:?}: {error}", config.token_file))?;
-    let trust = Trust {
-        ca: config.ca.clone(),
-        peer_name: config.tls.peer_name.clone(),
-        key: token.hash().into(),
-    };
+    let token = read_token(config)?;
+    let trust = build_trust(config, &token)?;
     let upstream = build_upstream(host.net(), config, token)?;
     let disk = Disk::open(&config.data)?;
 
@@ -128,8 +124,17 @@ fn build_upstream(
     Upstream::new(net, config.addresses()?, config.ca.clone(), token)
 }
 
-fn read_token(config: &FollowerConfig) -> Result<Token, BoxError> {
-    Ok(Token::parse(bailiwick_text::trim(&bailiwick_text::read(&config.token_file)?))?)
+fn build_trust(config: &FollowerConfig, token: &Token) -> Result<Trust, BoxError> {
+    let ca = config.tls.peer_ca.as_ref().unwrap_or(&config.ca);
+    read_certificates(ca)?;
+
+    Ok(Trust { ca: ca.clone(), peer_name: config.tls.peer_name.clone(), key: token.hash().into() })
+}
+
+fn read_token(config: &FollowerConfig) -> Result<Token, String> {
+    let failed = |error: &dyn Display| format!("`token_file` {:?}: {error}", config.token_file);
+    let text = bailiwick_text::read(&config.token_file).map_err(|error| failed(&error))?;
+    Token::parse(bailiwick_text::trim(&text)).map_err(|error| failed(&error))
 }
 
 fn load_tls(config: &FollowerConfig) -> Result<CallerTls, BoxError> {

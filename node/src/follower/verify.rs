@@ -35,7 +35,8 @@ pub enum Refusal {
     #[error("the copy is damaged: {0}")]
     Damaged(String),
     #[error(
-        "the copy is not signed by a node of a trusted CA ({0}): check `ca` and `tls.peer_name`"
+        "the copy is not signed by a node of a trusted CA ({0}): check `ca`, `tls.peer_ca` and \
+         `tls.peer_name`"
     )]
     Forged(#[from] TlsError),
     #[error(
