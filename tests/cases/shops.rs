@@ -156,3 +156,19 @@ async fn with_a_peer_ca_the_upstreams_ca_cannot_sign_a_copy() {
     shop.shell.output("cp $BAILIWICK_CA other/ca.pem");
     shop.until_reason(&refund("kim", 20.0), PERMIT).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn max_staleness_has_the_copy_confirmed_while_the_link_is_up() {
+    let shop = Shop::enrol().await;
+    let _follower = shop.start("");
+    shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+    let status = format!(
+        "{} -H 'X-Bailiwick-Consistency: max_staleness=0ms' -o /dev/null -w '%{{http_code}}'",
+        shop.post("evaluation", &refund("kim", 20.0))
+    );
+    until_printed(&shop.shell, &format!("{status}; {status}"), "200200").await;
+
+    shop.cluster.stop(1);
+    assert_eq!(shop.shell.output(&status), "503");
+    shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+}

@@ -57,6 +57,12 @@ pub trait StateSource: Send + Sync + 'static {
     /// the leader cannot be reached.
     fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>>;
 
+    /// Like [`Self::read_barrier`], for the changes acknowledged longer than `bound` before this
+    /// call.
+    fn confirm_within(&self, _bound: Duration) -> BoxFuture<'_, Option<ReadView>> {
+        self.read_barrier()
+    }
+
     /// Waits until the view has reached `revision`. Returns `false` if it never will.
     fn wait_for(&self, revision: Revision) -> BoxFuture<'_, bool>;
 
@@ -302,10 +308,7 @@ impl Reader {
         }
         match at {
             At::Local => self.read_local(wait).await,
-            At::MaxStaleness(ms) => match self.latest_within(Duration::from_millis(*ms)) {
-                Some(read) => Ok(read),
-                None => self.read_barrier(wait, Reason::StateUnavailable).await,
-            },
+            At::MaxStaleness(ms) => self.read_recent(Duration::from_millis(*ms), wait).await,
             At::AtLeast(receipt) => {
                 self.wait_for(self.revision_of(receipt)?, wait).await?;
                 self.read_local(wait).await
@@ -331,6 +334,17 @@ impl Reader {
             }
             None => Err(ReadError::Indeterminate(Reason::StateUnavailable)),
         }
+    }
+
+    /// Returns the latest view if it is within `bound`, and otherwise has it confirmed.
+    async fn read_recent(&self, bound: Duration, wait: Duration) -> Result<ReadView, ReadError> {
+        if let Some(read) = self.latest_within(bound) {
+            return Ok(read);
+        }
+
+        let confirmation = self.source.confirm_within(bound.min(self.bound));
+        let read = self.until_shutdown(timeout(wait.min(READ_WAIT), confirmation)).await?;
+        read.ok().flatten().ok_or(ReadError::Indeterminate(Reason::StateUnavailable))
     }
 
     fn latest_within(&self, bound: Duration) -> Option<ReadView> {

@@ -1,6 +1,7 @@
 //! The copy in use, as the PDP reads it.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bailiwick_pdp::StateSource;
@@ -12,7 +13,7 @@ use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::state::State;
 use futures::future::BoxFuture;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use super::clock::Anchor;
 use super::verify::Verified;
@@ -22,6 +23,10 @@ const CLOCK_TOLERANCE_MS: u64 = 1_000;
 
 pub struct Source {
     pub boot_id: Option<Arc<str>>,
+    /// Whether the last poll succeeded.
+    pub is_connected: AtomicBool,
+    /// Asks for a poll that does not wait for a change.
+    pub poll_now: Notify,
     held: watch::Sender<Result<Held, Unusable>>,
     freshness: Freshness,
     time_limits: StaleAnswers,
@@ -51,6 +56,8 @@ impl Source {
     pub fn new(boot_id: Option<String>) -> Self {
         Self {
             boot_id: boot_id.map(Arc::from),
+            is_connected: AtomicBool::new(false),
+            poll_now: Notify::new(),
             held: watch::Sender::new(Err(Unusable::NoCopy)),
             freshness: Freshness::default(),
             time_limits: StaleAnswers::default(),
@@ -128,6 +135,25 @@ impl StateSource for Source {
 
     fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>> {
         Box::pin(async move { None })
+    }
+
+    fn confirm_within(&self, bound: Duration) -> BoxFuture<'_, Option<ReadView>> {
+        Box::pin(async move {
+            let asked = Timestamp::now();
+            let mut held = self.held.subscribe();
+
+            while self.is_connected.load(Ordering::Relaxed) {
+                let accepted = bound + asked.elapsed();
+                let (_, staleness) = self.usable().ok()?;
+                if staleness <= accepted {
+                    return Some(ReadView { view: self.view(), staleness });
+                }
+
+                self.poll_now.notify_one();
+                held.changed().await.ok()?;
+            }
+            None
+        })
     }
 
     fn wait_for(&self, revision: Revision) -> BoxFuture<'_, bool> {

@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up};
@@ -22,6 +23,8 @@ use crate::lease::{Marks, Poll, REPORT_ROWS_MAX, Report, retain_known};
 
 /// The first pause after a failure. It doubles up to the second.
 const RETRY_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
+/// The pause after a poll on demand, which limits the load that checks can put on the cluster.
+const DEMAND_PAUSE: Duration = Duration::from_millis(200);
 /// How long an obsolete copy is kept, so that a wrong clock or setting can be corrected.
 const DELETION_DELAY: Duration = Duration::from_secs(8 * 3_600);
 /// How often uses are reported. A node has to rebuild the copy to validate them.
@@ -80,41 +83,32 @@ impl Synchroniser {
     }
 
     pub async fn run(&mut self) -> Infallible {
-        let (mut pause, mut is_connected) = (RETRY_PAUSES.0, false);
+        let mut pause = RETRY_PAUSES.0;
         let mut logged = Vec::new();
         loop {
-            let Err(error) = self.poll(is_connected).await else {
-                if !std::mem::replace(&mut is_connected, true) {
-                    info!(
-                        upstream = self.upstream.address(),
-                        revision = self.source.view().revision.0,
-                        "the copy is current"
-                    );
-                }
-                (pause, logged) = (RETRY_PAUSES.0, Vec::new());
-                self.report().await;
-                if !self.pdp.reader().is_fresh() {
-                    tokio::time::sleep(Duration::from_secs(1)).await;
-                }
+            let result = self.next_poll().await;
+            let was_connected = self.source.is_connected.swap(result.is_ok(), Ordering::Relaxed);
+
+            if let Err(error) = result {
+                self.note_failure(&error, &mut logged);
+                self.upstream.fail_over();
+                self.checkpoint();
+                tokio::time::sleep(rand::random_range(pause / 2..pause)).await;
+                pause = (pause * 2).min(RETRY_PAUSES.1);
                 continue;
-            };
-            if error.is::<Refusal>() || error.is::<Rejected>() {
-                self.problem = Some(error.to_string());
             }
-            // Several upstreams may take turns with different errors.
-            let status = (error.to_string(), self.source.usable().err());
-            if !logged.contains(&status) {
-                let consequence = status
-                    .1
-                    .map_or("the last good copy stays in use".to_owned(), |it| it.to_string());
-                warn!(upstream = self.upstream.address(), %error, consequence, "cannot update the copy");
-                logged.insert(0, status);
-                logged.truncate(8);
+
+            if !was_connected {
+                let revision = self.source.view().revision.0;
+                info!(upstream = self.upstream.address(), revision, "the copy is current");
             }
-            self.upstream.fail_over();
-            self.checkpoint();
-            tokio::time::sleep(rand::random_range(pause / 2..pause)).await;
-            (pause, is_connected) = ((pause * 2).min(RETRY_PAUSES.1), false);
+            pause = RETRY_PAUSES.0;
+            logged.clear();
+
+            self.report().await;
+            if !self.pdp.reader().is_fresh() {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
         }
     }
 
@@ -138,11 +132,52 @@ impl Synchroniser {
         self.source.publish(Ok(held));
     }
 
-    async fn poll(&mut self, is_connected: bool) -> Result<(), BoxError> {
+    /// Waits for a change, unless a lease is needed at once. Only a waiting poll is abandoned, so
+    /// checks cannot keep a slow download from finishing.
+    async fn next_poll(&mut self) -> Result<(), BoxError> {
+        let source = self.source.clone();
+        if source.held().err() == Some(Unusable::Revoked) {
+            // A node that has not applied the revocation would send the copy again.
+            return std::future::pending().await;
+        }
+        if !source.is_connected.load(Ordering::Relaxed) || !self.pdp.reader().is_fresh() {
+            return self.poll(false).await;
+        }
+
+        tokio::select! {
+            biased;
+            () = source.poll_now.notified() => {}
+            result = self.poll(true) => return result,
+        }
+
+        self.poll(false).await?;
+        tokio::time::sleep(DEMAND_PAUSE).await;
+        Ok(())
+    }
+
+    /// Logs each failure once. Several upstreams may take turns with different errors.
+    fn note_failure(&mut self, error: &BoxError, logged: &mut Vec<[String; 2]>) {
+        if error.is::<Refusal>() || error.is::<Rejected>() {
+            self.problem = Some(error.to_string());
+        }
+
+        let consequence = match self.source.usable() {
+            Ok(_) => "the last good copy stays in use".to_owned(),
+            Err(reason) => reason.to_string(),
+        };
+        let status = [error.to_string(), consequence.clone()];
+        if !logged.contains(&status) {
+            warn!(upstream = self.upstream.address(), %error, consequence, "cannot update the copy");
+            logged.insert(0, status);
+            logged.truncate(8);
+        }
+    }
+
+    async fn poll(&mut self, waits: bool) -> Result<(), BoxError> {
         let old = self.source.held().ok().map(|held| held.copy);
         let poll = Poll {
             nonce: rand::random(),
-            waits: is_connected && self.pdp.reader().is_fresh(),
+            waits,
             position: old.as_ref().map(|it| it.lease.position).unwrap_or_default(),
             terms: old.as_ref().map(|it| it.terms),
             age_ms: self.source.present().ok().map(|(_, age)| millis_rounded_up(age)),
@@ -156,8 +191,7 @@ impl Synchroniser {
         let Some(copy) = self.trust.verify(update, Some(poll.nonce), old.as_deref())? else {
             self.delete(Unusable::Revoked);
             error!("{}", Unusable::Revoked);
-            // A node that has not applied the revocation would send the copy again.
-            return std::future::pending().await;
+            return Err(Unusable::Revoked.into());
         };
         let in_transit = round_trip.saturating_sub(Duration::from_millis(copy.lease.held_ms));
         let age = in_transit + Duration::from_millis(copy.lease.staleness_ms);
