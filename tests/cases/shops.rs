@@ -62,6 +62,16 @@ impl Shop {
         self.shell.spawn(FOLLOW)
     }
 
+    /// Starts a follower whose clock is wrong by an offset, such as `-3d`.
+    fn start_with_clock(&self, offset: &str) -> (Background, Clock) {
+        let clock = Clock::create(self.cluster.folder().join("offset")).expect("libfaketime");
+        clock.set(offset);
+        let variables = clock.environment().map(|(name, value)| format!("{name}={value:?}"));
+
+        self.configure("");
+        (self.shell.spawn(&format!("env {} {FOLLOW}", variables.join(" "))), clock)
+    }
+
     /// The command that sends a request to one of the follower's AuthZEN routes.
     fn post(&self, route: &str, body: &Value) -> String {
         format!(
@@ -170,5 +180,12 @@ async fn max_staleness_has_the_copy_confirmed_while_the_link_is_up() {
 
     shop.cluster.stop(1);
     assert_eq!(shop.shell.output(&status), "503");
+    shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_clock_before_the_start_of_the_nodes_certificate_does_not_prevent_connecting() {
+    let shop = Shop::enrol().await;
+    let _follower = shop.start_with_clock("-1000d");
     shop.until_reason(&refund("kim", 20.0), PERMIT).await;
 }

@@ -19,6 +19,7 @@ use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use rand::seq::SliceRandom;
+use rustls::CertificateError::NotValidYetContext;
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
 use serde::Serialize;
@@ -136,15 +137,40 @@ impl Upstream {
         }
     }
 
-    /// Reads the CAs each time, so that they can be replaced while the follower runs.
+    /// If a certificate starts after this machine's time, the clock is taken to be behind, and the
+    /// chain is verified as of that start. The start is not kept, because anyone could claim it.
     async fn connect(&self) -> Result<Connection, BoxError> {
+        let mut result = self.connect_at(wall_clock().max(self.not_before)).await;
+
+        // The server's certificate and an intermediate one may each start later.
+        for _ in 0..2 {
+            let Some(start) = result.as_ref().err().and_then(future_start) else { break };
+            result = self.connect_at(start).await;
+        }
+        result
+    }
+
+    /// Reads the CAs each time, so that they can be replaced while the follower runs.
+    async fn connect_at(&self, time: Tick) -> Result<Connection, BoxError> {
         let stream = self.net.connect(self.address()).await?;
         let mut config = Arc::unwrap_or_clone(caller_client_config(&self.ca, None)?);
-        config.time_provider = Arc::new(FixedTime(wall_clock().max(self.not_before)));
+        config.time_provider = Arc::new(FixedTime(time));
+
         let tls = TlsConnector::from(Arc::new(config));
         let stream = tls.connect(server_name_of(self.address())?, stream).await?;
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         Ok(Connection { sender, _task: AbortOnDropHandle::new(tokio::spawn(connection)) })
+    }
+}
+
+/// The start of the certificate that a handshake has refused as not valid yet.
+fn future_start(error: &BoxError) -> Option<Tick> {
+    let cause = error.downcast_ref::<std::io::Error>()?.get_ref()?;
+    match cause.downcast_ref::<rustls::Error>()? {
+        rustls::Error::InvalidCertificate(NotValidYetContext { not_before, .. }) => {
+            Some(Tick(not_before.as_secs().saturating_mul(1_000)))
+        }
+        _other => None,
     }
 }
 
