@@ -20,6 +20,8 @@ pub struct FollowerConfig {
     pub plain_listen: Option<String>,
     pub web_listen: Option<String>,
     pub tls: FollowerTls,
+    /// Whether a machine without a hardware clock stops deciding after a reboot, until contact.
+    pub require_hardware_clock: bool,
     /// The log filter.
     pub log: Option<String>,
 }

@@ -5,7 +5,12 @@ use std::time::Duration;
 
 use bailiwick_pdp::freshness::Timestamp;
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::limits::FOLLOWER_OFFLINE_MS_MIN;
 use serde::{Deserialize, Serialize};
+
+/// A machine may resume from the time at which it was switched off. This age marks its answers as
+/// stale until a node has confirmed the copy.
+const AGE_AFTER_REBOOT: Duration = Duration::from_millis(FOLLOWER_OFFLINE_MS_MIN + 1);
 
 /// What a follower knew at one moment. Within one boot, the boot clock advances it.
 ///
@@ -31,14 +36,22 @@ impl Anchor {
 
     /// The anchor for a later moment. `None` if the clock has gone back across a reboot.
     pub fn advanced(&self, now: Timestamp, boot_id: Option<Arc<str>>) -> Option<Self> {
-        let (elapsed, steady_wall) = if boot_id.is_some() && boot_id == self.boot_id {
+        let has_rebooted = self.predates_boot(boot_id.as_deref());
+        let (elapsed, steady_wall) = if boot_id.is_some() && !has_rebooted {
             let elapsed = now.boot.saturating_sub(self.since_boot);
             (elapsed, self.steady_wall + elapsed)
         } else {
             (now.wall.checked_sub(self.wall)? + self.jump(), now.wall)
         };
-        let (age, time) = (self.age + elapsed, self.time + elapsed);
+
+        let least_age = if has_rebooted { AGE_AFTER_REBOOT } else { Duration::ZERO };
+        let age = least_age.max(self.age + elapsed);
+        let time = self.time + elapsed;
         Some(Self { age, time, wall: now.wall, steady_wall, since_boot: now.boot, boot_id })
+    }
+
+    pub fn predates_boot(&self, boot_id: Option<&str>) -> bool {
+        self.boot_id.as_deref() != boot_id
     }
 
     /// An upper bound for the age of the copy.

@@ -65,7 +65,8 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let upstream = build_upstream(host.net(), config, token)?;
     let disk = Disk::open(&config.data)?;
 
-    let (source, runtime) = (Arc::new(Source::new(host.boot_id())), &Handle::current());
+    let runtime = &Handle::current();
+    let source = Arc::new(Source::new(host.boot_id(), trusts_clock(host, config)));
     let reader = Reader::new(source.clone(), Duration::from_millis(FOLLOWER_OFFLINE_MS_MIN));
     // The source applies the offline period of each copy.
     reader.set_stale_answers(Some(Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX)));
@@ -111,6 +112,20 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     listeners.join().await;
     synchroniser.checkpoint();
     result
+}
+
+fn trusts_clock(host: &dyn Host, config: &FollowerConfig) -> bool {
+    if host.has_hardware_clock() {
+        return true;
+    }
+
+    let consequence = if config.require_hardware_clock {
+        "the follower does not decide"
+    } else {
+        "the follower may permit expired grants"
+    };
+    warn!("this machine has no hardware clock: after a reboot while offline, {consequence}");
+    !config.require_hardware_clock
 }
 
 fn build_upstream(

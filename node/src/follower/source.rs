@@ -23,6 +23,8 @@ const CLOCK_TOLERANCE_MS: u64 = 1_000;
 
 pub struct Source {
     pub boot_id: Option<Arc<str>>,
+    /// Whether the wall clock may say how long the machine was switched off.
+    trusts_clock: bool,
     /// Whether the last poll succeeded.
     pub is_connected: AtomicBool,
     /// Asks for a poll that does not wait for a change.
@@ -50,12 +52,15 @@ pub enum Unusable {
     Expired,
     #[error("the clock is behind the time of the last run: correct it, or restore the connection")]
     ClockBehind,
+    #[error("this machine has rebooted, and has no hardware clock: restore the connection")]
+    ClockUntrusted,
 }
 
 impl Source {
-    pub fn new(boot_id: Option<String>) -> Self {
+    pub fn new(boot_id: Option<String>, trusts_clock: bool) -> Self {
         Self {
             boot_id: boot_id.map(Arc::from),
+            trusts_clock,
             is_connected: AtomicBool::new(false),
             poll_now: Notify::new(),
             held: watch::Sender::new(Err(Unusable::NoCopy)),
@@ -83,7 +88,12 @@ impl Source {
 
     /// The copy with the anchor for this moment, and an upper bound for its age.
     pub fn present(&self) -> Result<(Held, Duration), Unusable> {
-        let (Held { copy, anchor }, now) = (self.held()?, Timestamp::now());
+        let Held { copy, anchor } = self.held()?;
+        if !self.trusts_clock && anchor.predates_boot(self.boot_id.as_deref()) {
+            return Err(Unusable::ClockUntrusted);
+        }
+
+        let now = Timestamp::now();
         let anchor = anchor.advanced(now, self.boot_id.clone()).ok_or(Unusable::ClockBehind)?;
         let age = anchor.age();
         Ok((Held { copy, anchor }, age))

@@ -33,6 +33,11 @@ pub trait Host: Send + Sync + 'static {
         boot_id()
     }
 
+    /// Whether the machine has a clock that runs while it is switched off.
+    fn has_hardware_clock(&self) -> bool {
+        Path::new("/sys/class/rtc/rtc0").exists()
+    }
+
     /// Installs a signal handler, and returns the signals that it receives.
     fn signal(&self, kind: SignalKind) -> io::Result<BoxStream<'static, ()>>;
 

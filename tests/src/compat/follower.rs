@@ -8,6 +8,7 @@ use std::fs;
 use std::time::UNIX_EPOCH;
 
 use bailiwick_node::lease::{FORMAT, Lease, POLL_PATH, Packed, Update};
+use bailiwick_pdp::freshness::{Timestamp, boot_id};
 use bailiwick_storage::codec::{frame, strict};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -138,7 +139,7 @@ async fn wait_for_readiness(shop: &Sandbox, follower: &Node, status: u16) {
     .await;
 }
 
-/// Makes the copy look as if it was saved a second ago, before a reboot, because a copy lasts at
+/// Makes the copy look as if it was saved a second ago, in this boot, because a copy lasts at
 /// most 30 days. The lease, the parts and all other bytes stay as recorded.
 fn reset_age(shop: &Sandbox) {
     let path = shop.path("copy/bailiwick-copy-lease");
@@ -148,16 +149,28 @@ fn reset_age(shop: &Sandbox) {
 
     let now = UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs();
     let saved = u32::try_from(now - 1).expect("a time before 2106").to_be_bytes();
+    let boot_id = boot_id().expect("a boot ID");
     // Each key ends with the MessagePack marker of its value.
     for (key, value) in [
-        (&b"\xa4wall\x82\xa4secs\xce"[..], &saved),
-        (b"\xabsteady_wall\x82\xa4secs\xce", &saved),
-        (b"\xa7boot_id\xd9\x25", b"past"),
+        (&b"\xa4wall\x82\xa4secs\xce"[..], &saved[..]),
+        (b"\xabsteady_wall\x82\xa4secs\xce", &saved[..]),
+        (b"\xa7boot_id\xd9\x25", boot_id.as_bytes()),
     ] {
-        let start = record.windows(key.len()).position(|bytes| bytes == key).expect("the key");
-        record[start + key.len()..][..value.len()].copy_from_slice(value);
+        let start = position_of(key, &record) + key.len();
+        record[start..][..value.len()].copy_from_slice(value);
     }
+
+    // The length of this number varies.
+    let key = b"\xaasince_boot\x82\xa4secs";
+    let start = position_of(key, &record) + key.len();
+    let end = start + position_of(b"\xa5nanos", &record[start..]);
+    record.splice(start..end, strict::to_named(&Timestamp::now().boot.as_secs()));
+
     fs::write(path, frame::wrap(version, &record)).expect("the lease is written");
+}
+
+fn position_of(key: &[u8], record: &[u8]) -> usize {
+    record.windows(key.len()).position(|bytes| bytes == key).expect("the key")
 }
 
 /// Forwards `count` requests of a follower to the cluster, and returns them with their replies.

@@ -41,7 +41,8 @@ const DATA: &str = "copy";
 
 pub struct Shop {
     pub machine: &'static Machine,
-    config: FollowerConfig,
+    /// The configuration of the next boot.
+    pub config: FollowerConfig,
     gateway: Token,
     process: &'static Process,
 }
@@ -199,6 +200,10 @@ impl Host for Boot {
 
     fn boot_id(&self) -> Option<String> {
         Some(self.0.to_string())
+    }
+
+    fn has_hardware_clock(&self) -> bool {
+        false
     }
 
     fn signal(&self, _: SignalKind) -> io::Result<BoxStream<'static, ()>> {

@@ -110,6 +110,23 @@ pub async fn offline(world: &'static World, workload: &Workload) {
     network::restore(&shop.links(&[1, 2, 3]));
     shop.reaches(Revision(0)).await;
     assert_eq!(lent(&shop).await, Some(1), "online, only the cluster's time counts");
+
+    reboot_without_a_clock(&mut shop).await;
+}
+
+/// The machine resumes from the time at which it was switched off.
+async fn reboot_without_a_clock(shop: &mut Shop) {
+    let stale_after = Duration::from_secs(60);
+    network::cut(&shop.links(&[1, 2, 3]));
+    shop.reboot();
+    assert!(shop.read().await.expect("the follower decides").staleness > stale_after);
+
+    shop.config.require_hardware_clock = true;
+    shop.reboot();
+    assert!(shop.read().await.is_none(), "the follower trusts its clock");
+
+    network::restore(&shop.links(&[1, 2, 3]));
+    assert!(shop.reaches(Revision(0)).await.staleness < stale_after);
 }
 
 pub async fn erasure(world: &'static World, workload: &Workload) {
