@@ -189,3 +189,35 @@ async fn a_clock_before_the_start_of_the_nodes_certificate_does_not_prevent_conn
     let _follower = shop.start_with_clock("-1000d");
     shop.until_reason(&refund("kim", 20.0), PERMIT).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_jump_of_the_clock_ends_grants_but_starts_none_and_opens_no_store() {
+    let shop = Shop::enrol().await;
+    shop.shell.output(
+        "operator --org acme user create joe --place store:s1
+        operator --org acme user-group members add Cashiers joe --from 1d
+        operator --org acme user-group members add Cashiers lee --until 1d
+        operator --org acme store edit s1 --time-zone UTC
+        for days in 2 3; do
+            operator --org acme hours set org --date $(date -ud +${days}days +%F) --open 00:00-24:00
+        done
+        operator --org acme rule set large --group Cashiers --allow refund/issue --if 'store is open'",
+    );
+    let (_follower, clock) = shop.start_with_clock("+0");
+    shop.until_reason(&refund("lee", 20.0), PERMIT).await;
+    shop.cluster.stop(1);
+
+    clock.set("+48h");
+    shop.until_reason(&refund("lee", 20.0), "scope_missing").await;
+    shop.until_reason(&refund("joe", 20.0), "scope_missing").await;
+    shop.until_reason(&refund("kim", 900.0), "condition_failed").await;
+    shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+
+    let mut list = refund("kim", 0.0);
+    list["resource"] = json!({"type": "refund"});
+    let filter = shop.shell.output(&shop.post("filter", &list));
+    assert!(filter.contains("clock has jumped"), "{filter}");
+
+    clock.set("+0");
+    shop.until_reason(&refund("lee", 20.0), PERMIT).await;
+}

@@ -53,6 +53,12 @@ pub trait StateSource: Send + Sync + 'static {
     /// The time by which tokens are validated and previews are planned.
     fn now(&self) -> Tick;
 
+    /// The earliest that the time can be, if [`Self::now`] includes a jump of the clock that may be
+    /// an error. A request must then be permitted at both times.
+    fn earliest_time(&self) -> Option<Tick> {
+        None
+    }
+
     /// Waits until the view contains every change acknowledged before this call. Returns `None` if
     /// the leader cannot be reached.
     fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>>;
@@ -206,7 +212,10 @@ impl Reader {
         if staleness > age_max {
             return Err(StaleRefusal::TooOld);
         }
-        Ok(ReadView { view: self.stale.view_at(self.source.view(), self.now())?, staleness })
+
+        // The time is read first, because a view may withhold grants only up to its own time.
+        let now = self.now();
+        Ok(ReadView { view: self.stale.view_at(self.source.view(), now)?, staleness })
     }
 
     /// The view that answers checks, if the node is serving stale answers now.
@@ -241,6 +250,11 @@ impl Reader {
     /// The time by which tokens are validated and previews are planned.
     pub fn now(&self) -> Tick {
         self.source.now()
+    }
+
+    /// See [`StateSource::earliest_time`].
+    pub(crate) fn earliest_time(&self) -> Option<Tick> {
+        self.source.earliest_time()
     }
 
     /// How stale the latest view can be, or `None` if that is unknown.

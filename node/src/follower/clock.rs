@@ -11,11 +11,13 @@ use serde::{Deserialize, Serialize};
 /// A machine may resume from the time at which it was switched off. This age marks its answers as
 /// stale until a node has confirmed the copy.
 const AGE_AFTER_REBOOT: Duration = Duration::from_millis(FOLLOWER_OFFLINE_MS_MIN + 1);
+/// How long after a boot a time server may still be setting the clock.
+const STARTUP: Duration = Duration::from_secs(600);
 
 /// What a follower knew at one moment. Within one boot, the boot clock advances it.
 ///
-/// A forward jump of the wall clock counts as elapsed time, because it may follow the pause of a
-/// virtual machine. It is kept apart, so that correcting the clock undoes it.
+/// A forward jump of the wall clock may be an error, or follow the pause of a virtual machine. It is
+/// kept apart, so that it ends grants without starting any, and correcting the clock undoes it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Anchor {
     age: Duration,
@@ -38,10 +40,10 @@ impl Anchor {
     pub fn advanced(&self, now: Timestamp, boot_id: Option<Arc<str>>) -> Option<Self> {
         let has_rebooted = self.predates_boot(boot_id.as_deref());
         let (elapsed, steady_wall) = if boot_id.is_some() && !has_rebooted {
-            let elapsed = now.boot.saturating_sub(self.since_boot);
+            let elapsed = self.elapsed_in_boot(now);
             (elapsed, self.steady_wall + elapsed)
         } else {
-            (now.wall.checked_sub(self.wall)? + self.jump(), now.wall)
+            (now.wall.checked_sub(self.wall)?, now.wall.saturating_sub(self.jump()))
         };
 
         let least_age = if has_rebooted { AGE_AFTER_REBOOT } else { Duration::ZERO };
@@ -59,8 +61,26 @@ impl Anchor {
         self.age + self.jump()
     }
 
+    /// The cluster's time if the jump was an error.
+    pub fn steady_time(&self) -> Tick {
+        Tick(self.time.as_millis() as u64)
+    }
+
+    /// The cluster's time if the jump was right.
     pub fn time(&self) -> Tick {
         Tick((self.time + self.jump()).as_millis() as u64)
+    }
+
+    /// Just after a reboot, setting the clock tells how long the machine was off, and is no jump.
+    fn elapsed_in_boot(&self, now: Timestamp) -> Duration {
+        let elapsed = now.boot.saturating_sub(self.since_boot);
+        let is_starting_offline = now.boot < STARTUP && self.age >= AGE_AFTER_REBOOT;
+
+        if is_starting_offline {
+            elapsed.max(now.wall.saturating_sub(self.steady_wall + self.jump()))
+        } else {
+            elapsed
+        }
     }
 
     fn jump(&self) -> Duration {

@@ -6,6 +6,7 @@
 mod clock;
 mod disk;
 mod proxy;
+mod restrictions;
 mod routes;
 mod source;
 mod sync;

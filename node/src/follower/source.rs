@@ -13,9 +13,11 @@ use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::state::State;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use super::clock::Anchor;
+use super::restrictions::Restrictions;
 use super::verify::Verified;
 
 /// How far the time of a concurrent request may be ahead.
@@ -31,6 +33,7 @@ pub struct Source {
     pub poll_now: Notify,
     held: watch::Sender<Result<Held, Unusable>>,
     freshness: Freshness,
+    restrictions: Mutex<Restrictions>,
     time_limits: StaleAnswers,
     empty: Arc<PolicyView>,
 }
@@ -65,6 +68,7 @@ impl Source {
             poll_now: Notify::new(),
             held: watch::Sender::new(Err(Unusable::NoCopy)),
             freshness: Freshness::default(),
+            restrictions: Mutex::default(),
             time_limits: StaleAnswers::default(),
             empty: Arc::new(PolicyView::new(State::default())),
         }
@@ -76,6 +80,7 @@ impl Source {
 
     pub fn publish(&self, held: Result<Held, Unusable>) {
         if held.is_err() {
+            self.restrictions.lock().release();
             self.time_limits.release();
         }
         drop(self.held.send_replace(held));
@@ -113,9 +118,11 @@ impl Source {
 impl StateSource for Source {
     fn view(&self) -> Arc<PolicyView> {
         let Ok((Held { copy, anchor }, _)) = self.usable() else { return self.empty.clone() };
+        let restricted = self.restrictions.lock().apply(&copy.view, &anchor);
+
         let at_present = || {
             self.time_limits
-                .view_at(copy.view.clone(), anchor.time())
+                .view_at(restricted.clone(), anchor.time())
                 .unwrap_or_else(|_| self.empty.clone())
         };
         let view = at_present();
@@ -141,6 +148,11 @@ impl StateSource for Source {
 
     fn now(&self) -> Tick {
         self.present().map_or_else(|_| wall_clock(), |(held, _)| held.anchor.time())
+    }
+
+    fn earliest_time(&self) -> Option<Tick> {
+        let (Held { anchor, .. }, _) = self.present().ok()?;
+        Some(anchor.steady_time()).filter(|it| it.0 + CLOCK_TOLERANCE_MS < anchor.time().0)
     }
 
     fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>> {

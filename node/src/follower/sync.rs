@@ -162,6 +162,10 @@ impl Synchroniser {
         }
 
         let consequence = match self.source.usable() {
+            Ok(_) if self.source.earliest_time().is_some() => {
+                "the clock has jumped, so grants may start late and opening hours may deny"
+                    .to_owned()
+            }
             Ok(_) => "the last good copy stays in use".to_owned(),
             Err(reason) => reason.to_string(),
         };

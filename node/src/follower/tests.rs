@@ -169,3 +169,20 @@ fn an_upstream_is_an_https_url_without_a_path() {
         assert!(parse(text).is_err(), "{text}");
     }
 }
+
+#[test]
+fn a_jump_counts_as_time_only_just_after_a_reboot() {
+    let at =
+        |boot, wall| Timestamp { boot: Duration::from_secs(boot), wall: Duration::from_secs(wall) };
+    let after = |anchor: &Anchor, now, boot: &str| anchor.advanced(now, Some(boot.into())).unwrap();
+    let seconds = |anchor: &Anchor| [anchor.steady_time(), anchor.time()].map(|it| it.0 / 1_000);
+    let confirmed = Anchor::new(Duration::ZERO, Tick(0), at(5, 0), Some("first".into()));
+
+    let jumped = after(&confirmed, at(15, 1_000), "first");
+    assert_eq!(seconds(&jumped), [10, 1_000]);
+    assert_eq!(seconds(&after(&jumped, at(5, 1_020), "second")), [30, 1_020]);
+
+    let rebooted = after(&confirmed, at(5, 5), "second");
+    assert_eq!(seconds(&after(&rebooted, at(30, 36_000), "second")), [36_000, 36_000]);
+    assert_eq!(seconds(&after(&rebooted, at(900, 36_000), "second")), [900, 36_000]);
+}

@@ -5,9 +5,10 @@ use std::time::Instant;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
-use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::reason::DecisionReason;
-use bailiwick_policy::decide::request::{Decision, Reason};
+use bailiwick_policy::decide::request::{Decision, Reason, Verdict};
+use bailiwick_policy::decide::target::{Selected, Target};
+use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::ids::OrgCode;
 
 use super::record::{Purpose, hidden_reason};
@@ -126,6 +127,7 @@ impl Pdp {
         };
         let resource = (ResourceType::parse(&resource.kind), &*resource.id);
         let mapped = Mapped::new(&state.platform, stored, action, resource);
+
         let target = mapped.target(properties, || self.reader().now());
         let selected = target.select(org, subject, |request| decide(&view.index, request));
         if selected.is_unknown() {
@@ -136,6 +138,10 @@ impl Pdp {
         // These denials are not the index's, and must not be recorded as the use of a grant.
         let refusal: Option<(Decision, Option<&'static str>)> = if mapped.is_unknown_route {
             Some((Reason::EndpointUnknown.into(), None))
+        } else if let Some(earliest) = self.reader().earliest_time()
+            && permits_more(&selected, &mapped.target(properties, || earliest), view)
+        {
+            Some((decision, Some(DecisionReason::ConditionFailed.as_str())))
         } else if *accepts_obligations || decision.obligations.is_empty() {
             None
         } else {
@@ -185,6 +191,19 @@ impl Pdp {
         }
         Answer::denied(reason.as_str())
     }
+}
+
+/// Whether a request is permitted, and would be denied or limited otherwise with another target.
+fn permits_more(selected: &Selected<'_>, other: &Target<'_>, view: &PolicyView) -> bool {
+    let limits = |selected: &Selected<'_>| {
+        let decision = decide(&view.index, &selected.request);
+        let places = selected.places(&view.state, decision);
+        (decision.verdict() == Verdict::Permit).then_some((decision.obligations, places))
+    };
+
+    let request = selected.request;
+    let other = other.select(request.org, request.subject, |it| decide(&view.index, it));
+    limits(selected).is_some_and(|own| Some(own) != limits(&other))
 }
 
 fn reply(body: EvaluationsBody, read: &ReadView) -> EvaluationsReply {

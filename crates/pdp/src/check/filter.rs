@@ -3,9 +3,11 @@
 use std::time::Instant;
 
 use bailiwick_policy::decide::request::Reason;
+use bailiwick_policy::ids::Tick;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::identity::CallerIdentity;
 use futures::future::BoxFuture;
+use serde_json::json;
 
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use crate::authzen::{SearchReply, SearchRequest};
@@ -36,11 +38,28 @@ impl Searcher for Pdp {
             if pinned.is_some_and(|revision| revision != read.view.revision) {
                 return Err(ReadError::Indeterminate(Reason::Compacted).into());
             }
+
             let now = self.reader().now();
-            self.admission()
-                .pool()
-                .run_blocking(move || request.run(&read, &caller, &org, now))
-                .await?
+            let earliest = self.reader().earliest_time();
+            let run = move |time| request.run(&read, &caller, &org, time);
+            self.admission().pool().run_blocking(move || run_at_both(run, now, earliest)).await?
         })
     }
+}
+
+/// Fails if the filter depends on whether a jump of the clock was right.
+fn run_at_both(
+    run: impl Fn(Tick) -> Result<SearchReply, Error>,
+    now: Tick,
+    earliest: Option<Tick>,
+) -> Result<SearchReply, Error> {
+    let reply = run(now)?;
+    if let Some(earliest) = earliest
+        && json!(run(earliest)?) != json!(reply)
+    {
+        let message = "this filter depends on the time, and the follower's clock has jumped: \
+                       correct it, or restore the connection";
+        return Err(Error::Unavailable(message.to_owned()));
+    }
+    Ok(reply)
 }

@@ -31,6 +31,7 @@ use crate::model::version::ClusterVersion;
 mod attachments;
 mod authors;
 mod credentials;
+mod future_grants;
 mod memberships;
 mod names;
 mod places;
@@ -506,10 +507,6 @@ impl State {
 
     /// Returns the next moment at which a time limit begins or ends.
     pub fn next_flip(&self) -> Option<Tick> {
-        let first_id = ObjectId::Cluster;
-        self.moments
-            .range((Tick(self.clock.0.saturating_add(1)), first_id)..)
-            .next()
-            .map(|(moment, _)| *moment)
+        self.flips_after(self.clock).next().map(|(moment, _)| *moment)
     }
 }

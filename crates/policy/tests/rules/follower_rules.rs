@@ -2,10 +2,12 @@
 
 use bailiwick_policy::command::Verb;
 use bailiwick_policy::follower::Follower;
+use bailiwick_policy::model::access_rule::RuleTerms;
 use bailiwick_policy::report::projection::assemble;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 
+use crate::ac::members_until;
 use crate::chain::*;
 use crate::followers::{copy_of, parts};
 use crate::world::*;
@@ -80,4 +82,33 @@ fn a_copy_for_an_older_follower_denies_what_only_rules_grant() {
     let shop = deciding_from(assemble(sent.each_ref(), world.state.revision, world.state.clock));
     assert!(world.allows("kim refund/issue store:york"));
     assert!(!shop.allows("kim refund/issue store:york"));
+}
+
+#[test]
+fn without_future_grants_time_ends_grants_and_starts_none() {
+    let mut world = chain();
+    world.ok(rule("till", "Cashiers", "refund/issue", &[]));
+    world.ok(set_rule(
+        "void",
+        RuleTerms { bounds: days(2, 9), ..terms("Cashiers", "sale/void", &[]) },
+    ));
+    world.ok(loan("lee", "Cashiers", "store:york", days(2, 9)));
+    for (user, period) in [("joe", days(2, 9)), ("max", days(1, 9)), ("nor", days(0, 2))] {
+        world.ok(members_until("Cashiers", Verb::Add, &[user], period));
+    }
+
+    let mut shop = world.clone();
+    shop.state = world.state.without_grants_after(day(1));
+    shop.advance_to_day(3);
+    world.advance_to_day(3);
+
+    for (request, expected) in [
+        ("kim sale/void store:york", [true, false]),
+        ("lee refund/issue store:york", [true, false]),
+        ("joe refund/issue store:york", [true, false]),
+        ("max refund/issue store:york", [true, true]),
+        ("nor refund/issue store:york", [false, false]),
+    ] {
+        assert_eq!([world.allows(request), shop.allows(request)], expected, "{request}");
+    }
 }

@@ -1,0 +1,47 @@
+//! What a follower denies although its copy permits it.
+
+use std::sync::Arc;
+
+use bailiwick_policy::decide::PolicyView;
+use bailiwick_policy::ids::Tick;
+
+use super::clock::Anchor;
+
+#[derive(Default)]
+pub struct Restrictions {
+    latest: Option<Restricted>,
+}
+
+struct Restricted {
+    copy: Arc<PolicyView>,
+    /// The first start or end of a period that only a jump of the clock has reached.
+    first_skipped: Option<Tick>,
+    view: Arc<PolicyView>,
+}
+
+impl Restrictions {
+    /// Returns the copy without the grants that a jump of the clock would start.
+    pub fn apply(&mut self, copy: &Arc<PolicyView>, anchor: &Anchor) -> Arc<PolicyView> {
+        let next_flip = copy.state.flips_after(anchor.steady_time()).next().map(|(at, _)| *at);
+        let first_skipped = next_flip.filter(|at| *at <= anchor.time());
+
+        self.latest.take_if(|it| !Arc::ptr_eq(&it.copy, copy) || it.first_skipped != first_skipped);
+        if let Some(latest) = &self.latest {
+            return latest.view.clone();
+        }
+        if first_skipped.is_none() {
+            return copy.clone();
+        }
+
+        let state = copy.state.without_grants_after(anchor.steady_time());
+
+        let view = Arc::new(PolicyView::new(state));
+        self.latest = Some(Restricted { copy: copy.clone(), first_skipped, view: view.clone() });
+        view
+    }
+
+    /// Forgets what was derived from a deleted copy.
+    pub fn release(&mut self) {
+        self.latest = None;
+    }
+}
