@@ -221,3 +221,20 @@ async fn a_jump_of_the_clock_ends_grants_but_starts_none_and_opens_no_store() {
     clock.set("+0");
     shop.until_reason(&refund("lee", 20.0), PERMIT).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_shops_log_has_its_refunds() {
+    let shop = Shop::enrol().await;
+    let _follower = shop.start(
+        "decision_log.file = 'decisions.json'
+        decision_log.one_in = 1
+        decision_log.identities = true",
+    );
+    shop.until_reason(&refund("kim", 19.99), PERMIT).await;
+    shop.cluster.stop(1);
+    shop.until_reason(&refund("lee", 80.5), "condition_failed").await;
+
+    let lines = "jq -c 'select(.decision) | [.subject, .decision]' decisions.json";
+    let expected = [r#"["user:kim","permit"]"#, r#"["user:lee","deny"]"#];
+    until_printed(&shop.shell, lines, &expected.join("\n")).await;
+}

@@ -6,7 +6,7 @@ use axum::http::Uri;
 use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigError, Proxy, Variables, load};
+use super::{ConfigError, DecisionLog, Proxy, Variables, load};
 
 /// A follower's settings. Those with a flag are described in [`FollowerFlags`].
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -22,6 +22,7 @@ pub struct FollowerConfig {
     pub tls: FollowerTls,
     /// Whether a machine without a hardware clock stops deciding after a reboot, until contact.
     pub require_hardware_clock: bool,
+    pub decision_log: Option<DecisionLog>,
     /// The log filter.
     pub log: Option<String>,
 }

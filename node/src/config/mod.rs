@@ -19,7 +19,7 @@ mod tests;
 mod tls;
 mod variables;
 
-use std::num::NonZeroUsize;
+use std::num::{NonZeroU64, NonZeroUsize};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -163,6 +163,10 @@ pub struct DecisionLog {
     /// File to which decisions are appended as JSON lines, or `-` for standard output. If the file
     /// is moved for log rotation, the node creates a new one within a second.
     pub file: PathBuf,
+    /// Size at which the file is renamed with the suffix `.1`, replacing the previous one. If unset,
+    /// a node does not rotate the file, and a follower does so at 100 MiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rotate_bytes: Option<NonZeroU64>,
     /// Sampling rate: one in every N decisions is logged. With 1 or 0, all are logged.
     #[serde(default = "one_in")]
     pub one_in: u64,

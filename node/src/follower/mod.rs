@@ -16,13 +16,13 @@ mod upstream;
 mod verify;
 
 use std::fmt::Display;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_pdp::admission::Admission;
 use bailiwick_pdp::authn::jwks::KeySets;
 use bailiwick_pdp::consistency::Reader;
-use bailiwick_pdp::decision_log::DecisionLog;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_pdp::{Pdp, http};
 use bailiwick_policy::limits::{FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN};
@@ -43,9 +43,11 @@ pub use self::upstream::Upstream;
 use self::verify::Trust;
 use crate::config::{FollowerConfig, Shares};
 use crate::error::BoxError;
-use crate::server::{Host, StopSignals, Supervisor};
+use crate::server::{Host, StopSignals, Supervisor, flush_decision_log, start_decision_log};
 
 const REQUEST_THREADS: usize = 2;
+/// The default of `decision_log.rotate_bytes`, since nobody rotates the files of a shop's computer.
+const LOG_ROTATE_BYTES: u64 = 100 << 20;
 /// How often the listener's certificate is read again.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -68,13 +70,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
 
     let runtime = &Handle::current();
     let source = Arc::new(Source::new(host.boot_id(), trusts_clock(host, config)));
-    let reader = Reader::new(source.clone(), Duration::from_millis(FOLLOWER_OFFLINE_MS_MIN));
-    // The source applies the offline period of each copy.
-    reader.set_stale_answers(Some(Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX)));
-    let admission =
-        Admission::new(Shares::default().quotas(), BackgroundPool::new(runtime.clone()));
-    let pdp =
-        Pdp::new(reader, admission, KeySets::load(None, &config.data)?, DecisionLog::default());
+    let pdp = build_pdp(config, &source)?;
     let mut synchroniser = Synchroniser::open(pdp.clone(), source.clone(), disk, trust, upstream);
     synchroniser.checkpoint();
 
@@ -112,7 +108,23 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     stop.cancel();
     listeners.join().await;
     synchroniser.checkpoint();
+    flush_decision_log(&pdp).await;
     result
+}
+
+fn build_pdp(config: &FollowerConfig, source: &Arc<Source>) -> Result<Pdp, BoxError> {
+    let reader = Reader::new(source.clone(), Duration::from_millis(FOLLOWER_OFFLINE_MS_MIN));
+    // The source applies the offline period of each copy.
+    reader.set_stale_answers(Some(Duration::from_millis(FOLLOWER_OFFLINE_MS_MAX)));
+
+    let mut log = config.decision_log.clone();
+    if let Some(log) = &mut log {
+        log.rotate_bytes = log.rotate_bytes.or(NonZeroU64::new(LOG_ROTATE_BYTES));
+    }
+
+    let pool = BackgroundPool::new(Handle::current());
+    let admission = Admission::new(Shares::default().quotas(), pool);
+    Ok(Pdp::new(reader, admission, KeySets::load(None, &config.data)?, start_decision_log(log)?))
 }
 
 fn trusts_clock(host: &dyn Host, config: &FollowerConfig) -> bool {

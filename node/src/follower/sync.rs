@@ -247,7 +247,7 @@ impl Synchroniser {
 
     fn delete_files(&self) {
         if let Err(error) = self.disk.delete_except(&[]) {
-            error!(%error, "cannot delete the outdated copy: empty the data directory");
+            error!(%error, "cannot delete the outdated copy: delete `bailiwick-copy-*` in `data`");
         }
     }
 

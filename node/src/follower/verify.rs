@@ -45,7 +45,10 @@ pub enum Refusal {
     Foreign,
     #[error("the copy answers an earlier request: a proxy must not cache responses")]
     Replayed,
-    #[error("the copy (revision {0}) is older than the one in use: if that lasts, empty `data`")]
+    #[error(
+        "the copy (revision {0}) is older than the one in use: if that lasts, stop the follower and \
+         delete `bailiwick-copy-*` in `data`"
+    )]
     Older(Revision),
     #[error("the copy has a newer format ({0}): upgrade this follower")]
     Newer(String),

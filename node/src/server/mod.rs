@@ -1,6 +1,7 @@
 //! Runs one node: builds its layers in dependency order, supervises them, and stops them in
 //! reverse.
 
+mod decision_log;
 mod host;
 mod node_id;
 mod reload;
@@ -15,7 +16,6 @@ use std::time::Duration;
 use bailiwick_pdp::admission::{Admission, CONNECTIONS_MAX};
 use bailiwick_pdp::authn::jwks::KeySets;
 use bailiwick_pdp::consistency::Reader;
-use bailiwick_pdp::decision_log::{self, DecisionLog, Target};
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_pdp::{Pdp, http};
@@ -23,19 +23,18 @@ use bailiwick_policy::object::Secret;
 use bailiwick_rpc::net::{Listener, Net};
 use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_rpc::server::{Limits, NodeName, Stats, serve_connections};
-use bailiwick_storage::{
-    Fault, Folders, IdentityExpectation, Opened, UsageRead, UsageStore, disk_free,
-};
+use bailiwick_storage::{Fault, Folders, IdentityExpectation, Opened, UsageRead, UsageStore};
 use tokio::runtime::Handle;
 use tokio::signal::unix::SignalKind;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
 use crate::cluster::{Cluster, PeerApi};
-use crate::config::{self, Config};
+use crate::config::Config;
 use crate::error::BoxError;
 use crate::service::{Dependencies, Service};
 use crate::{api, process, recovery};
+pub(crate) use decision_log::{flush_decision_log, start_decision_log};
 pub use host::Host;
 pub(crate) use host::System;
 use signals::StopSignal;
@@ -246,9 +245,7 @@ async fn run(
     peer_listener.join().await;
     cluster.apply_committed().await;
     service.flush_usage().await;
-    let flush = tokio::task::spawn_blocking(move || pdp.decision_log().flush());
-    // The reader of the decision log may have stopped reading.
-    drop(tokio::time::timeout(Duration::from_secs(1), flush).await);
+    flush_decision_log(&pdp).await;
     cluster.close_storage().await?;
     drop(watchdog);
     result
@@ -319,18 +316,7 @@ impl Data {
 fn decision_point(config: &Config, reader: Reader, pool: BackgroundPool) -> Result<Pdp, BoxError> {
     let key_sets = KeySets::load(config.issuer_ca.as_deref(), &config.data)?
         .with_proxy(config.issuer_proxy.clone());
-    let decision_log = match &config.decision_log {
-        Some(config::DecisionLog { file, one_in, all_denials, identities }) => {
-            let target = match file.to_str() {
-                Some("-") => Target::Stdout,
-                _ => Target::File { path: file.clone(), has_space: has_free_space },
-            };
-            let (one_in, all_denials, identities) = (*one_in, *all_denials, *identities);
-            DecisionLog::start(target, decision_log::Settings { one_in, all_denials, identities })
-                .map_err(|error| format!("`decision_log`: {error}"))?
-        }
-        None => DecisionLog::default(),
-    };
+    let decision_log = start_decision_log(config.decision_log.clone())?;
     Ok(Pdp::new(reader, Admission::new(config.shares.quotas(), pool), key_sets, decision_log))
 }
 
@@ -342,12 +328,6 @@ fn record_first_operator(pdp: &Pdp, file: &Path) {
     if let Some((hash, facts)) = operator.certificate_fingerprint.zip(operator.certificate) {
         pdp.seen_certificates().record(&Secret::CertificateFingerprint(hash), &facts, wall_clock());
     }
-}
-
-/// Whether a log file may grow. It may share its disk with the data, and changes are rejected once
-/// that is full. If the free space is unknown, the file may grow.
-fn has_free_space(file: &Path) -> bool {
-    disk_free(file).ok().is_none_or(|space| space.has_spare_room())
 }
 
 fn spawn_service_tasks(tasks: &mut Supervisor, runtime: &Handle, service: &Service, pdp: &Pdp) {

@@ -3,6 +3,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
+use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -27,6 +28,8 @@ pub enum Target {
     /// A file, which is reopened for each write so that it can be rotated.
     File {
         path: PathBuf,
+        /// The size at which the file replaces the previous one, whose name ends with `.1`.
+        rotate_bytes: Option<NonZeroU64>,
         /// Whether the file may grow. Lines are dropped while it may not.
         has_space: fn(&Path) -> bool,
     },
@@ -48,6 +51,8 @@ pub(super) struct Output {
     /// Whether the last write failed. It is locked during a write, which keeps lines in order.
     has_failed: Mutex<bool>,
     dropped: AtomicU64,
+    /// The bytes of low priority that were offered since the last rotation.
+    low_priority_bytes: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -69,15 +74,23 @@ impl Output {
     }
 
     fn new(target: Target) -> Self {
-        Self { target, pending: Mutex::default(), has_failed: false.into(), dropped: 0.into() }
+        Self {
+            target,
+            pending: Mutex::default(),
+            has_failed: false.into(),
+            dropped: 0.into(),
+            low_priority_bytes: 0.into(),
+        }
     }
 
     pub fn push(&self, line: &impl Serialize, priority: Priority) {
         let mut bytes = Vec::with_capacity(LINE_BYTES);
         let is_encoded = serde_json::to_writer(&mut bytes, line).is_ok();
         bytes.push(b'\n');
+        let is_wanted = is_encoded && self.has_share_of_file(priority, bytes.len());
+
         let mut pending = self.pending.lock();
-        if is_encoded && pending.bytes.len() + bytes.len() <= BUFFER_BYTES / 8 * priority as usize {
+        if is_wanted && pending.bytes.len() + bytes.len() <= BUFFER_BYTES / 8 * priority as usize {
             pending.bytes.extend_from_slice(&bytes);
             pending.count += 1;
         } else {
@@ -88,7 +101,7 @@ impl Output {
     pub fn flush(&self) {
         let mut has_failed = self.has_failed.lock();
         let lines = std::mem::take(&mut *self.pending.lock());
-        let result = self.target.write(&lines.bytes);
+        let result = self.rotate_if_full().and_then(|()| self.target.write(&lines.bytes));
         if let Err(error) = &result {
             self.dropped.fetch_add(lines.count, Ordering::Relaxed);
             if !*has_failed {
@@ -102,13 +115,34 @@ impl Output {
     pub fn dropped(&self) -> u64 {
         self.dropped.load(Ordering::Relaxed)
     }
+
+    /// Anyone can cause lines of low priority, so they must not rotate the others away.
+    fn has_share_of_file(&self, priority: Priority, length: usize) -> bool {
+        match (priority, &self.target) {
+            (Priority::Low, Target::File { rotate_bytes: Some(limit), .. }) => {
+                self.low_priority_bytes.fetch_add(length as u64, Ordering::Relaxed)
+                    < limit.get() / 10
+            }
+            _unlimited => true,
+        }
+    }
+
+    fn rotate_if_full(&self) -> io::Result<()> {
+        if let Target::File { path, rotate_bytes: Some(limit), .. } = &self.target
+            && path.metadata().is_ok_and(|file| file.len() >= limit.get())
+        {
+            std::fs::rename(path, path.with_added_extension("1"))?;
+            self.low_priority_bytes.store(0, Ordering::Relaxed);
+        }
+        Ok(())
+    }
 }
 
 impl Target {
     fn write(&self, bytes: &[u8]) -> io::Result<()> {
         match self {
             Self::Stdout => io::stdout().write_all(bytes),
-            Self::File { path, has_space } if has_space(path) => open(path)?.write_all(bytes),
+            Self::File { path, has_space, .. } if has_space(path) => open(path)?.write_all(bytes),
             Self::File { .. } => {
                 Err(io::Error::other("the disk is nearly full: delete old decision log files"))
             }
@@ -143,12 +177,30 @@ mod tests {
         ];
         for (name, has_space, expected) in cases {
             let path = dir.path().join(name);
-            let output = Output::new(Target::File { path: path.clone(), has_space });
+            let output =
+                Output::new(Target::File { path: path.clone(), rotate_bytes: None, has_space });
             output.push(&"a\nb", Priority::Normal);
             output.flush();
             let text = std::fs::read_to_string(path).unwrap_or_default();
             assert_eq!((text.as_str(), output.dropped()), expected);
         }
+    }
+
+    #[test]
+    fn a_full_file_replaces_the_previous_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("log.json");
+        let rotate_bytes = NonZeroU64::new(4);
+        let output = Output::new(Target::File { path, rotate_bytes, has_space: |_| true });
+
+        for line in 1..=5 {
+            output.push(&line, Priority::Normal);
+            output.push(&"a flood that would fill the file", Priority::Low);
+            output.flush();
+        }
+
+        let read = |name| std::fs::read_to_string(dir.path().join(name)).unwrap();
+        assert_eq!(["log.json.1", "log.json"].map(read), ["3\n4\n", "5\n"]);
     }
 
     #[test]
