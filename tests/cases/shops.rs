@@ -228,13 +228,17 @@ async fn the_shops_log_has_its_refunds() {
     let _follower = shop.start(
         "decision_log.file = 'decisions.json'
         decision_log.one_in = 1
+        decision_log.properties = ['resource.amount', 'context.mfa']
         decision_log.identities = true",
     );
     shop.until_reason(&refund("kim", 19.99), PERMIT).await;
     shop.cluster.stop(1);
     shop.until_reason(&refund("lee", 80.5), "condition_failed").await;
 
-    let lines = "jq -c 'select(.decision) | [.subject, .decision]' decisions.json";
-    let expected = [r#"["user:kim","permit"]"#, r#"["user:lee","deny"]"#];
+    let lines = "jq -c 'select(.decision) | [.subject, .decision, .resource_id, .properties]' decisions.json";
+    let expected = [
+        r#"["user:kim","permit","receipt-7",{"resource.amount":19.99}]"#,
+        r#"["user:lee","deny","receipt-7",{"resource.amount":80.5}]"#,
+    ];
     until_printed(&shop.shell, lines, &expected.join("\n")).await;
 }

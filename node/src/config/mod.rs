@@ -25,6 +25,7 @@ use std::time::Duration;
 
 use bailiwick_pdp::authn::jwks::is_proxy_url;
 use bailiwick_pdp::http::authzen::is_base_url;
+use bailiwick_policy::condition::Property;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
 use tracing_subscriber::EnvFilter;
@@ -177,6 +178,9 @@ pub struct DecisionLog {
     /// authentication and changes are then logged too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub identities: bool,
+    /// Properties of a request whose values are logged, such as `["resource.amount"]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub properties: Vec<Property>,
 }
 
 fn one_in() -> u64 {

@@ -11,14 +11,15 @@ use crate::config;
 
 pub fn start_decision_log(config: Option<config::DecisionLog>) -> Result<DecisionLog, String> {
     let Some(config) = config else { return Ok(DecisionLog::default()) };
-    let config::DecisionLog { file, rotate_bytes, one_in, all_denials, identities } = config;
+    let config::DecisionLog { file, rotate_bytes, one_in, all_denials, identities, properties } =
+        config;
 
     let target = if file == Path::new("-") {
         Target::Stdout
     } else {
         Target::File { path: file, rotate_bytes, has_space: has_free_space }
     };
-    DecisionLog::start(target, Settings { one_in, all_denials, identities })
+    DecisionLog::start(target, Settings { one_in, all_denials, identities, properties })
         .map_err(|error| format!("`decision_log`: {error}"))
 }
 

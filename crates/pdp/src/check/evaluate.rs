@@ -11,7 +11,7 @@ use bailiwick_policy::decide::target::{Selected, Target};
 use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::ids::OrgCode;
 
-use super::record::{Purpose, hidden_reason};
+use super::record::{Purpose, Resource, hidden_reason};
 use super::{PLACES_MAX, cooperate, is_historical, loggable_path, resolve_org};
 use crate::admission::Tenant;
 use crate::authn::Authenticated;
@@ -125,15 +125,20 @@ impl Pdp {
         } else {
             Reason::OrgUnknown.into()
         };
-        let resource = (ResourceType::parse(&resource.kind), &*resource.id);
-        let mapped = Mapped::new(&state.platform, stored, action, resource);
+        let resource_type = ResourceType::parse(&resource.kind);
+        let mapped = Mapped::new(&state.platform, stored, action, (resource_type, &*resource.id));
+        let resource = Resource {
+            text: &mapped.label,
+            id: matches!(resource_type, ResourceType::Entity(_)).then_some(&*resource.id),
+            properties: Some(properties),
+        };
 
         let target = mapped.target(properties, || self.reader().now());
         let selected = target.select(org, subject, |request| decide(&view.index, request));
         if selected.is_unknown() {
             return unresolved(unknown);
         }
-        let (label, decision) = (&mapped.label, decide(&view.index, &selected.request));
+        let decision = decide(&view.index, &selected.request);
 
         // These denials are not the index's, and must not be recorded as the use of a grant.
         let refusal: Option<(Decision, Option<&'static str>)> = if mapped.is_unknown_route {
@@ -151,7 +156,7 @@ impl Pdp {
         let Some((decision, vetoed)) =
             refusal.filter(|_| hidden_reason(viewer, state, &selected.request).is_none())
         else {
-            let decision = self.decide(viewer, &selected, label, purpose, read);
+            let decision = self.decide(viewer, &selected, resource, purpose, read);
             return Answer::new(decision, &selected, state);
         };
         self.count(decision.reason.into(), read);
@@ -160,7 +165,7 @@ impl Pdp {
         }
         if let Purpose::Enforce(caller) = purpose {
             self.usage().traffic().count(state, org, true);
-            self.record(caller, &selected, label, read, decision, vetoed);
+            self.record(caller, &selected, resource, read, decision, vetoed);
         }
         Answer::denied(vetoed.unwrap_or(decision.reason.as_str()))
     }
@@ -185,6 +190,8 @@ impl Pdp {
                 resource: &format!("{}:{}", &*resource.kind, loggable_path(&resource.id)),
                 endpoint: Some("*"),
                 place: properties.resource.text(Properties::PLACE),
+                resource_id: None,
+                properties: Some(properties),
             };
             let answer = self.answered(read, reason.to_released().into(), reason, None);
             self.decision_log().decision(caller, &asked, &answer);

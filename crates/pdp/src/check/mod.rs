@@ -29,8 +29,8 @@ use crate::freshness::millis_rounded_up;
 use crate::{Error, Pdp};
 pub use assumed::{assume_at, assumed_size, test_at};
 pub use explain::explain_at;
-use record::Purpose;
 pub(crate) use record::loggable_path;
+use record::{Purpose, Resource};
 
 /// Maximum total number of places listed by the permits of one batch.
 // limits.md: requests
@@ -132,7 +132,8 @@ impl Pdp {
         let purpose = if is_live { Purpose::Enforce(authenticated) } else { Purpose::Inspect };
         let target = parsed.target(&read.view.state, || self.reader().now());
         let selected = target.select(parsed.org, parsed.subject, |it| decide(&read.view.index, it));
-        let decision = self.decide(&viewer, &selected, &request.resource, purpose, &read);
+        let resource = parsed.resource(&request.resource);
+        let decision = self.decide(&viewer, &selected, resource, purpose, &read);
         let reply = build_reply(decision, &read, &read.view.state, &selected);
         if let Some(veto) = veto {
             let vetoed = veto(&reply);
@@ -142,7 +143,7 @@ impl Pdp {
                 // Only now is it certain that the grant was used.
                 self.usage().decide(&read.view, &selected.request);
             }
-            self.record(authenticated, &selected, &request.resource, &read, decision, vetoed);
+            self.record(authenticated, &selected, resource, &read, decision, vetoed);
         }
         Ok(reply)
     }
@@ -239,6 +240,7 @@ impl Pdp {
             cooperate(index).await;
             let target = parsed.target(&read.view.state, || self.reader().now());
             let selected = target.select(org, parsed.subject, |it| decide(&read.view.index, it));
+            let resource = parsed.resource(resource);
             let decision = self.decide(&viewer, &selected, resource, purpose, &read);
             let CheckReply { decision, reason, obligations, places, would_deny, .. } =
                 build_reply(decision, &read, &read.view.state, &selected);
@@ -350,6 +352,14 @@ impl<'a> Parsed<'a> {
 
     pub fn target(&'a self, state: &'a State, now: impl FnOnce() -> Tick) -> Target<'a> {
         self.asked.target(state, self.org, self.context, || Some(now()))
+    }
+
+    fn resource(&'a self, text: &'a str) -> Resource<'a> {
+        let properties = match &self.asked {
+            Asked::Action(action) => Some(&action.properties),
+            Asked::Plain(_) => None,
+        };
+        Resource { text, id: None, properties }
     }
 }
 

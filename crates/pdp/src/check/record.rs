@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 
 use bailiwick_policy::authority::visibility::Viewer;
+use bailiwick_policy::condition::Properties;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::reason::DecisionReason;
@@ -28,13 +29,22 @@ pub(super) enum Purpose<'a> {
     Inspect,
 }
 
+/// The resource of a request, as the caller wrote it.
+#[derive(Clone, Copy)]
+pub(super) struct Resource<'a> {
+    pub text: &'a str,
+    /// The ID of an entity's instance.
+    pub id: Option<&'a str>,
+    pub properties: Option<&'a Properties>,
+}
+
 impl Pdp {
-    /// Decides a request. `resource` is the resource as the caller wrote it.
+    /// Decides a request.
     pub(super) fn decide(
         &self,
         viewer: &Viewer,
         selected: &Selected<'_>,
-        resource: &str,
+        resource: Resource<'_>,
         purpose: Purpose<'_>,
         read: &ReadView,
     ) -> Decision {
@@ -74,7 +84,7 @@ impl Pdp {
         &self,
         caller: &Authenticated,
         selected: &Selected<'_>,
-        resource: &str,
+        resource: Resource<'_>,
         read: &ReadView,
         decision: Decision,
         vetoed: Option<&'static str>,
@@ -83,7 +93,7 @@ impl Pdp {
         let answer = self.answered(read, decision, selected.reason(decision), vetoed);
         // Nobody could read the feed of an unknown organisation.
         if answer.is_denial() && decision.reason != Reason::OrgUnknown {
-            let (action, target) = describe(request, selected.label(decision), resource);
+            let (action, target) = describe(request, selected.label(decision), resource.text);
             let subject = request.subject.to_string();
             let denied = DeniedRequest {
                 org: request.org,
@@ -120,7 +130,7 @@ impl Pdp {
         &self,
         caller: &Authenticated,
         selected: &Selected<'_>,
-        resource: &str,
+        resource: Resource<'_>,
         read: &ReadView,
         decision: Decision,
         vetoed: Option<&'static str>,
@@ -130,8 +140,8 @@ impl Pdp {
         if !self.decision_log().should_log(answer.is_denial()) {
             return;
         }
-        let (action, target) = describe(request, selected.label(decision), resource);
-        let endpoint = match Ask::parse(&action, resource) {
+        let (action, target) = describe(request, selected.label(decision), resource.text);
+        let endpoint = match Ask::parse(&action, resource.text) {
             Ok(Ask::Endpoint { method, path }) => {
                 let state = &read.view.state;
                 let find = |org| MatchedEndpoint::find(&state.platform, org, method, path).ok();
@@ -154,6 +164,8 @@ impl Pdp {
             resource: &target,
             endpoint,
             place: request.context.place.or(store.as_deref()),
+            resource_id: resource.id,
+            properties: resource.properties,
         };
         self.decision_log().decision(caller, &asked, &answer);
     }

@@ -5,15 +5,18 @@
 
 mod output;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use bailiwick_policy::condition::{Properties, Property, Value};
 use bailiwick_policy::decide::request::{Obligations, Reason, Subject, Verdict};
 use bailiwick_policy::ids::{CredentialId, RequestId, Revision};
 use bailiwick_rpc::api::SubmitReply;
 use bailiwick_rpc::auth_log;
 use bailiwick_rpc::identity::Source;
 use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
 
 use crate::authn::Authenticated;
 use crate::freshness::wall_clock;
@@ -24,7 +27,7 @@ use output::{Output, Priority};
 const TEXT_BYTES_MAX: usize = 1_024;
 
 /// What the log contains.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Settings {
     /// One in this many decisions is logged. 0 counts as 1.
     pub one_in: u64,
@@ -32,6 +35,8 @@ pub struct Settings {
     pub all_denials: bool,
     /// Whether lines identify users, paths and callers.
     pub identities: bool,
+    /// The properties whose values are logged.
+    pub properties: Vec<Property>,
 }
 
 /// Samples decisions and formats their lines. Clones share their state. The default value logs
@@ -53,6 +58,9 @@ pub(crate) struct Asked<'a> {
     /// For an API call, the template that it matched, or `*`.
     pub endpoint: Option<&'a str>,
     pub place: Option<&'a str>,
+    /// The ID of the instance, which only AuthZEN requests have.
+    pub resource_id: Option<&'a str>,
+    pub properties: Option<&'a Properties>,
 }
 
 /// The answer to a request.
@@ -106,12 +114,15 @@ struct DecisionBody<'a> {
     answer: &'a Answered,
     #[serde(flatten)]
     details: Option<Details<'a>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    properties: BTreeMap<String, Box<RawValue>>,
 }
 
 #[derive(Serialize)]
 struct Details<'a> {
     endpoint: Option<&'a str>,
     place: Option<&'a str>,
+    resource_id: Option<&'a str>,
 }
 
 #[derive(Default, Serialize)]
@@ -148,14 +159,19 @@ impl DecisionLog {
 
     /// Logs a decision that [`Self::should_log`] has selected.
     pub(crate) fn decision(&self, caller: &Authenticated, asked: &Asked<'_>, answer: &Answered) {
-        let Asked { org, subject, action, resource, endpoint, place } = *asked;
+        let Asked { org, subject, action, resource, endpoint, place, resource_id, properties } =
+            *asked;
         let (subject, resource, details) = if self.settings.identities {
-            (subject, resource, Some(Details { endpoint, place: place.map(truncate) }))
+            let place = place.map(truncate);
+            let resource_id = resource_id.map(truncate);
+            (subject, resource, Some(Details { endpoint, place, resource_id }))
         } else {
             (mask(subject), endpoint.unwrap_or(resource), None)
         };
         let [org, subject, action, resource] = [org, subject, action, resource].map(truncate);
-        let body = DecisionBody { org, subject, action, resource, answer, details };
+        let properties = properties.map(|all| self.chosen(all)).unwrap_or_default();
+
+        let body = DecisionBody { org, subject, action, resource, answer, details, properties };
         self.write("decision", Some(&caller.credential), caller.source(), body, Priority::Normal);
     }
 
@@ -214,6 +230,12 @@ impl DecisionLog {
         self.output.as_ref().map_or(0, |output| output.dropped())
     }
 
+    fn chosen(&self, properties: &Properties) -> BTreeMap<String, Box<RawValue>> {
+        let entry =
+            |name: &Property| Some((name.to_string(), to_json(properties.get(name)?).ok()?));
+        self.settings.properties.iter().filter_map(entry).collect()
+    }
+
     fn failure(&self, credential: Option<&CredentialId>, source: &Source, body: FailureBody<'_>) {
         if self.settings.identities && self.should_log(true) {
             self.write("authentication_failure", credential, source, body, Priority::Low);
@@ -255,6 +277,17 @@ fn mask(subject: &str) -> &str {
         Ok(Subject::User(_)) => "user:*",
         Err(_) => "*",
     }
+}
+
+/// A number keeps its digits, which a float would round.
+fn to_json(value: &Value) -> serde_json::Result<Box<RawValue>> {
+    let text = value.to_plain();
+    let as_text = || to_raw_value(truncate(&text));
+
+    if matches!(value, Value::Text(_)) || text.len() > TEXT_BYTES_MAX {
+        return as_text();
+    }
+    RawValue::from_string(text.clone()).or_else(|_| as_text())
 }
 
 fn truncate(text: &str) -> &str {

@@ -37,7 +37,7 @@ fn candidates(kind: Kind) -> Vec<Value> {
         Kind::Text => ["2024", "other", "a.example:1", "https://a.example"].map(Value::from).into(),
         Kind::Integer => [2, 50, 1_200, 20_000].map(Value::Integer).into(),
         Kind::Boolean => vec![true.into(), false.into()],
-        Kind::Other => vec![member.parse().unwrap()],
+        Kind::Other => vec![member.parse().unwrap(), vec!["resource.amount"].into()],
     }
 }
 
