@@ -223,7 +223,7 @@ async fn a_jump_of_the_clock_ends_grants_but_starts_none_and_opens_no_store() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_shops_log_has_its_refunds() {
+async fn the_shops_log_has_its_refunds_but_not_its_hidden_buttons() {
     let shop = Shop::enrol().await;
     let _follower = shop.start(
         "decision_log.file = 'decisions.json'
@@ -233,6 +233,10 @@ async fn the_shops_log_has_its_refunds() {
     );
     shop.until_reason(&refund("kim", 19.99), PERMIT).await;
     shop.cluster.stop(1);
+
+    let buttons = json!({"evaluations": [refund("kim", 900.0)], "options": {"display_only": true}});
+    let answers = shop.shell.output(&shop.post("evaluations", &buttons));
+    assert_eq!(answers, r#"{"evaluations":[{"decision":false}]}"#);
     shop.until_reason(&refund("lee", 80.5), "condition_failed").await;
 
     let lines = "jq -c 'select(.decision) | [.subject, .decision, .resource_id, .properties]' decisions.json";

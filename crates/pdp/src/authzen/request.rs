@@ -32,6 +32,8 @@ pub(crate) struct Evaluations {
     pub items: Vec<Result<Evaluation, MissingField>>,
     /// `None` if the request is a single evaluation.
     pub batch: Option<BatchOptions>,
+    /// Whether the caller only decides what to show, and will check again before it acts.
+    pub is_display_only: bool,
     /// The memory that the request takes.
     pub bytes: usize,
 }
@@ -125,8 +127,10 @@ impl Evaluations {
                 ));
             }
         };
+
+        let is_display_only = options.display_only.unwrap_or(false);
         let Some(Array(items)) = evaluations.filter(|items| !items.0.is_empty()) else {
-            return Self::single(&defaults, body.len());
+            return Ok(Self { is_display_only, ..Self::single(&defaults, body.len())? });
         };
         let overhead =
             defaults.overhead() + items.iter().map(|item| item.overhead()).sum::<usize>();
@@ -134,6 +138,7 @@ impl Evaluations {
         Ok(Self {
             bytes: body.len() + overhead + size_of_val(items.as_slice()),
             items,
+            is_display_only,
             batch: Some(BatchOptions {
                 stop_at,
                 include_reasons: options.include_reasons.unwrap_or(false),
@@ -143,7 +148,12 @@ impl Evaluations {
 
     fn single(fields: &Fields, body_bytes: usize) -> Result<Self, Error> {
         let evaluation = fields.complete(&Fields::default())?;
-        Ok(Self { items: vec![Ok(evaluation)], batch: None, bytes: body_bytes + fields.overhead() })
+        Ok(Self {
+            items: vec![Ok(evaluation)],
+            batch: None,
+            is_display_only: false,
+            bytes: body_bytes + fields.overhead(),
+        })
     }
 }
 
@@ -254,6 +264,7 @@ struct ResourceFields {
 struct OptionFields {
     evaluations_semantic: Option<Text>,
     include_reasons: Option<bool>,
+    display_only: Option<bool>,
 }
 
 #[derive(Deserialize)]

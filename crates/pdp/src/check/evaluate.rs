@@ -69,8 +69,11 @@ impl Pdp {
             }
         })?;
         let viewer = self.viewer_at(authenticated, at, &read.view)?;
-        let purpose =
-            if is_historical(at) { Purpose::Inspect } else { Purpose::Enforce(authenticated) };
+        let purpose = if is_historical(at) || request.is_display_only {
+            Purpose::Inspect
+        } else {
+            Purpose::Enforce(authenticated)
+        };
         let mut answers = Vec::with_capacity(request.items.len());
         let mut places_listed = 0;
         for (index, item) in request.items.iter().enumerate() {

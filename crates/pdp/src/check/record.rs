@@ -25,7 +25,7 @@ use crate::deny_feed::DeniedRequest;
 pub(super) enum Purpose<'a> {
     /// This caller acts on the decision, so it counts as a use or as a denial.
     Enforce(&'a Authenticated),
-    /// A test or a query about the past, which only the metrics count.
+    /// A test, a query about the past or a choice of what to show, which only the metrics count.
     Inspect,
 }
 

@@ -101,7 +101,10 @@ fn schemas() -> Vec<(&'static str, Value)> {
         ];
         object(required, &[&common, more].concat())
     };
-    let options = object(&[], &[("evaluations_semantic", &text), ("include_reasons", &flag)]);
+    let options = object(
+        &[],
+        &[("evaluations_semantic", &text), ("include_reasons", &flag), ("display_only", &flag)],
+    );
     let filter_options = object(&[], &[("supports_operands", &flag)]);
     let paging = object(&[], &[("token", &text), ("limit", &count)]);
     let (obligations, context) = (list("Entity"), reference("DecisionContext"));
