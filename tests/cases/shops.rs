@@ -246,3 +246,26 @@ async fn the_shops_log_has_its_refunds_but_not_its_hidden_buttons() {
     ];
     until_printed(&shop.shell, lines, &expected.join("\n")).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_config_reads_a_followers_file() {
+    const CHECK: &str = "bailiwick-node check-config --config shop.toml";
+    let shop = Shop::enrol().await;
+    shop.configure("decision_log.file = 'copy/decisions.json'");
+    assert_eq!(
+        shop.shell.output(&format!("{CHECK}; test ! -e copy")),
+        "the configuration is valid"
+    );
+
+    for (line, message) in [
+        ("proxy = 'shop:hunter2@proxy'", "line 1: `proxy`: expected http://"),
+        ("proxy = 'http://shop:hunter2@proxy:1", "line 1"),
+        ("tls.peer_ca = 'missing.pem'", "missing.pem"),
+        ("decision_log.file = 'missing/log'", "cannot write `decision_log.file`"),
+        ("decision_log = { file = '-', properties = ['amount'] }", "expected resource.NAME"),
+    ] {
+        shop.configure(line);
+        let printed = shop.shell.expect(1, CHECK).stderr;
+        assert!(printed.contains(message) && !printed.contains("hunter2"), "{printed}");
+    }
+}

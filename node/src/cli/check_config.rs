@@ -1,4 +1,4 @@
-//! `check-config`: verifies the files that a configuration names, as `serve` would at startup.
+//! `check-config`: verifies the files that a configuration names, as `serve` or `follow` would.
 
 use std::path::Path;
 
@@ -7,9 +7,9 @@ use bailiwick_rpc::renewal::NodeTls;
 use bailiwick_storage::Identity;
 use rustix::fs::{Access, access};
 
-use crate::config::Config;
+use crate::config::{Config, DecisionLog, FollowerConfig};
 use crate::error::BoxError;
-use crate::recovery;
+use crate::{follower, recovery};
 
 /// Returns the first fault that would keep the node from starting. Writes nothing.
 pub fn run(config: &Config) -> Result<(), BoxError> {
@@ -33,7 +33,21 @@ pub fn run(config: &Config) -> Result<(), BoxError> {
         recovery::fingerprint_of(&config.first_operator)?;
     }
     KeySets::load(config.issuer_ca.as_deref(), &config.data)?;
-    if let Some(log) = config.decision_log.as_ref().filter(|log| log.file != Path::new("-")) {
+    check_log(config.decision_log.as_ref())
+}
+
+/// Like [`run`], for a follower.
+pub fn run_for_follower(config: &FollowerConfig) -> Result<(), BoxError> {
+    follower::check_files(config)?;
+
+    // The follower creates its data directory before it opens the log.
+    let is_created =
+        |log: &DecisionLog| log.file.parent() == Some(&config.data) && !config.data.exists();
+    check_log(config.decision_log.as_ref().filter(|log| !is_created(log)))
+}
+
+fn check_log(log: Option<&DecisionLog>) -> Result<(), BoxError> {
+    if let Some(log) = log.filter(|log| log.file != Path::new("-")) {
         let file = std::path::absolute(&log.file)?;
         let existing = if file.exists() { &file } else { file.parent().unwrap_or(&file) };
         access(existing, Access::WRITE_OK)

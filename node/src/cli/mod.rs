@@ -79,7 +79,7 @@ Example:
         #[command(flatten)]
         flags: FollowerFlags,
     },
-    /// Check a node's configuration and the files that it names, without starting the node
+    /// Check a node's or a follower's configuration and the files that it names, without starting it
     #[command(after_help = "\
 Run it as the node's user and with the node's environment. It changes nothing, and the node may be
 running.
@@ -189,11 +189,7 @@ pub fn main() -> ExitCode {
     let result = match cli.verb {
         Verb::Serve { config, overrides, moved } => serve(config, overrides, filter, moved),
         Verb::Follow { config, flags } => follow(config.as_deref(), &flags, &filter),
-        Verb::CheckConfig { config, overrides } => load(config.as_deref(), &overrides)
-            .and_then(|config| {
-                filter.apply(config.log.as_deref())?;
-                check_config::run(&config)
-            })
+        Verb::CheckConfig { config, overrides } => check(config.as_deref(), &overrides, &filter)
             .map(|()| println!("the configuration is valid")),
         Verb::Dev(options) => dev::run(options),
         Verb::Certs(options) => certs::run(&options),
@@ -245,6 +241,18 @@ fn follow(file: Option<&Path>, flags: &FollowerFlags, filter: &Filter) -> Result
     let config = FollowerConfig::resolve(file, &variables(), flags)?;
     filter.apply(config.log.as_deref())?;
     crate::follower::serve(&server::System::without_config(), &config)
+}
+
+fn check(file: Option<&Path>, overrides: &Overrides, filter: &Filter) -> Result<(), BoxError> {
+    if FollowerConfig::is_meant(file) {
+        let config = FollowerConfig::resolve(file, &variables(), overrides)?;
+        filter.apply(config.log.as_deref())?;
+        return check_config::run_for_follower(&config);
+    }
+
+    let config = load(file, overrides)?;
+    filter.apply(config.log.as_deref())?;
+    check_config::run(&config)
 }
 
 /// Reads the environment, and warns of misspelt variables.

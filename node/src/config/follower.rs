@@ -65,11 +65,21 @@ pub struct FollowerFlags {
 }
 
 impl FollowerConfig {
+    /// Whether a configuration has a setting that only a follower has.
+    pub fn is_meant(file: Option<&Path>) -> bool {
+        let text = file.and_then(|file| bailiwick_text::read(file).ok());
+        let table: toml::Table = text.and_then(|text| text.parse().ok()).unwrap_or_default();
+        let has_variable = std::env::var_os("BAILIWICK_UPSTREAM").is_some_and(|it| !it.is_empty());
+
+        !table.contains_key("cluster")
+            && (has_variable || table.contains_key("upstream") || table.contains_key("token_file"))
+    }
+
     /// Merges the file, the environment and the flags, and validates the result.
     pub fn resolve(
         file: Option<&Path>,
         variables: &Variables,
-        flags: &FollowerFlags,
+        flags: &impl Serialize,
     ) -> Result<Self, ConfigError> {
         load::resolve(file, variables, flags, |config: &mut Self, _| config.check())
     }

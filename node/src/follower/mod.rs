@@ -60,6 +60,16 @@ pub fn serve(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     result
 }
 
+/// Reads the keys and certificates as [`serve`] does, and writes nothing.
+pub(crate) fn check_files(config: &FollowerConfig) -> Result<(), BoxError> {
+    build_trust(config, &read_token(config)?)?;
+    read_certificates(&config.ca)?;
+    if config.web_listen.is_some() {
+        load_tls(config)?;
+    }
+    Ok(())
+}
+
 async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let (mut signals, _ignored) = (StopSignals::default(), host.signal(SignalKind::hangup())?);
     signals.listen(host)?;
