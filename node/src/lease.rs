@@ -10,6 +10,7 @@ use std::io::{self, Read};
 use std::time::Duration;
 
 use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::report::fleet::Machine;
 use bailiwick_policy::report::projection::Part;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
@@ -64,6 +65,7 @@ pub struct Poll {
     pub problem: Option<String>,
     /// The newest cluster version whose objects it can decode.
     pub version: Option<ClusterVersion>,
+    pub machine: Machine,
 }
 
 /// The response to a [`Poll`].

@@ -1,11 +1,13 @@
 //! A follower process in an ordinary shop: its network, its clock, its blocks and its log.
 
 use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
 use bailiwick_node::follower::Upstream;
 use bailiwick_node::lease::Report;
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::usage::Used;
+use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::script::{Background, Shell};
@@ -85,6 +87,12 @@ impl Shop {
     async fn until_reason(&self, request: &Value, reason: &str) {
         let script = format!("{} | jq -r .context.reason", self.post("evaluation", request));
         until_printed(&self.shell, &script, reason).await;
+    }
+
+    /// Waits until `follower list` shows a text.
+    async fn until_listed(&self, text: &str) {
+        let script = format!("operator --org acme follower list | grep -oF '{text}'");
+        until_printed(&self.shell, &script, text).await;
     }
 
     async fn until_logged(&self, text: &str) {
@@ -188,6 +196,7 @@ async fn a_clock_before_the_start_of_the_nodes_certificate_does_not_prevent_conn
     let shop = Shop::enrol().await;
     let _follower = shop.start_with_clock("-1000d");
     shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+    shop.until_listed("its clock is wrong").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -268,4 +277,23 @@ async fn check_config_reads_a_followers_file() {
         let printed = shop.shell.expect(1, CHECK).stderr;
         assert!(printed.contains(message) && !printed.contains("hunter2"), "{printed}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn head_office_sees_the_build_and_an_expiring_certificate() {
+    let shop = Shop::enrol().await;
+    let company = Authority::create("company").expect("a CA");
+    let day = Duration::from_secs(24 * 3_600);
+    let now = SystemTime::now();
+
+    for (name, end, note) in [("old", now - day, "has expired"), ("new", now + day, "expires soon")]
+    {
+        let issued = company.issue_operator_for(name, (now - 9 * day, end)).expect("a certificate");
+        issued.write(shop.cluster.folder(), name).expect("its files");
+        let _follower = shop.start(&format!(
+            "web_listen = '127.0.0.1:0'\ntls = {{ certificate = '{name}.pem', key = '{name}.key' }}"
+        ));
+        shop.until_listed(&format!("its certificate {note}")).await;
+    }
+    shop.until_listed(env!("CARGO_PKG_VERSION")).await;
 }

@@ -83,6 +83,11 @@ impl Anchor {
         }
     }
 
+    /// How far the wall clock is ahead of the cluster's time.
+    pub fn clock_error_ms(&self) -> i64 {
+        self.wall.as_millis() as i64 - self.time.as_millis() as i64
+    }
+
     fn jump(&self) -> Duration {
         self.wall.saturating_sub(self.steady_wall)
     }

@@ -25,8 +25,11 @@ use bailiwick_pdp::authn::jwks::KeySets;
 use bailiwick_pdp::consistency::Reader;
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_pdp::{Pdp, http};
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::{FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN};
+use bailiwick_policy::report::fleet::Machine;
 use bailiwick_rpc::net::Net;
+use bailiwick_rpc::renewal;
 use bailiwick_rpc::signed::is_node_certificate;
 use bailiwick_rpc::tls::{CallerTls, read_certificates};
 use bailiwick_rpc::token::Token;
@@ -80,6 +83,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
 
     let runtime = &Handle::current();
     let source = Arc::new(Source::new(host.boot_id(), trusts_clock(host, config)));
+    *source.machine.lock() = describe_machine(host);
     let pdp = build_pdp(config, &source)?;
     let mut synchroniser = Synchroniser::open(pdp.clone(), source.clone(), disk, trust, upstream);
     synchroniser.checkpoint();
@@ -91,8 +95,15 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
         net.bind(address).await.map_err(|error| format!("cannot listen on `{address}`: {error}"))
     };
     if let Some(address) = &config.web_listen {
-        let tls = Arc::new(load_tls(config)?);
-        duties.spawn("certificates", runtime, reload_tls(config.clone(), tls.clone()));
+        let (tls, expires) = load_tls(config)?;
+        source.machine.lock().certificate_expires = expires;
+
+        let tls = Arc::new(tls);
+        duties.spawn(
+            "certificates",
+            runtime,
+            reload_tls(config.clone(), tls.clone(), source.clone()),
+        );
         let serving =
             server.clone().serve_tls(bind(address).await?, tls, routes::all(&pdp, &source));
         listeners.spawn("HTTP listener", runtime, serving);
@@ -137,6 +148,15 @@ fn build_pdp(config: &FollowerConfig, source: &Arc<Source>) -> Result<Pdp, BoxEr
     Ok(Pdp::new(reader, admission, KeySets::load(None, &config.data)?, start_decision_log(log)?))
 }
 
+fn describe_machine(host: &dyn Host) -> Machine {
+    let build = crate::cluster::build();
+
+    let mut machine = Machine::default();
+    machine.build = Some(format!("{} ({})", build.version_text(), build.commit_text()));
+    machine.lacks_hardware_clock = !host.has_hardware_clock();
+    machine
+}
+
 fn trusts_clock(host: &dyn Host, config: &FollowerConfig) -> bool {
     if host.has_hardware_clock() {
         return true;
@@ -175,7 +195,8 @@ fn read_token(config: &FollowerConfig) -> Result<Token, String> {
     Token::parse(bailiwick_text::trim(&text)).map_err(|error| failed(&error))
 }
 
-fn load_tls(config: &FollowerConfig) -> Result<CallerTls, BoxError> {
+/// Also returns when the certificate expires.
+fn load_tls(config: &FollowerConfig) -> Result<(CallerTls, Option<Tick>), BoxError> {
     let files = config.tls_files()?;
     let chain = read_certificates(&files.own.certificate)?;
     if chain.iter().any(|it| is_node_certificate(it, config.tls.peer_name.as_deref())) {
@@ -185,14 +206,19 @@ fn load_tls(config: &FollowerConfig) -> Result<CallerTls, BoxError> {
                 .into(),
         );
     }
-    Ok(CallerTls::load(&files)?)
+
+    let end_seconds = chain.iter().filter_map(|it| renewal::end(it)).min();
+    Ok((CallerTls::load(&files)?, end_seconds.map(|seconds| Tick(seconds * 1_000))))
 }
 
-async fn reload_tls(config: FollowerConfig, tls: Arc<CallerTls>) {
+async fn reload_tls(config: FollowerConfig, tls: Arc<CallerTls>, source: Arc<Source>) {
     loop {
         tokio::time::sleep(RELOAD_INTERVAL).await;
         match load_tls(&config) {
-            Ok(new) => tls.replace_with(&new),
+            Ok((new, expires)) => {
+                tls.replace_with(&new);
+                source.machine.lock().certificate_expires = expires;
+            }
             Err(error) => {
                 warn!(%error, "cannot reload the certificate: the previous one stays in use")
             }

@@ -11,6 +11,7 @@ use bailiwick_pdp::stale::{StaleAnswers, StaleRefusal};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::report::fleet::Machine;
 use bailiwick_policy::state::State;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -31,6 +32,8 @@ pub struct Source {
     pub is_connected: AtomicBool,
     /// Asks for a poll that does not wait for a change.
     pub poll_now: Notify,
+    /// The part of [`Self::describe`] that does not depend on the copy.
+    pub machine: Mutex<Machine>,
     held: watch::Sender<Result<Held, Unusable>>,
     freshness: Freshness,
     restrictions: Mutex<Restrictions>,
@@ -66,6 +69,7 @@ impl Source {
             trusts_clock,
             is_connected: AtomicBool::new(false),
             poll_now: Notify::new(),
+            machine: Mutex::default(),
             held: watch::Sender::new(Err(Unusable::NoCopy)),
             freshness: Freshness::default(),
             restrictions: Mutex::default(),
@@ -89,6 +93,15 @@ impl Source {
             let (boot, wall) = (now.boot.saturating_sub(age), now.wall.saturating_sub(age));
             self.freshness.record(Timestamp { boot, wall }, Duration::ZERO);
         }
+    }
+
+    /// What a poll tells head office.
+    pub fn describe(&self) -> Machine {
+        let mut machine = self.machine.lock().clone();
+        let Ok((held, _)) = self.present() else { return machine };
+
+        machine.clock_error_ms = Some(held.anchor.clock_error_ms());
+        machine
     }
 
     /// The copy with the anchor for this moment, and an upper bound for its age.

@@ -187,6 +187,7 @@ impl Synchroniser {
             age_ms: self.source.present().ok().map(|(_, age)| millis_rounded_up(age)),
             problem: self.problem.clone(),
             version: Some(VersionRange::SUPPORTED.max),
+            machine: self.source.describe(),
         };
         self.upstream.not_before = old.as_ref().map(|it| it.lease.time).unwrap_or_default();
         let sent = Timestamp::now();

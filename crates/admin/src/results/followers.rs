@@ -7,6 +7,11 @@ use serde::Serialize;
 
 use super::time::Timestamp;
 
+/// How long before its expiry a follower's certificate needs attention.
+const CERTIFICATE_NOTICE_MS: u64 = 14 * 24 * 3_600_000;
+/// The error at which a follower's clock needs attention.
+const CLOCK_NOTICE_MS: u64 = 60_000;
+
 /// The followers that are not revoked.
 #[derive(Serialize, JsonSchema)]
 pub struct FollowerList {
@@ -33,6 +38,16 @@ pub struct FollowerRecord {
     pub erasure_pending: bool,
     /// Whether its build is too old for some of its place's objects, which its copy therefore lacks.
     pub outdated: bool,
+    /// Its version and commit.
+    pub build: Option<String>,
+    /// How far its clock is ahead of the cluster's. Negative if it is behind.
+    pub clock_error_ms: Option<i64>,
+    /// Whether it reports that its machine has no hardware clock.
+    pub lacks_hardware_clock: bool,
+    #[serde(skip)]
+    certificate_left_ms: Option<u64>,
+    /// When the certificate of its HTTPS listener expires.
+    pub certificate_expires: Option<Timestamp>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
@@ -57,10 +72,26 @@ pub fn not_current(reply: &FollowersReply) -> Vec<String> {
 impl FollowerRecord {
     /// What needs attention, apart from the status.
     pub fn note(&self) -> String {
-        let erasure = self.erasure_pending.then_some("an erasure has not reached it");
-        let outdated = self.outdated.then_some("upgrade it: it ignores rules, hours and loans");
-        Vec::from_iter(erasure.into_iter().chain(outdated).chain(self.problem.as_deref()))
-            .join("; ")
+        let has_wrong_clock =
+            self.clock_error_ms.is_some_and(|it| it.unsigned_abs() > CLOCK_NOTICE_MS);
+
+        let notes = [
+            self.erasure_pending.then_some("an erasure has not reached it"),
+            self.outdated.then_some("upgrade it: it ignores rules, hours and loans"),
+            self.problem.as_deref(),
+            self.certificate_note(),
+            has_wrong_clock.then_some("its clock is wrong"),
+            self.lacks_hardware_clock.then_some("no hardware clock"),
+        ];
+        Vec::from_iter(notes.into_iter().flatten()).join("; ")
+    }
+
+    fn certificate_note(&self) -> Option<&'static str> {
+        match self.certificate_left_ms? {
+            0 => Some("its certificate has expired"),
+            1..CERTIFICATE_NOTICE_MS => Some("its certificate expires soon"),
+            _later => None,
+        }
     }
 }
 
@@ -85,6 +116,8 @@ impl From<FollowersReply> for FollowerList {
 impl From<&FollowerRow> for FollowerRecord {
     fn from(row: &FollowerRow) -> Self {
         let contact = row.contact.as_ref();
+        let machine = contact.map(|it| it.machine.clone()).unwrap_or_default();
+
         Self {
             id: row.id.to_string(),
             settings: (&row.settings).into(),
@@ -94,6 +127,11 @@ impl From<&FollowerRow> for FollowerRecord {
             problem: contact.and_then(|it| it.problem.clone()),
             erasure_pending: row.is_erasure_pending,
             outdated: contact.is_some_and(|it| it.is_outdated),
+            build: machine.build,
+            clock_error_ms: machine.clock_error_ms,
+            lacks_hardware_clock: machine.lacks_hardware_clock,
+            certificate_left_ms: row.certificate_left_ms,
+            certificate_expires: machine.certificate_expires.map(Timestamp),
         }
     }
 }

@@ -25,6 +25,21 @@ pub struct Contact {
     pub problem: Option<String>,
     /// Whether its build is too old for some of its place's objects, which its copy therefore lacks.
     pub is_outdated: bool,
+    pub machine: Machine,
+}
+
+/// What a follower says of itself. The first followers say none of it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Machine {
+    /// Its version and commit.
+    pub build: Option<String>,
+    /// How far its clock is ahead of the cluster's. Negative if it is behind.
+    pub clock_error_ms: Option<i64>,
+    pub lacks_hardware_clock: bool,
+    /// When the certificate of its HTTPS listener expires.
+    pub certificate_expires: Option<Tick>,
 }
 
 /// Whether changes reach a follower.
@@ -53,6 +68,9 @@ pub struct FollowerRow {
     pub contact: Option<Contact>,
     /// Whether its disk may still hold a user who has been erased.
     pub is_erasure_pending: bool,
+    /// The time until its certificate expires, or 0 if it has.
+    #[serde(default)]
+    pub certificate_left_ms: Option<u64>,
 }
 
 impl FollowerStatus {
@@ -91,6 +109,8 @@ pub fn rows(state: &State, org: &OrgState, contacts: &Contacts, now: Tick) -> Ve
         let stored =
             org.attachments.get(&ObjectId::Credential(id.clone()), AttachmentKind::Follower);
         let edited = stored.map(|it| it.meta.revision).unwrap_or_default();
+        let expiry = contact.as_ref().and_then(|it| it.machine.certificate_expires);
+
         FollowerRow {
             id: id.clone(),
             settings: settings.clone(),
@@ -98,6 +118,7 @@ pub fn rows(state: &State, org: &OrgState, contacts: &Contacts, now: Tick) -> Ve
             status,
             contact,
             is_erasure_pending,
+            certificate_left_ms: expiry.map(|at| at.0.saturating_sub(now.0)),
         }
     };
     state.followers(org).map(row).collect()

@@ -155,6 +155,9 @@ impl Service {
         contact.revision =
             (poll.position.incarnation == own.incarnation).then_some(poll.position.revision);
         contact.problem = poll.problem.as_ref().map(printable);
+        contact.machine = poll.machine.clone();
+        contact.machine.build = poll.machine.build.as_ref().map(printable);
+
         self.0.followers.contacts.lock().insert(id, contact);
     }
 

@@ -167,10 +167,24 @@ impl Render for FollowerList {
                 it.last_contact.map_or("never".to_owned(), |time| time.to_string()),
                 it.revision.map(|revision| revision.to_string()).unwrap_or_default(),
                 it.settings.offline_for(),
+                it.build.clone().unwrap_or_default(),
+                it.clock_error_ms.map(|ms| format!("{:+}s", ms / 1_000)).unwrap_or_default(),
+                it.certificate_expires.map(|time| time.to_string()).unwrap_or_default(),
                 it.note(),
             ]
         };
-        let header = ["id", "place", "status", "last contact", "revision", "offline for", "note"];
+        let header = [
+            "id",
+            "place",
+            "status",
+            "last contact",
+            "revision",
+            "offline for",
+            "build",
+            "clock",
+            "TLS expiry",
+            "note",
+        ];
         text.table(&header, self.followers.iter().map(cells));
         for node in &self.silent_nodes {
             text.note(format!("no response from node {node}: its contacts are missing"));
