@@ -20,6 +20,7 @@ use crate::support::{one_node, settings, until_printed};
 
 const FOLLOW: &str = "bailiwick-node follow --config shop.toml 2>>shop.log";
 const PERMIT: &str = "permit_scope";
+const SUSPENDED: &str = "subject_inactive";
 const ENROL: &str = "
     for user in kim lee; do operator --org acme user create $user --place store:s1; done
     operator --org acme user-group create Cashiers
@@ -296,4 +297,50 @@ async fn head_office_sees_the_build_and_an_expiring_certificate() {
         shop.until_listed(&format!("its certificate {note}")).await;
     }
     shop.until_listed(env!("CARGO_PKG_VERSION")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_denies_offline_survives_a_restart_and_reaches_head_office() {
+    let shop = Shop::enrol().await;
+    shop.shell.output("operator --org acme user edit kim --external-id E-17");
+    let follower = shop.start("");
+    shop.until_reason(&refund("E-17", 20.0), PERMIT).await;
+    shop.cluster.stop(1);
+
+    let printed = shop.shell.output("bailiwick-node block --data copy user:E-17");
+    assert_eq!(printed, "blocked at this follower: user:kim");
+    shop.until_reason(&refund("E-17", 20.0), SUSPENDED).await;
+
+    drop(follower);
+    let _follower = shop.start("");
+    shop.until_reason(&refund("lee", 20.0), PERMIT).await;
+    let answer = shop.shell.output(&shop.post("evaluation", &refund("kim", 20.0)));
+    assert!(answer.contains(SUSPENDED), "{answer}");
+
+    shop.cluster.start_node(1).await;
+    shop.until_listed("blocked in the shop: user:kim").await;
+    shop.shell.output("operator --org acme suspend user lee");
+    shop.until_reason(&refund("lee", 20.0), SUSPENDED).await;
+    shop.until_reason(&refund("kim", 20.0), SUSPENDED).await;
+
+    shop.shell.output("bailiwick-node unblock --data copy user:kim");
+    shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_would_have_no_effect_fails() {
+    let shop = Shop::enrol().await;
+    let _follower = shop.start("");
+    shop.until_reason(&refund("kim", 20.0), PERMIT).await;
+
+    for (script, exit, message) in [
+        ("bailiwick-node block --data copy kim", 2, "expected user:ID"),
+        ("bailiwick-node block --data copy user:kin", 1, "check the ID"),
+        ("bailiwick-node block --data . user:kim", 1, "holds no copy"),
+        ("bailiwick-node unblock --data copy user:kim", 1, "has no block"),
+        (": >copy/follower.lock; bailiwick-node block --data copy user:kim", 1, "ignores blocks"),
+    ] {
+        let printed = shop.shell.expect(exit, script).stderr;
+        assert!(printed.contains(message), "{script}: {printed}");
+    }
 }

@@ -1,7 +1,8 @@
-//! The node's command line: `serve`, `follow`, `check-config`, `dev`, `certs`, `operator`,
-//! `backup`, `force-new-cluster`, `audit verify`, `completions` and `man`.
+//! The node's command line: `serve`, `follow`, `block`, `unblock`, `check-config`, `dev`, `certs`,
+//! `operator`, `backup`, `force-new-cluster`, `audit verify`, `completions` and `man`.
 
 mod backup;
+mod block;
 mod certs;
 mod check_config;
 pub mod dev;
@@ -79,6 +80,19 @@ Example:
         #[command(flatten)]
         flags: FollowerFlags,
     },
+    /// Deny a user at one follower, also while the cluster is unreachable
+    #[command(after_help = "\
+The block takes effect within a second, and lasts until `unblock`. Other followers and the nodes
+still permit the user, so have them suspended as well.
+
+Example:
+  bailiwick-node block --data /var/lib/bailiwick-follower user:kim")]
+    Block(block::Options),
+    /// Remove a user's block at one follower
+    #[command(after_help = "\
+Example:
+  bailiwick-node unblock --data /var/lib/bailiwick-follower user:kim")]
+    Unblock(block::Options),
     /// Check a node's or a follower's configuration and the files that it names, without starting it
     #[command(after_help = "\
 Run it as the node's user and with the node's environment. It changes nothing, and the node may be
@@ -191,6 +205,8 @@ pub fn main() -> ExitCode {
         Verb::Follow { config, flags } => follow(config.as_deref(), &flags, &filter),
         Verb::CheckConfig { config, overrides } => check(config.as_deref(), &overrides, &filter)
             .map(|()| println!("the configuration is valid")),
+        Verb::Block(options) => block::block(&options).map(|output| println!("{output}")),
+        Verb::Unblock(options) => block::unblock(&options).map(|output| println!("{output}")),
         Verb::Dev(options) => dev::run(options),
         Verb::Certs(options) => certs::run(&options),
         Verb::Operator(options) => operator::run(&options).map(|token| println!("{token}")),

@@ -7,19 +7,24 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use bailiwick_policy::report::projection::assemble;
+use bailiwick_policy::state::State;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_storage::codec::{frame, strict};
 use bailiwick_storage::{make_folder, read_if_there, sync_folder, write_whole};
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::clock::Anchor;
 use super::source::Held;
 use crate::error::BoxError;
-use crate::lease::{Marks, Update};
+use crate::lease::{Hash, Lease, Marks, Packed, Update};
 
 /// The start of every file name. Other files in the directory are never touched.
 const PREFIX: &str = "bailiwick-copy-";
 const LEASE: &str = "lease";
+/// A build that applies blocks gives this file a length of one. Earlier builds empty it.
+const LOCK: &str = "follower.lock";
 const VERSION: u16 = 1;
 
 pub struct Disk {
@@ -40,18 +45,19 @@ impl Disk {
         make_folder(directory)?;
         let failed =
             |cause: &dyn std::fmt::Display| format!("cannot use `data` {directory:?}: {cause}");
-        let lock = File::create(directory.join("follower.lock")).map_err(|error| failed(&error))?;
+        let lock = File::options().create(true).append(true).open(directory.join(LOCK));
+        let lock = lock.map_err(|error| failed(&error))?;
         lock.try_lock().map_err(|_| failed(&"another follower is using it"))?;
+        lock.set_len(1).map_err(|error| failed(&error))?;
+
         Ok(Self { directory: directory.to_owned(), _lock: lock })
     }
 
     /// Reads what was saved last, without verifying it.
     pub fn load(&self) -> Result<Option<(Update, Anchor, Marks)>, BoxError> {
-        let Some(bytes) = read_if_there(&self.file(LEASE))? else { return Ok(None) };
-        let record =
-            frame::unwrap(LEASE, VERSION, &bytes).and_then(|(_, it)| strict::from_slice(LEASE, it));
-        let Record { lease, anchor, marks } =
-            record.map_err(|it| format!("the lease is damaged: {}", it.cause))?;
+        let Some(Record { lease, anchor, marks }) = read_record(&self.directory)? else {
+            return Ok(None);
+        };
         let parts = self
             .files()?
             .iter()
@@ -87,7 +93,7 @@ impl Disk {
     }
 
     fn file(&self, name: &str) -> PathBuf {
-        self.directory.join(format!("{PREFIX}{name}"))
+        file_in(&self.directory, name)
     }
 
     fn files(&self) -> io::Result<Vec<PathBuf>> {
@@ -95,4 +101,39 @@ impl Disk {
         let own = entries.iter().filter(|it| it.file_name().to_string_lossy().starts_with(PREFIX));
         Ok(own.map(fs::DirEntry::path).collect())
     }
+}
+
+/// Whether the build that last ran in a directory applies blocks.
+pub fn applies_blocks(directory: &Path) -> bool {
+    directory.join(LOCK).metadata().is_ok_and(|lock| lock.len() > 0)
+}
+
+/// Reads the copy of a follower that may be running. It serves to look up names, never to decide.
+pub fn read_unverified(directory: &Path) -> Result<State, BoxError> {
+    let no_copy =
+        || format!("{directory:?} holds no copy of the policy: give the follower's `data`");
+    let record = read_record(directory)?.ok_or_else(no_copy)?;
+    let lease: Lease = strict::from_slice(LEASE, &record.lease.message)?;
+    let terms = lease.terms.ok_or_else(no_copy)?;
+
+    let read_part = |hash: Hash| {
+        let bytes = fs::read(file_in(directory, &hex::encode(hash.as_slice())));
+        let part = bytes.and_then(|bytes| Packed::from(Bytes::from(bytes)).unpack());
+        part.map_err(|error| {
+            format!("cannot read the copy ({error}): retry, in case it was updated")
+        })
+    };
+    let [common, local] = terms.parts.map(read_part);
+    Ok(assemble([&common?, &local?], lease.position.revision, lease.clock))
+}
+
+fn read_record(directory: &Path) -> Result<Option<Record>, BoxError> {
+    let Some(bytes) = read_if_there(&file_in(directory, LEASE))? else { return Ok(None) };
+    let record =
+        frame::unwrap(LEASE, VERSION, &bytes).and_then(|(_, it)| strict::from_slice(LEASE, it));
+    Ok(Some(record.map_err(|it| format!("the lease is damaged: {}", it.cause))?))
+}
+
+fn file_in(directory: &Path, name: &str) -> PathBuf {
+    directory.join(format!("{PREFIX}{name}"))
 }

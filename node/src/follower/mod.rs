@@ -3,6 +3,7 @@
 //! `sync` polls the `upstream`, has `verify` check each update, saves it to the `disk`, and
 //! publishes it in the `source` that the PDP reads.
 
+mod blocks;
 mod clock;
 mod disk;
 mod proxy;
@@ -17,6 +18,7 @@ mod verify;
 
 use std::fmt::Display;
 use std::num::NonZeroU64;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,7 +40,9 @@ use tokio::signal::unix::SignalKind;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
+pub(crate) use self::blocks::Blocks;
 use self::disk::Disk;
+pub(crate) use self::disk::{applies_blocks, read_unverified};
 use self::proxy::Proxied;
 use self::source::Source;
 use self::sync::Synchroniser;
@@ -51,6 +55,8 @@ use crate::server::{Host, StopSignals, Supervisor, flush_decision_log, start_dec
 const REQUEST_THREADS: usize = 2;
 /// The default of `decision_log.rotate_bytes`, since nobody rotates the files of a shop's computer.
 const LOG_ROTATE_BYTES: u64 = 100 << 20;
+/// How often the blocks are read again.
+const BLOCKS_INTERVAL: Duration = Duration::from_millis(250);
 /// How often the listener's certificate is read again.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -84,12 +90,16 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let runtime = &Handle::current();
     let source = Arc::new(Source::new(host.boot_id(), trusts_clock(host, config)));
     *source.machine.lock() = describe_machine(host);
+    source.set_blocks(Blocks::read(&config.data)?);
+
     let pdp = build_pdp(config, &source)?;
     let mut synchroniser = Synchroniser::open(pdp.clone(), source.clone(), disk, trust, upstream);
     synchroniser.checkpoint();
 
     let ([mut duties, mut listeners], stop) =
         (<[Supervisor; 2]>::default(), CancellationToken::new());
+    duties.spawn("blocks", runtime, reload_blocks(config.data.clone(), source.clone()));
+
     let (server, net) = (http::Server::new(pdp.clone(), stop.clone()), host.net());
     let bind = async |address: &str| {
         net.bind(address).await.map_err(|error| format!("cannot listen on `{address}`: {error}"))
@@ -209,6 +219,21 @@ fn load_tls(config: &FollowerConfig) -> Result<(CallerTls, Option<Tick>), BoxErr
 
     let end_seconds = chain.iter().filter_map(|it| renewal::end(it)).min();
     Ok((CallerTls::load(&files)?, end_seconds.map(|seconds| Tick(seconds * 1_000))))
+}
+
+async fn reload_blocks(data: PathBuf, source: Arc<Source>) {
+    let mut has_failed = false;
+    loop {
+        tokio::time::sleep(BLOCKS_INTERVAL).await;
+
+        let result = Blocks::read(&data).map(|blocks| source.set_blocks(blocks));
+        if let Err(error) = &result
+            && !has_failed
+        {
+            warn!(%error, "cannot read the blocks in `data`: the previous ones stay in force");
+        }
+        has_failed = result.is_err();
+    }
 }
 
 async fn reload_tls(config: FollowerConfig, tls: Arc<CallerTls>, source: Arc<Source>) {

@@ -4,11 +4,15 @@ use std::sync::Arc;
 
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::object::User;
+use bailiwick_policy::stored::Stored;
 
+use super::blocks::Blocks;
 use super::clock::Anchor;
 
 #[derive(Default)]
 pub struct Restrictions {
+    blocks: Blocks,
     latest: Option<Restricted>,
 }
 
@@ -20,7 +24,16 @@ struct Restricted {
 }
 
 impl Restrictions {
-    /// Returns the copy without the grants that a jump of the clock would start.
+    pub fn blocks(&self) -> &Blocks {
+        &self.blocks
+    }
+
+    pub fn set_blocks(&mut self, blocks: Blocks) {
+        *self = Self { blocks, latest: None };
+    }
+
+    /// Returns the copy with the blocked users suspended, and without the grants that a jump of the
+    /// clock would start.
     pub fn apply(&mut self, copy: &Arc<PolicyView>, anchor: &Anchor) -> Arc<PolicyView> {
         let next_flip = copy.state.flips_after(anchor.steady_time()).next().map(|(at, _)| *at);
         let first_skipped = next_flip.filter(|at| *at <= anchor.time());
@@ -29,11 +42,17 @@ impl Restrictions {
         if let Some(latest) = &self.latest {
             return latest.view.clone();
         }
-        if first_skipped.is_none() {
+        if first_skipped.is_none() && self.blocks.is_empty() {
             return copy.clone();
         }
 
-        let state = copy.state.without_grants_after(anchor.steady_time());
+        let mut state = copy.state.clone();
+        for user in self.blocks.users(&copy.state) {
+            state.put(&Stored::User(Arc::new(User { active: false, ..user.clone() })));
+        }
+        if first_skipped.is_some() {
+            state = state.without_grants_after(anchor.steady_time());
+        }
 
         let view = Arc::new(PolicyView::new(state));
         self.latest = Some(Restricted { copy: copy.clone(), first_skipped, view: view.clone() });

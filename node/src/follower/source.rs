@@ -16,13 +16,17 @@ use bailiwick_policy::state::State;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
+use tracing::info;
 
+use super::blocks::Blocks;
 use super::clock::Anchor;
 use super::restrictions::Restrictions;
 use super::verify::Verified;
 
 /// How far the time of a concurrent request may be ahead.
 const CLOCK_TOLERANCE_MS: u64 = 1_000;
+/// How many blocked users a poll names, since a node limits its size.
+const BLOCKS_NAMED: usize = 20;
 
 pub struct Source {
     pub boot_id: Option<Arc<str>>,
@@ -95,12 +99,26 @@ impl Source {
         }
     }
 
+    /// Applies the blocks, and has head office told if they differ.
+    pub fn set_blocks(&self, blocks: Blocks) {
+        let mut restrictions = self.restrictions.lock();
+        if *restrictions.blocks() != blocks {
+            restrictions.set_blocks(blocks);
+            self.poll_now.notify_one();
+            info!("loaded the shop's blocks");
+        }
+    }
+
     /// What a poll tells head office.
     pub fn describe(&self) -> Machine {
         let mut machine = self.machine.lock().clone();
         let Ok((held, _)) = self.present() else { return machine };
 
         machine.clock_error_ms = Some(held.anchor.clock_error_ms());
+
+        let blocked = self.restrictions.lock().blocks().users(&held.copy.view.state);
+        machine.blocked_count = blocked.len() as u64;
+        machine.blocked = blocked.iter().take(BLOCKS_NAMED).map(|user| user.id.clone()).collect();
         machine
     }
 

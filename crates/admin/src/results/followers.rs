@@ -48,6 +48,10 @@ pub struct FollowerRecord {
     certificate_left_ms: Option<u64>,
     /// When the certificate of its HTTPS listener expires.
     pub certificate_expires: Option<Timestamp>,
+    /// The IDs of the first 20 users whom the shop has blocked.
+    pub blocked: Vec<String>,
+    /// The number of all blocked users.
+    pub blocked_count: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
@@ -72,6 +76,7 @@ pub fn not_current(reply: &FollowersReply) -> Vec<String> {
 impl FollowerRecord {
     /// What needs attention, apart from the status.
     pub fn note(&self) -> String {
+        let blocks = self.blocks_note();
         let has_wrong_clock =
             self.clock_error_ms.is_some_and(|it| it.unsigned_abs() > CLOCK_NOTICE_MS);
 
@@ -79,11 +84,22 @@ impl FollowerRecord {
             self.erasure_pending.then_some("an erasure has not reached it"),
             self.outdated.then_some("upgrade it: it ignores rules, hours and loans"),
             self.problem.as_deref(),
+            blocks.as_deref(),
             self.certificate_note(),
             has_wrong_clock.then_some("its clock is wrong"),
             self.lacks_hardware_clock.then_some("no hardware clock"),
         ];
         Vec::from_iter(notes.into_iter().flatten()).join("; ")
+    }
+
+    fn blocks_note(&self) -> Option<String> {
+        let mut names: Vec<String> = self.blocked.iter().map(|id| format!("user:{id}")).collect();
+        let unnamed = self.blocked_count.saturating_sub(names.len() as u64);
+        if unnamed > 0 {
+            names.push(format!("{unnamed} more"));
+        }
+
+        (!names.is_empty()).then(|| format!("blocked in the shop: {}", names.join(", ")))
     }
 
     fn certificate_note(&self) -> Option<&'static str> {
@@ -132,6 +148,8 @@ impl From<&FollowerRow> for FollowerRecord {
             lacks_hardware_clock: machine.lacks_hardware_clock,
             certificate_left_ms: row.certificate_left_ms,
             certificate_expires: machine.certificate_expires.map(Timestamp),
+            blocked: machine.blocked.iter().map(ToString::to_string).collect(),
+            blocked_count: machine.blocked_count,
         }
     }
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::projection::{Projector, Selection};
 use crate::limits::FOLLOWER_OFFLINE_MS_MIN;
 pub use crate::model::follower::Follower;
-use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
+use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick, UserId};
 use crate::model::state::{OrgState, State};
 use crate::model::stored::AttachmentKind;
 
@@ -40,6 +40,9 @@ pub struct Machine {
     pub lacks_hardware_clock: bool,
     /// When the certificate of its HTTPS listener expires.
     pub certificate_expires: Option<Tick>,
+    /// The first of the users whom the shop has blocked, and the number of all.
+    pub blocked: Vec<UserId>,
+    pub blocked_count: u64,
 }
 
 /// Whether changes reach a follower.
@@ -93,7 +96,12 @@ pub type Contacts = BTreeMap<CredentialId, Contact>;
 pub fn rows(state: &State, org: &OrgState, contacts: &Contacts, now: Tick) -> Vec<FollowerRow> {
     let erasure = org.erasures.values().map(|it| &it.meta).max_by_key(|meta| meta.revision);
     let row = |(id, settings): (&CredentialId, &Follower)| {
-        let contact = contacts.get(id).cloned();
+        let mut contact = contacts.get(id).cloned();
+        if let Some(contact) = &mut contact {
+            // The follower may not know of an erasure yet.
+            contact.machine.blocked.retain(|user| org.users.contains_key(user));
+        }
+
         let Contact { confirmed_at, revision, problem, .. } = contact.clone().unwrap_or_default();
         let status = match confirmed_at.map(|at| now.0.saturating_sub(at.0)) {
             Some(..=FOLLOWER_OFFLINE_MS_MIN) if problem.is_none() => FollowerStatus::Current,
