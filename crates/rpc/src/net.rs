@@ -51,6 +51,13 @@ const ASK_EVERY: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Tcp;
 
+/// Like [`Tcp`], without keep-alive probes. The protocol above it must time out idle connections.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct QuietTcp;
+
+struct QuietListener(TcpListener);
+
 /// How long an address may take before the next one of the same name is tried beside it, as RFC
 /// 8305 has it.
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
@@ -79,9 +86,13 @@ pub async fn dial(addr: &str) -> io::Result<TcpStream> {
 }
 
 fn set_up(stream: &TcpStream) -> io::Result<()> {
-    stream.set_nodelay(true)?;
     let asks = socket2::TcpKeepalive::new().with_time(ASK_AFTER).with_interval(ASK_EVERY);
     socket2::SockRef::from(stream).set_tcp_keepalive(&asks)?;
+    set_up_quiet(stream)
+}
+
+fn set_up_quiet(stream: &TcpStream) -> io::Result<()> {
+    stream.set_nodelay(true)?;
     #[cfg(target_os = "linux")]
     socket2::SockRef::from(stream).set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX))?;
     Ok(())
@@ -110,6 +121,37 @@ impl Listener for TcpListener {
         Box::pin(async move {
             let (stream, from) = TcpListener::accept(self).await?;
             set_up(&stream)?;
+            Ok((Box::new(stream) as BoxIo, from.to_string()))
+        })
+    }
+}
+
+impl Net for QuietTcp {
+    fn connect<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxIo>> {
+        Box::pin(async move {
+            let stream = dial(addr).await?;
+            set_up_quiet(&stream)?;
+            Ok(Box::new(stream) as BoxIo)
+        })
+    }
+
+    fn bind<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
+        Box::pin(async move {
+            let listener = QuietListener(TcpListener::bind(addr).await?);
+            Ok(Box::new(listener) as Box<dyn Listener>)
+        })
+    }
+}
+
+impl Listener for QuietListener {
+    fn local_addr(&self) -> io::Result<String> {
+        Listener::local_addr(&self.0)
+    }
+
+    fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxIo, String)>> {
+        Box::pin(async move {
+            let (stream, from) = TcpListener::accept(&self.0).await?;
+            set_up_quiet(&stream)?;
             Ok((Box::new(stream) as BoxIo, from.to_string()))
         })
     }

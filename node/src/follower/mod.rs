@@ -84,7 +84,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     signals.listen(host)?;
     let token = read_token(config)?;
     let trust = build_trust(config, &token)?;
-    let upstream = build_upstream(host.net(), config, token)?;
+    let upstream = build_upstream(host.web_net(), config, token)?;
     let disk = Disk::open(&config.data)?;
 
     let runtime = &Handle::current();

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bailiwick_pdp::freshness::{boot_id, wall_clock};
-use bailiwick_rpc::net::{Net, Tcp};
+use bailiwick_rpc::net::{Net, QuietTcp, Tcp};
 use bailiwick_storage::{Fault, IdentityExpectation, Opened, Storage, UsageRead, UsageStore};
 use futures::StreamExt;
 use futures::stream::{BoxStream, poll_fn};
@@ -21,6 +21,12 @@ pub trait Host: Send + Sync + 'static {
     fn runtime(&self) -> Builder;
 
     fn net(&self) -> Arc<dyn Net>;
+
+    /// The network for a node's HTTPS listener and a follower's polls. Both have their own timeouts,
+    /// and keep-alive probes would be most of an idle shop's traffic.
+    fn web_net(&self) -> Arc<dyn Net> {
+        self.net()
+    }
 
     /// Opens the Raft log and the state in a data directory. Blocks.
     fn open_storage(&self, data: &Path, owner: &IdentityExpectation) -> Result<Opened, Fault>;
@@ -66,6 +72,10 @@ impl Host for System {
 
     fn net(&self) -> Arc<dyn Net> {
         Arc::new(Tcp)
+    }
+
+    fn web_net(&self) -> Arc<dyn Net> {
+        Arc::new(QuietTcp)
     }
 
     fn open_storage(&self, data: &Path, owner: &IdentityExpectation) -> Result<Opened, Fault> {

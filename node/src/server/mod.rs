@@ -98,7 +98,7 @@ async fn run(
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
     recovery::refuse_unfinished(&config.data)?;
     // Before the storage is opened, so that a port in use does not cost a recovery.
-    let listeners = Listeners::bind(&*host.net(), &config).await?;
+    let listeners = Listeners::bind(&**host, &config).await?;
     let Data { opened, usage, folders } = Data::open(host.clone(), &config, moved).await?;
     let (views, audit) = (opened.views.clone(), opened.audit.clone());
     // Only the first entry needs this certificate, and the file may be long gone.
@@ -259,21 +259,21 @@ struct Listeners {
 }
 
 impl Listeners {
-    async fn bind(net: &dyn Net, config: &Config) -> Result<Self, BoxError> {
-        let bind = async |key: &str, address: &str| {
+    async fn bind(host: &dyn Host, config: &Config) -> Result<Self, BoxError> {
+        let bind = async |net: Arc<dyn Net>, key: &str, address: &str| {
             net.bind(address)
                 .await
                 .map_err(|error| format!("cannot listen on `{address}` (`{key}`): {error}"))
         };
         Ok(Self {
-            peer: bind("peer_listen", &config.peer_listen).await?,
-            client: bind("client_listen", &config.client_listen).await?,
+            peer: bind(host.net(), "peer_listen", &config.peer_listen).await?,
+            client: bind(host.net(), "client_listen", &config.client_listen).await?,
             http: match &config.web_listen {
-                Some(address) => Some(bind("web_listen", address).await?),
+                Some(address) => Some(bind(host.web_net(), "web_listen", address).await?),
                 None => None,
             },
             plain: match &config.plain_listen {
-                Some(address) => Some(bind("plain_listen", address).await?),
+                Some(address) => Some(bind(host.net(), "plain_listen", address).await?),
                 None => None,
             },
         })

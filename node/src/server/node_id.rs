@@ -75,7 +75,7 @@ async fn tasks(
     tls: &Arc<NodeTls>,
     node: &WaitingNode,
 ) -> Result<Vec<BoxFuture<'static, ()>>, BoxError> {
-    let listeners = Listeners::bind(&*host.net(), config).await?;
+    let listeners = Listeners::bind(host, config).await?;
     let name = NodeName {
         node: NO_ID,
         cluster: config.cluster.clone(),
