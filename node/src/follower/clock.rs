@@ -28,19 +28,40 @@ pub struct Anchor {
     steady_wall: Duration,
     since_boot: Duration,
     boot_id: Option<Arc<str>>,
+    /// Whether the machine has just rebooted without a hardware clock, and has not reached a node.
+    /// Setting the clock then tells how long it was off, and is no jump.
+    // Earlier builds refuse a stored copy with an unknown field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    awaits_time: bool,
 }
 
 impl Anchor {
     pub fn new(age: Duration, time: Tick, now: Timestamp, boot_id: Option<Arc<str>>) -> Self {
         let time = Duration::from_millis(time.0);
-        Self { age, time, wall: now.wall, steady_wall: now.wall, since_boot: now.boot, boot_id }
+        Self {
+            age,
+            time,
+            wall: now.wall,
+            steady_wall: now.wall,
+            since_boot: now.boot,
+            boot_id,
+            awaits_time: false,
+        }
     }
 
     /// The anchor for a later moment. `None` if the clock has gone back across a reboot.
-    pub fn advanced(&self, now: Timestamp, boot_id: Option<Arc<str>>) -> Option<Self> {
+    pub fn advanced(
+        &self,
+        now: Timestamp,
+        boot_id: Option<Arc<str>>,
+        has_hardware_clock: bool,
+    ) -> Option<Self> {
         let has_rebooted = self.predates_boot(boot_id.as_deref());
+        let may_be_unset = if has_rebooted { !has_hardware_clock } else { self.awaits_time };
+        let awaits_time = may_be_unset && now.boot < STARTUP;
+
         let (elapsed, steady_wall) = if boot_id.is_some() && !has_rebooted {
-            let elapsed = self.elapsed_in_boot(now);
+            let elapsed = self.elapsed_in_boot(now, awaits_time);
             (elapsed, self.steady_wall + elapsed)
         } else {
             (now.wall.checked_sub(self.wall)?, now.wall.saturating_sub(self.jump()))
@@ -49,7 +70,15 @@ impl Anchor {
         let least_age = if has_rebooted { AGE_AFTER_REBOOT } else { Duration::ZERO };
         let age = least_age.max(self.age + elapsed);
         let time = self.time + elapsed;
-        Some(Self { age, time, wall: now.wall, steady_wall, since_boot: now.boot, boot_id })
+        Some(Self {
+            age,
+            time,
+            wall: now.wall,
+            steady_wall,
+            since_boot: now.boot,
+            boot_id,
+            awaits_time,
+        })
     }
 
     pub fn predates_boot(&self, boot_id: Option<&str>) -> bool {
@@ -71,12 +100,9 @@ impl Anchor {
         Tick((self.time + self.jump()).as_millis() as u64)
     }
 
-    /// Just after a reboot, setting the clock tells how long the machine was off, and is no jump.
-    fn elapsed_in_boot(&self, now: Timestamp) -> Duration {
+    fn elapsed_in_boot(&self, now: Timestamp, awaits_time: bool) -> Duration {
         let elapsed = now.boot.saturating_sub(self.since_boot);
-        let is_starting_offline = now.boot < STARTUP && self.age >= AGE_AFTER_REBOOT;
-
-        if is_starting_offline {
+        if awaits_time {
             elapsed.max(now.wall.saturating_sub(self.steady_wall + self.jump()))
         } else {
             elapsed

@@ -88,7 +88,11 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let disk = Disk::open(&config.data)?;
 
     let runtime = &Handle::current();
-    let source = Arc::new(Source::new(host.boot_id(), trusts_clock(host, config)));
+    let source = Arc::new(Source::new(
+        host.boot_id(),
+        host.has_hardware_clock(),
+        trusts_clock(host, config),
+    ));
     *source.machine.lock() = describe_machine(host);
     source.set_blocks(Blocks::read(&config.data)?);
 

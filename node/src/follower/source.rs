@@ -30,6 +30,7 @@ const BLOCKS_NAMED: usize = 20;
 
 pub struct Source {
     pub boot_id: Option<Arc<str>>,
+    has_hardware_clock: bool,
     /// Whether the wall clock may say how long the machine was switched off.
     trusts_clock: bool,
     /// Whether the last poll succeeded.
@@ -67,9 +68,10 @@ pub enum Unusable {
 }
 
 impl Source {
-    pub fn new(boot_id: Option<String>, trusts_clock: bool) -> Self {
+    pub fn new(boot_id: Option<String>, has_hardware_clock: bool, trusts_clock: bool) -> Self {
         Self {
             boot_id: boot_id.map(Arc::from),
+            has_hardware_clock,
             trusts_clock,
             is_connected: AtomicBool::new(false),
             poll_now: Notify::new(),
@@ -130,7 +132,9 @@ impl Source {
         }
 
         let now = Timestamp::now();
-        let anchor = anchor.advanced(now, self.boot_id.clone()).ok_or(Unusable::ClockBehind)?;
+        let anchor = anchor
+            .advanced(now, self.boot_id.clone(), self.has_hardware_clock)
+            .ok_or(Unusable::ClockBehind)?;
         let age = anchor.age();
         Ok((Held { copy, anchor }, age))
     }

@@ -171,10 +171,11 @@ fn an_upstream_is_an_https_url_without_a_path() {
 }
 
 #[test]
-fn a_jump_counts_as_time_only_just_after_a_reboot() {
+fn a_jump_counts_as_time_only_just_after_a_reboot_without_a_hardware_clock() {
     let at =
         |boot, wall| Timestamp { boot: Duration::from_secs(boot), wall: Duration::from_secs(wall) };
-    let after = |anchor: &Anchor, now, boot: &str| anchor.advanced(now, Some(boot.into())).unwrap();
+    let after =
+        |anchor: &Anchor, now, boot: &str| anchor.advanced(now, Some(boot.into()), false).unwrap();
     let seconds = |anchor: &Anchor| [anchor.steady_time(), anchor.time()].map(|it| it.0 / 1_000);
     let confirmed = Anchor::new(Duration::ZERO, Tick(0), at(5, 0), Some("first".into()));
 
@@ -185,4 +186,12 @@ fn a_jump_counts_as_time_only_just_after_a_reboot() {
     let rebooted = after(&confirmed, at(5, 5), "second");
     assert_eq!(seconds(&after(&rebooted, at(30, 36_000), "second")), [36_000, 36_000]);
     assert_eq!(seconds(&after(&rebooted, at(900, 36_000), "second")), [900, 36_000]);
+
+    let offline = after(&confirmed, at(105, 100), "first");
+    assert_eq!(seconds(&after(&offline, at(115, 36_000), "first")), [110, 36_000]);
+
+    let with_clock = |anchor: &Anchor, now| anchor.advanced(now, Some("second".into()), true);
+    let morning = with_clock(&confirmed, at(5, 36_000)).unwrap();
+    assert_eq!(seconds(&morning), [36_000, 36_000]);
+    assert_eq!(seconds(&with_clock(&morning, at(30, 90_000)).unwrap()), [36_025, 90_000]);
 }
