@@ -3,12 +3,15 @@
 use std::sync::Arc;
 
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::ids::Tick;
+use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::object::User;
+use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
 
 use super::blocks::Blocks;
 use super::clock::Anchor;
+use super::verify::Verified;
+use crate::lease::Hash;
 
 #[derive(Default)]
 pub struct Restrictions {
@@ -17,7 +20,7 @@ pub struct Restrictions {
 }
 
 struct Restricted {
-    copy: Arc<PolicyView>,
+    parts: [Hash; 2],
     /// The first start or end of a period that only a jump of the clock has reached.
     first_skipped: Option<Tick>,
     view: Arc<PolicyView>,
@@ -34,13 +37,15 @@ impl Restrictions {
 
     /// Returns the copy with the blocked users suspended, and without the grants that a jump of the
     /// clock would start.
-    pub fn apply(&mut self, copy: &Arc<PolicyView>, anchor: &Anchor) -> Arc<PolicyView> {
+    pub fn apply(&mut self, verified: &Verified, anchor: &Anchor) -> Arc<PolicyView> {
+        let copy = &verified.view;
+        let parts = verified.terms.parts;
         let next_flip = copy.state.flips_after(anchor.steady_time()).next().map(|(at, _)| *at);
         let first_skipped = next_flip.filter(|at| *at <= anchor.time());
 
-        self.latest.take_if(|it| !Arc::ptr_eq(&it.copy, copy) || it.first_skipped != first_skipped);
-        if let Some(latest) = &self.latest {
-            return latest.view.clone();
+        self.latest.take_if(|it| it.parts != parts || it.first_skipped != first_skipped);
+        if let Some(latest) = &mut self.latest {
+            return latest.view_at(copy.revision);
         }
         if first_skipped.is_none() && self.blocks.is_empty() {
             return copy.clone();
@@ -55,12 +60,23 @@ impl Restrictions {
         }
 
         let view = Arc::new(PolicyView::new(state));
-        self.latest = Some(Restricted { copy: copy.clone(), first_skipped, view: view.clone() });
+        self.latest = Some(Restricted { parts, first_skipped, view: view.clone() });
         view
     }
 
     /// Forgets what was derived from a deleted copy.
     pub fn release(&mut self) {
         self.latest = None;
+    }
+}
+
+impl Restricted {
+    /// A lease for the same parts changes only the revision, which needs no new index.
+    fn view_at(&mut self, revision: Revision) -> Arc<PolicyView> {
+        if self.view.revision != revision {
+            let state = State { revision, ..self.view.state.clone() };
+            self.view = Arc::new(PolicyView::with_index(self.view.index.clone(), state));
+        }
+        self.view.clone()
     }
 }

@@ -153,7 +153,7 @@ impl Source {
 impl StateSource for Source {
     fn view(&self) -> Arc<PolicyView> {
         let Ok((Held { copy, anchor }, _)) = self.usable() else { return self.empty.clone() };
-        let restricted = self.restrictions.lock().apply(&copy.view, &anchor);
+        let restricted = self.restrictions.lock().apply(&copy, &anchor);
 
         let at_present = || {
             self.time_limits

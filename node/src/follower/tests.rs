@@ -14,8 +14,10 @@ use bailiwick_rpc::tls::{KeyFiles, NodeFiles};
 use bailiwick_storage::codec::strict;
 use tempfile::TempDir;
 
+use super::blocks::Blocks;
 use super::clock::Anchor;
 use super::disk::Disk;
+use super::restrictions::Restrictions;
 use super::source::Held;
 use super::verify::{Refusal, Trust, Verified};
 use crate::config::FollowerConfig;
@@ -138,6 +140,26 @@ fn a_damaged_file_is_refused_until_the_next_save() {
         disk.save(&held, &Marks::new()).unwrap();
         assert!(opens());
     }
+}
+
+#[test]
+fn a_new_lease_keeps_the_view_with_blocks_and_updates_its_revision() {
+    let node = Node::new();
+    let copy = node.copy();
+    let user = copy.view.state.orgs.values().flat_map(|org| org.users.keys()).next().unwrap();
+    Blocks::add(node.directory.path(), user.as_str()).unwrap();
+
+    let anchor = Anchor::new(Duration::ZERO, wall_clock(), Timestamp::now(), None);
+    let mut restrictions = Restrictions::default();
+    restrictions.set_blocks(Blocks::read(node.directory.path()).unwrap());
+    let first = restrictions.apply(&copy, &anchor);
+    assert!(Arc::ptr_eq(&first, &restrictions.apply(&node.copy(), &anchor)));
+
+    let update = node.update(|it| it.position.revision.0 = 11);
+    let renewed = node.trust.verify(update, Some(7), Some(&copy)).unwrap().unwrap();
+    let view = restrictions.apply(&renewed, &anchor);
+    assert_eq!(view.revision, Revision(11));
+    assert!(!view.state.orgs.values().find_map(|org| org.users.get(user)).unwrap().active);
 }
 
 #[test]
