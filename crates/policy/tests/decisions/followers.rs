@@ -6,7 +6,7 @@ use bailiwick_policy::decide::evaluate::people::places;
 use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::decide::{PolicyView, decide, evaluate, names};
 use bailiwick_policy::follower::Follower;
-use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::object::{Meta, User, UserMore, UserType};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reach::Reach;
@@ -15,7 +15,7 @@ use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use proptest::sample::select;
+use proptest::sample::{select, subsequence};
 
 use crate::support::*;
 
@@ -70,7 +70,54 @@ fn copy_of(state: &State, follower: &Follower) -> PolicyView {
     PolicyView::new(assemble(parts.each_ref(), state.revision, state.clock))
 }
 
+/// The copy as a follower uses it with blocks, after its clock has jumped from `steady_time`.
+fn restrict(copy: &State, blocked: &[&str], steady_time: Tick) -> PolicyView {
+    let mut state = copy.clone();
+    for user in blocked.iter().filter_map(|id| copy.orgs["acme"].users.get(*id)) {
+        state.put(&Stored::User(Arc::new(User { active: false, ..User::clone(user) })));
+    }
+    PolicyView::new(state.without_grants_after(steady_time))
+}
+
 proptest! {
+    #[test]
+    fn blocks_and_jumps_permit_nothing_that_the_copy_denies_by_either_clock(
+        state in state_with_rules(),
+        place in select(&PLACES),
+        blocked in subsequence(&USERS[..], 0..=1),
+        jump_ms in 0u64..40,
+        inquiries in vec(inquiry(), 100),
+    ) {
+        let mut follower = Follower::new(place.parse().unwrap());
+        follower.org_wide_users = true;
+        let after = copy_of(&state, &follower).state;
+        let before = State { clock: Tick(after.clock.0 - jump_ms), ..after.clone() };
+        let restricted = restrict(&after, &blocked, before.clock);
+
+        for inquiry in &inquiries {
+            let request = Request { org: "acme", ..inquiry.request() };
+            if decide(&restricted.index, &request).verdict() == Verdict::Permit {
+                let verdicts = [&before, &after].map(|it| evaluate::decide(it, &request).verdict());
+                prop_assert_eq!(verdicts, [Verdict::Permit, Verdict::Permit], "{:?}", request);
+            }
+        }
+
+        for store in after.orgs["acme"].stores.keys() {
+            let text = format!("store:{store}");
+            let context = Context { place: Some(&text), ..Context::default() };
+            for (user, action) in USERS.into_iter().flat_map(|user| RULE_ACTIONS.map(|it| (user, it))) {
+                let request = Request { org: "acme", subject: Subject::User(user), ask: Ask::Scope { scope: "" }, context };
+                let own = permitted_samples(&restricted.state, action, &request);
+                prop_assert!(own.is_empty() || !blocked.contains(&user), "{}: {:?}", action, request);
+
+                for copy in [&before, &after] {
+                    let unrestricted = permitted_samples(copy, action, &request);
+                    prop_assert!(own.is_subset(&unrestricted), "{}: {:?}", action, request);
+                }
+            }
+        }
+    }
+
     #[test]
     fn a_copy_hides_the_ambiguous_names_of_its_subjects(
         mut state in state(),
