@@ -104,7 +104,7 @@ impl Host for NodeHost {
         &'a self,
         org: &'a OrgCode,
     ) -> BoxFuture<'a, Result<(Contacts, Vec<u64>), Error>> {
-        Box::pin(super::followers::contacts(&self.0.service, Some(org)))
+        Box::pin(async move { Ok(super::followers::contacts(&self.0.service, Some(org)).await) })
     }
 
     fn skipped(&self, org: OrgCode) -> BoxFuture<'_, Result<Vec<Skipped>, Error>> {

@@ -70,7 +70,7 @@ pub(super) async fn encode(service: &Inner) -> Result<String, Error> {
     register_listeners(&mut registry, service);
     register_auth_failures(&mut registry, service);
     service.provisioning.register(&mut registry);
-    super::followers::register_metrics(&mut registry, service).await;
+    super::followers::register_metrics(&mut registry, service);
     let mut text = String::new();
     prometheus_client::encoding::text::encode(&mut text, &registry)
         .map_err(|error| Error::Unavailable(format!("cannot encode the metrics: {error}")))?;

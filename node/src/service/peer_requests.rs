@@ -76,7 +76,7 @@ impl PeerRequests for Service {
                 diagnostics::TOPIC => wire::encode(&diagnostics::local(&self.0).await),
                 followers::TOPIC => {
                     let org: Option<_> = wire::decode(request)?;
-                    wire::encode(&followers::local_contacts(&self.0, org.as_ref()).await)
+                    wire::encode(&followers::known_contacts(&self.0, org.as_ref()))
                 }
                 traffic::TOPIC => {
                     let org: Option<_> = wire::decode(request)?;

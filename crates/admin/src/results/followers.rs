@@ -16,7 +16,7 @@ const CLOCK_NOTICE_MS: u64 = 60_000;
 #[derive(Serialize, JsonSchema)]
 pub struct FollowerList {
     pub followers: Vec<FollowerRecord>,
-    /// The nodes that did not answer. Contacts that only they have had are missing.
+    /// The nodes that did not answer. The contacts of their last seconds may be missing.
     pub silent_nodes: Vec<u64>,
     pub revision: u64,
 }

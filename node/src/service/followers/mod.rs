@@ -1,5 +1,6 @@
 //! Answers the polls of followers with signed leases, and takes their reports.
 
+mod contacts;
 mod publisher;
 mod status;
 
@@ -12,18 +13,19 @@ use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
 use bailiwick_policy::object::Secret;
-use bailiwick_policy::report::fleet::{Contact, Contacts, FollowerStatus};
+use bailiwick_policy::report::fleet::Contact;
 use bailiwick_policy::report::projection::{Projector, assemble};
 use bailiwick_policy::state::State;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_rpc::tls::TlsError;
 use bailiwick_storage::codec::strict;
-use parking_lot::Mutex;
 use tokio::time::timeout;
 
+use self::contacts::ContactLog;
+pub(super) use self::contacts::{TOPIC, contacts, known_contacts};
 use self::publisher::{Content, Offer, Publisher};
-pub(super) use self::status::{TOPIC, contacts, local_contacts, register_metrics};
+pub(super) use self::status::register_metrics;
 use super::Service;
 use super::access::{Access, Context};
 use super::status::Cache;
@@ -38,14 +40,15 @@ const CATCH_UP_WAIT: Duration = Duration::from_secs(1);
 pub(super) struct Followers {
     sign: Signer,
     publisher: Publisher,
-    contacts: Mutex<Contacts>,
-    statuses: Cache<Vec<FollowerStatus>>,
+    contacts: ContactLog,
+    /// The nodes that did not send their contacts when they were last asked.
+    silent_nodes: Cache<Vec<u64>>,
 }
 
 impl Followers {
     pub fn new(sign: Signer) -> Self {
-        let (publisher, contacts, statuses) = Default::default();
-        Self { sign, publisher, contacts, statuses }
+        let (publisher, contacts, silent_nodes) = Default::default();
+        Self { sign, publisher, contacts, silent_nodes }
     }
 
     /// Every user can read alarms, so this names no follower.
@@ -58,9 +61,9 @@ impl Followers {
 }
 
 impl Service {
-    /// Keeps the followers' copies up to date. Never returns.
+    /// Keeps the followers' copies and contacts up to date. Never returns.
     pub async fn publish_copies(&self) {
-        self.0.followers.publisher.run(&self.0.pdp).await;
+        tokio::join!(self.0.followers.publisher.run(&self.0.pdp), contacts::run(&self.0));
     }
 
     /// Returns a lease, at once or when the follower's terms change.
@@ -158,7 +161,7 @@ impl Service {
         contact.machine = poll.machine.clone();
         contact.machine.build = poll.machine.build.as_ref().map(printable);
 
-        self.0.followers.contacts.lock().insert(id, contact);
+        self.0.followers.contacts.record(id, contact);
     }
 
     /// The notice for a caller that has failed to authenticate, if it was a follower. A follower

@@ -159,12 +159,15 @@ impl Render for FollowerList {
         if self.followers.is_empty() {
             return text.note("no results");
         }
+
+        // A node may have failed before the others learnt of its first contact with a follower.
+        let no_contact = if self.silent_nodes.is_empty() { "never" } else { "unknown" };
         let cells = |it: &FollowerRecord| {
             vec![
                 it.id.clone(),
                 it.settings.place.clone(),
                 it.status.to_owned(),
-                it.last_contact.map_or("never".to_owned(), |time| time.to_string()),
+                it.last_contact.map_or(no_contact.to_owned(), |time| time.to_string()),
                 it.revision.map(|revision| revision.to_string()).unwrap_or_default(),
                 it.settings.offline_for(),
                 it.build.clone().unwrap_or_default(),
@@ -187,7 +190,7 @@ impl Render for FollowerList {
         ];
         text.table(&header, self.followers.iter().map(cells));
         for node in &self.silent_nodes {
-            text.note(format!("no response from node {node}: its contacts are missing"));
+            text.note(format!("no response from node {node}: its latest contacts may be missing"));
         }
     }
 }

@@ -156,6 +156,16 @@ fn revoke(model: &mut Model) {
     );
 }
 
+fn last_contact(model: &Model, row: &FollowerRow) -> String {
+    match (&row.contact, model.requests.reply(ROWS)) {
+        (Some(contact), _) => ago(model.wall_ms, contact.at.0),
+        (None, Some((_, Response::Followers(reply)))) if reply.silent.is_empty() => {
+            "never".to_owned()
+        }
+        (None, _) => "unknown".to_owned(),
+    }
+}
+
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     const COLUMNS: &[Column] = &[
         text("id", 16, 28, 0),
@@ -182,7 +192,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             row.id.as_str().into(),
             row.settings.place.to_string().replace(':', " ").into(),
             status,
-            ago(model.wall_ms, row.contact.as_ref().map_or(0, |it| it.at.0)).into(),
+            last_contact(model, row).into(),
             FollowerSettings::from(&row.settings).offline_for().into(),
             FollowerRecord::from(*row).note().into(),
         ]

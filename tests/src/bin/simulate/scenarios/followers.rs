@@ -8,6 +8,7 @@ use bailiwick_node::recovery::{Renewal, catch_up, renew};
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::report::fleet::FollowerStatus;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::FollowersRequest;
 use bailiwick_storage::{Driver, PeerNode, Storage};
@@ -112,6 +113,27 @@ pub async fn offline(world: &'static World, workload: &Workload) {
     assert_eq!(lent(&shop).await, Some(1), "online, only the cluster's time counts");
 
     reboot_without_a_clock(&mut shop).await;
+    lose_the_node_that_served_it(world, workload, &shop).await;
+}
+
+async fn lose_the_node_that_served_it(world: &'static World, workload: &Workload, shop: &Shop) {
+    network::cut(&shop.links(&[1, 2, 3]));
+    sleep(Duration::from_secs(62)).await;
+
+    // One of these nodes has had the last contact. No list was read that could have spread it.
+    for node in [1, 2, 3] {
+        world.crash(node, Crash::Kill);
+        sleep(Duration::from_secs(5)).await;
+
+        let request = FollowersRequest::new(Some(code(ORG)), At::Linearizable);
+        let row = world.operator.call(request).await.expect("a list").followers.remove(0);
+        assert_eq!(row.status, FollowerStatus::Late, "without node {node}");
+        assert!(row.contact.is_some_and(|it| it.revision.is_some()), "without node {node}");
+
+        ensure_writes_resume(world, workload).await;
+        world.converge().await;
+        sleep(Duration::from_secs(6)).await;
+    }
 }
 
 /// The machine resumes from the time at which it was switched off.

@@ -1,0 +1,133 @@
+//! What the nodes last heard from followers. Every node keeps the contacts of the others too, so
+//! that they outlive the node that had them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bailiwick_pdp::task::ticker;
+use bailiwick_policy::ids::{CredentialId, OrgCode};
+use bailiwick_policy::report::fleet::{Contact, Contacts};
+use bailiwick_policy::state::OrgState;
+use bailiwick_policy::usage::Used;
+use parking_lot::Mutex;
+use tracing::warn;
+
+use crate::lease::Marks;
+use crate::service::Inner;
+use crate::service::peer_requests::ask_members;
+
+/// The topic of the request between nodes, which names one organisation or none for all.
+pub(in crate::service) const TOPIC: &str = "follower-contacts";
+const PEER_WAIT: Duration = Duration::from_secs(1);
+const EXCHANGE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The last contact of each follower that this node knows of.
+#[derive(Default)]
+pub(super) struct ContactLog(Mutex<BTreeMap<CredentialId, Entry>>);
+
+struct Entry {
+    contact: Contact,
+}
+
+impl ContactLog {
+    /// Records a poll of this node.
+    pub fn record(&self, id: CredentialId, contact: Contact) {
+        self.0.lock().insert(id, Entry { contact });
+    }
+
+    pub fn get(&self, id: &CredentialId) -> Option<Contact> {
+        self.0.lock().get(id).map(|entry| entry.contact.clone())
+    }
+
+    /// Adopts a contact from elsewhere, unless the known one is as recent.
+    fn merge(&self, id: CredentialId, contact: Contact) {
+        let mut entries = self.0.lock();
+        match entries.get_mut(&id) {
+            Some(known) if known.contact >= contact => {}
+            Some(known) if known.contact.at == contact.at => known.contact = contact,
+            Some(_) | None => _ = entries.insert(id, Entry { contact }),
+        }
+    }
+}
+
+/// Exchanges and saves the contacts. Never returns.
+pub(super) async fn run(service: &Inner) {
+    let mut ticks = ticker(EXCHANGE_INTERVAL);
+    loop {
+        ticks.tick().await;
+
+        let view = service.views.policy();
+        let mut orgs = Vec::from_iter(view.state.orgs.values());
+        orgs.retain(|org| !org.attachments.followers().is_empty());
+        if orgs.is_empty() {
+            continue;
+        }
+
+        fetch_from_peers(service).await;
+        for org in orgs {
+            synchronise_with_disk(service, org).await;
+        }
+    }
+}
+
+/// The last contacts with any node, and the nodes that did not reply.
+pub(in crate::service) async fn contacts(
+    service: &Inner,
+    org: Option<&OrgCode>,
+) -> (Contacts, Vec<u64>) {
+    let silent = service.followers.silent_nodes.get_or(fetch_from_peers(service)).await;
+    (known_contacts(service, org), silent)
+}
+
+/// The contacts that this node knows of. Those of the other nodes can be a few seconds old.
+pub(in crate::service) fn known_contacts(service: &Inner, org: Option<&OrgCode>) -> Contacts {
+    let view = service.views.policy();
+    let orgs = view.state.orgs.iter().filter(|(code, _)| org.is_none_or(|org| org == *code));
+    let ids = orgs.flat_map(|(_, org)| org.attachments.followers().keys());
+    let mut all: Contacts =
+        ids.filter_map(|id| Some((id.clone(), service.followers.contacts.get(id)?))).collect();
+
+    for id in service.followers.publisher.outdated() {
+        all.entry(id).and_modify(|contact| contact.is_outdated = true);
+    }
+    all
+}
+
+/// Returns the nodes that did not reply.
+async fn fetch_from_peers(service: &Inner) -> Vec<u64> {
+    // This fails only for a request that cannot be encoded.
+    let (replies, silent) = ask_members::<Contacts>(service, TOPIC, &None::<OrgCode>, PEER_WAIT)
+        .await
+        .unwrap_or_default();
+
+    for (id, contact) in replies.into_iter().flatten() {
+        service.followers.contacts.merge(id, contact);
+    }
+    silent
+}
+
+/// Saves the time of each contact as a use of the follower's key, and infers from those uses the
+/// contacts that a restart of all nodes has lost.
+async fn synchronise_with_disk(service: &Inner, org: &OrgState) {
+    let code = &org.org.org;
+    let ids = Vec::from_iter(org.attachments.followers().keys());
+    let key = |id: &CredentialId| Used::Credential(id.clone()).key();
+    let keys = ids.iter().copied().map(key).collect();
+    let last_uses = service.usage.last_uses(code.clone(), keys).await.unwrap_or_default();
+
+    let mut marks = Marks::new();
+    for (id, last_use) in ids.into_iter().zip(last_uses) {
+        if let Some(contact) = service.followers.contacts.get(id) {
+            marks.insert(key(id), (contact.at, contact.at));
+        } else if let Some(at) = last_use {
+            let mut contact = Contact::default();
+            contact.at = at;
+            contact.confirmed_at = Some(at);
+            service.followers.contacts.merge(id.clone(), contact);
+        }
+    }
+
+    if let Err(error) = service.usage.import(code.clone(), marks).await {
+        warn!(%error, "cannot save the times of the followers' last contacts");
+    }
+}
