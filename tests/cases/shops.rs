@@ -344,3 +344,17 @@ async fn a_block_that_would_have_no_effect_fails() {
         assert!(printed.contains(message), "{script}: {printed}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revoked_follower_is_listed_until_it_has_deleted_its_copy() {
+    let shop = Shop::enrol().await;
+    let follower = shop.start("");
+    shop.until_listed("current").await;
+    drop(follower);
+
+    shop.shell.output("operator --org acme follower revoke shop");
+    shop.until_listed("revoked").await;
+
+    let _follower = shop.start("");
+    until_printed(&shop.shell, "operator --org acme follower list", "no results").await;
+}

@@ -25,10 +25,13 @@ impl Read for FollowersRequest {
 
 async fn list(cx: &Context, state: &State, code: &OrgCode) -> Result<FollowersReply, Error> {
     let mut reply = FollowersReply::new(Vec::new(), Vec::new(), state.revision);
-    if let Some(org) = state.orgs.get(code).filter(|org| state.followers(org).next().is_some()) {
-        let (contacts, silent) = cx.contacts(code).await?;
-        (reply.followers, reply.silent) = (fleet::rows(state, org, &contacts, cx.now()), silent);
-    }
+    let org = state.orgs.get(code).filter(|org| !org.attachments.followers().is_empty());
+    let Some(org) = org else { return Ok(reply) };
+
+    let (contacts, silent) = cx.contacts(code).await?;
+    reply.followers = fleet::rows(state, org, &contacts, cx.now());
+    reply.revoked = fleet::revoked_rows(state, org, &contacts, cx.now());
+    reply.silent = silent;
     Ok(reply)
 }
 

@@ -2,6 +2,7 @@
 //! one method of the [`Calls`](crate::services::Calls) service, so a new read needs no new method.
 
 mod actions;
+mod followers;
 mod requests;
 
 use serde::Serialize;
@@ -9,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_bytes::ByteBuf;
 
 pub use actions::{ActionMatrixRequest, ActionsRequest};
+pub use followers::FollowersReply;
 pub use requests::*;
 
 use crate::api::*;

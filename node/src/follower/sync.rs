@@ -196,6 +196,7 @@ impl Synchroniser {
         let Some(copy) = self.trust.verify(update, Some(poll.nonce), old.as_deref())? else {
             self.delete(Unusable::Revoked);
             error!("{}", Unusable::Revoked);
+            self.confirm_deletion().await;
             return Err(Unusable::Revoked.into());
         };
         let in_transit = round_trip.saturating_sub(Duration::from_millis(copy.lease.held_ms));
@@ -203,6 +204,14 @@ impl Synchroniser {
         let anchor = Anchor::new(age, copy.lease.time, received, self.source.boot_id.clone());
         self.install(Held { copy: Arc::new(copy), anchor }, old.as_deref());
         Ok(())
+    }
+
+    /// A poll without a copy takes a revoked follower off the cluster's list.
+    async fn confirm_deletion(&mut self) {
+        let is_deleted = matches!(self.disk.load(), Ok(None));
+        if is_deleted && let Err(error) = self.upstream.poll(&Poll::default()).await {
+            debug!(%error, "cannot confirm that the copy is deleted");
+        }
     }
 
     fn install(&mut self, held: Held, old: Option<&Verified>) {

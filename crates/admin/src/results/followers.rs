@@ -12,10 +12,13 @@ const CERTIFICATE_NOTICE_MS: u64 = 14 * 24 * 3_600_000;
 /// The error at which a follower's clock needs attention.
 const CLOCK_NOTICE_MS: u64 = 60_000;
 
-/// The followers that are not revoked.
+/// An organisation's followers.
 #[derive(Serialize, JsonSchema)]
 pub struct FollowerList {
+    /// The followers that are not revoked.
     pub followers: Vec<FollowerRecord>,
+    /// The revoked followers whose copies may still be in use.
+    pub revoked: Vec<FollowerRecord>,
     /// The nodes that did not answer. The contacts of their last seconds may be missing.
     pub silent_nodes: Vec<u64>,
     pub revision: u64,
@@ -27,9 +30,11 @@ pub struct FollowerRecord {
     pub id: String,
     #[serde(flatten)]
     pub settings: FollowerSettings,
-    /// `current`, `late` or `silent`.
+    /// `current`, `late`, `silent` or `revoked`.
     pub status: &'static str,
     pub last_contact: Option<Timestamp>,
+    /// When it stops deciding at the latest, unless it makes contact.
+    pub decides_until: Option<Timestamp>,
     /// The revision of its copy, if that is known.
     pub revision: Option<u64>,
     /// Why it could not use or save the last copy.
@@ -125,7 +130,8 @@ impl FollowerSettings {
 impl From<FollowersReply> for FollowerList {
     fn from(reply: FollowersReply) -> Self {
         let followers = reply.followers.iter().map(Into::into).collect();
-        Self { followers, silent_nodes: reply.silent, revision: reply.revision.0 }
+        let revoked = reply.revoked.iter().map(Into::into).collect();
+        Self { followers, revoked, silent_nodes: reply.silent, revision: reply.revision.0 }
     }
 }
 
@@ -137,7 +143,8 @@ impl From<&FollowerRow> for FollowerRecord {
         Self {
             id: row.id.to_string(),
             settings: (&row.settings).into(),
-            status: row.status.as_str(),
+            status: if row.is_revoked { "revoked" } else { row.status.as_str() },
+            decides_until: row.decides_until.map(Timestamp),
             last_contact: contact.map(|it| it.at.into()),
             revision: contact.and_then(|it| Some(it.revision?.0)),
             problem: contact.and_then(|it| it.problem.clone()),

@@ -5,11 +5,16 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::projection::{Projector, Selection};
-use crate::limits::FOLLOWER_OFFLINE_MS_MIN;
+use crate::limits::{FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN};
 pub use crate::model::follower::Follower;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick, UserId};
+use crate::model::object::Meta;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::AttachmentKind;
+
+/// How long after a recorded contact a follower can have got a lease. A node holds a poll for a
+/// while, and a contact that is read from disk is rounded down to the minute.
+const CONTACT_ERROR_MS: u64 = 90_000;
 
 /// What a follower last told a node. A later contact compares as greater.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
@@ -26,6 +31,10 @@ pub struct Contact {
     /// Whether its build is too old for some of its place's objects, which its copy therefore lacks.
     pub is_outdated: bool,
     pub machine: Machine,
+    /// The offline period in its copy, which an edit may not have reached.
+    pub offline_seconds: Option<u64>,
+    /// Whether it has confirmed that it deleted its copy, after its revocation.
+    pub is_wiped: bool,
 }
 
 /// What a follower says of itself. The first followers say none of it.
@@ -74,6 +83,13 @@ pub struct FollowerRow {
     /// The time until its certificate expires, or 0 if it has.
     #[serde(default)]
     pub certificate_left_ms: Option<u64>,
+    /// When it stops deciding at the latest, unless it makes contact. `None` if it is not known to
+    /// be deciding.
+    #[serde(default)]
+    pub decides_until: Option<Tick>,
+    /// Whether its key is revoked or has expired.
+    #[serde(default)]
+    pub is_revoked: bool,
 }
 
 impl FollowerStatus {
@@ -92,44 +108,29 @@ impl FollowerStatus {
 #[doc(hidden)]
 pub type Contacts = BTreeMap<CredentialId, Contact>;
 
+/// The followers whose keys are valid.
 #[doc(hidden)]
 pub fn rows(state: &State, org: &OrgState, contacts: &Contacts, now: Tick) -> Vec<FollowerRow> {
-    let erasure = org.erasures.values().map(|it| &it.meta).max_by_key(|meta| meta.revision);
-    let row = |(id, settings): (&CredentialId, &Follower)| {
-        let mut contact = contacts.get(id).cloned();
-        if let Some(contact) = &mut contact {
-            // The follower may not know of an erasure yet.
-            contact.machine.blocked.retain(|user| org.users.contains_key(user));
-        }
+    let fleet = Fleet::new(state, org, contacts, now);
+    state.followers(org).map(|(id, settings)| fleet.row(id, settings)).collect()
+}
 
-        let Contact { confirmed_at, revision, problem, .. } = contact.clone().unwrap_or_default();
-        let status = match confirmed_at.map(|at| now.0.saturating_sub(at.0)) {
-            Some(..=FOLLOWER_OFFLINE_MS_MIN) if problem.is_none() => FollowerStatus::Current,
-            Some(age_ms) if age_ms / 1_000 < settings.offline_seconds => FollowerStatus::Late,
-            Some(_) | None => FollowerStatus::Silent,
-        };
-        let is_erasure_pending = erasure.is_some_and(|erasure| {
-            let is_newer =
-                state.credentials.get(id).is_some_and(|it| it.meta.revision > erasure.revision);
-            let has_applied = revision >= Some(erasure.revision);
-            !(is_newer || has_applied && problem.is_none())
-        });
-        let stored =
-            org.attachments.get(&ObjectId::Credential(id.clone()), AttachmentKind::Follower);
-        let edited = stored.map(|it| it.meta.revision).unwrap_or_default();
-        let expiry = contact.as_ref().and_then(|it| it.machine.certificate_expires);
+/// The revoked followers that may still decide, or hold an erased user.
+#[doc(hidden)]
+pub fn revoked_rows(
+    state: &State,
+    org: &OrgState,
+    contacts: &Contacts,
+    now: Tick,
+) -> Vec<FollowerRow> {
+    let fleet = Fleet::new(state, org, contacts, now);
+    let valid = BTreeMap::from_iter(state.followers(org));
+    let revoked = org.attachments.followers().iter().filter(|(id, _)| !valid.contains_key(id));
 
-        FollowerRow {
-            id: id.clone(),
-            settings: settings.clone(),
-            edited,
-            status,
-            contact,
-            is_erasure_pending,
-            certificate_left_ms: expiry.map(|at| at.0.saturating_sub(now.0)),
-        }
-    };
-    state.followers(org).map(row).collect()
+    revoked
+        .map(|(id, settings)| FollowerRow { is_revoked: true, ..fleet.row(id, settings) })
+        .filter(|row| may_use_its_copy(row, now))
+        .collect()
 }
 
 /// Those of some followers whose copies or settings differ between two states.
@@ -151,8 +152,85 @@ pub fn affected<'a>(
     let remaining = BTreeMap::from_iter(after.followers(new));
     let is_affected = |row: &&FollowerRow| {
         concerns_all
-            || remaining.get(&row.id) != Some(&&row.settings)
+            || (!row.is_revoked && remaining.get(&row.id) != Some(&&row.settings))
             || differ(sides.each_ref().map(|it| it.local(&row.settings)))
     };
     followers.iter().filter(is_affected).collect()
+}
+
+/// What the rows of an organisation's followers are made from.
+struct Fleet<'a> {
+    state: &'a State,
+    org: &'a OrgState,
+    contacts: &'a Contacts,
+    now: Tick,
+    last_erasure: Option<&'a Meta>,
+}
+
+impl<'a> Fleet<'a> {
+    fn new(state: &'a State, org: &'a OrgState, contacts: &'a Contacts, now: Tick) -> Self {
+        let last_erasure = org.erasures.values().map(|it| &it.meta).max_by_key(|it| it.revision);
+        Self { state, org, contacts, now, last_erasure }
+    }
+
+    fn row(&self, id: &CredentialId, settings: &Follower) -> FollowerRow {
+        let mut contact = self.contacts.get(id).cloned();
+        if let Some(contact) = &mut contact {
+            // The follower may not know of an erasure yet.
+            contact.machine.blocked.retain(|user| self.org.users.contains_key(user));
+        }
+
+        let last = contact.as_ref();
+        let offline_seconds = last.and_then(|it| it.offline_seconds);
+        let offline_ms = offline_seconds.unwrap_or(settings.offline_seconds).saturating_mul(1_000);
+        let end = last.map(|it| end_of_use(it, offline_ms));
+        let expiry = last.and_then(|it| it.machine.certificate_expires);
+        let target = ObjectId::Credential(id.clone());
+        let stored = self.org.attachments.get(&target, AttachmentKind::Follower);
+
+        FollowerRow {
+            id: id.clone(),
+            settings: settings.clone(),
+            edited: stored.map(|it| it.meta.revision).unwrap_or_default(),
+            status: last.map_or(FollowerStatus::Silent, |it| self.status(it, offline_ms)),
+            is_erasure_pending: self.is_erasure_pending(id, last),
+            certificate_left_ms: expiry.map(|at| at.0.saturating_sub(self.now.0)),
+            decides_until: end.filter(|end| *end > self.now),
+            is_revoked: false,
+            contact,
+        }
+    }
+
+    fn status(&self, contact: &Contact, offline_ms: u64) -> FollowerStatus {
+        match contact.confirmed_at.map(|at| self.now.0.saturating_sub(at.0)) {
+            Some(..=FOLLOWER_OFFLINE_MS_MIN) if contact.problem.is_none() => {
+                FollowerStatus::Current
+            }
+            Some(age_ms) if age_ms < offline_ms => FollowerStatus::Late,
+            Some(_) | None => FollowerStatus::Silent,
+        }
+    }
+
+    fn is_erasure_pending(&self, id: &CredentialId, contact: Option<&Contact>) -> bool {
+        let Some(erasure) = self.last_erasure else { return false };
+
+        let credential = self.state.credentials.get(id);
+        let is_newer = credential.is_some_and(|it| it.meta.created_at > erasure.updated_at);
+        let has_applied =
+            contact.is_some_and(|it| it.revision >= Some(erasure.revision) && it.problem.is_none());
+        !is_newer && !has_applied
+    }
+}
+
+/// Counts from the poll rather than from the age of the copy, since the answer may have arrived.
+fn end_of_use(contact: &Contact, offline_ms: u64) -> Tick {
+    Tick(contact.at.0.saturating_add(offline_ms).saturating_add(CONTACT_ERROR_MS))
+}
+
+/// A running follower deletes a copy that is older than the longest offline period.
+fn may_use_its_copy(row: &FollowerRow, now: Tick) -> bool {
+    let Some(contact) = row.contact.as_ref().filter(|it| !it.is_wiped) else { return false };
+
+    let may_be_stored = now < end_of_use(contact, FOLLOWER_OFFLINE_MS_MAX);
+    row.decides_until.is_some() || (row.is_erasure_pending && may_be_stored)
 }

@@ -239,3 +239,28 @@ fn the_status_follows_the_age_of_the_copy_and_an_erasure_awaits_the_next_one() {
     }
     assert!(rows(&world, 0)[0].is_erasure_pending);
 }
+
+#[test]
+fn a_revoked_follower_is_listed_while_its_copy_can_be_in_use() {
+    let mut world = shops();
+    world.ok(Command::RevokeCredential { id: id("shop") });
+    let is_listed = |world: &World, contact: &Contact, day: u64| {
+        let contacts = Contacts::from([(id("shop"), contact.clone())]);
+        let now = Tick(day * 86_400_000);
+        !fleet::revoked_rows(&world.state, world.acme_state(), &contacts, now).is_empty()
+    };
+
+    let mut contact = Contact::default();
+    assert_eq!([3, 4].map(|day| is_listed(&world, &contact, day)), [true, false]);
+
+    // The shop has missed the edit that shortened its offline period.
+    contact.offline_seconds = Some(7 * 86_400);
+    assert_eq!([7, 8].map(|day| is_listed(&world, &contact, day)), [true, false]);
+
+    world.ok(suspend(user_id("kit")));
+    world.ok(Mutation::EraseUser { org: id("acme"), id: id("kit") }.into_command());
+    assert_eq!([30, 31].map(|day| is_listed(&world, &contact, day)), [true, false]);
+
+    contact.is_wiped = true;
+    assert!(!is_listed(&world, &contact, 0));
+}

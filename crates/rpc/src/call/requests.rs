@@ -2,7 +2,6 @@
 
 use bailiwick_policy::ids::{ApplicationId, ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight};
-use bailiwick_policy::report::fleet::FollowerRow;
 use bailiwick_policy::report::holders::period::Tenure;
 use bailiwick_policy::report::list::ListQuery;
 use bailiwick_policy::report::overview::{ChangeSummary, Notice};
@@ -60,8 +59,6 @@ requests! {
     Skipped { directory: ApplicationId, at: Tick, message: String }
     /// Lists an organisation's followers, with what the nodes last heard from them.
     FollowersRequest { org: Option<OrgCode>, at: At }
-    /// The followers by ID, and the nodes that did not reply.
-    FollowersReply { followers: Vec<FollowerRow>, silent: Vec<u64>, revision: Revision }
     /// Reads one object.
     GetRequest { id: ObjectId, at: At }
     /// Reads a page of the audit log, with the entries that changed the relations of its object.

@@ -82,7 +82,9 @@ impl Service {
                     .until_shutdown(self.wait_for_offer(cx, connection, &poll))
                     .await??
             }
-            Err(error @ Error::Unauthenticated(_)) => self.revocation(caller).ok_or(error)?,
+            Err(error @ Error::Unauthenticated(_)) => {
+                self.revocation(caller, &poll).ok_or(error)?
+            }
             Err(error) => return Err(error),
         };
         let Offer { position, clock, read: (read_at, staleness), content } = offer;
@@ -157,6 +159,7 @@ impl Service {
         contact.confirmed_at = poll.age_ms.map(|age| Tick(now.0.saturating_sub(age)));
         contact.revision =
             (poll.position.incarnation == own.incarnation).then_some(poll.position.revision);
+        contact.offline_seconds = poll.terms.map(|it| it.offline_seconds);
         contact.problem = poll.problem.as_ref().map(printable);
         contact.machine = poll.machine.clone();
         contact.machine.build = poll.machine.build.as_ref().map(printable);
@@ -166,13 +169,22 @@ impl Service {
 
     /// The notice for a caller that has failed to authenticate, if it was a follower. A follower
     /// deletes its copy only on a signed notice, because any proxy can answer 401.
-    fn revocation(&self, caller: &CallerIdentity) -> Option<Offer> {
+    fn revocation(&self, caller: &CallerIdentity, poll: &Poll) -> Option<Offer> {
         let state = &self.0.views.policy().state;
         let credential = state.credential_with(&Secret::TokenHash(caller.token_hash?))?;
         let is_valid = !credential.revoked && credential.bounds.hold(state.clock);
         if is_valid || !matches!(state.principal(credential), Principal::Follower { .. }) {
             return None;
         }
+
+        // The notice can be lost on its way, so only a later poll shows that the copy is gone.
+        if poll.terms.is_none() && poll.problem.is_none() {
+            let mut contact = Contact::default();
+            contact.at = self.0.pdp.reader().now();
+            contact.is_wiped = true;
+            self.0.followers.contacts.record(credential.id.clone(), contact);
+        }
+
         let read = (Timestamp::now(), Duration::ZERO);
         Some(Offer {
             position: Position::of(state),

@@ -8,7 +8,7 @@ use bailiwick_pdp::task::ticker;
 use bailiwick_pdp::usage::{MINUTE_MS, UsageRecorder};
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
-use bailiwick_policy::state::State;
+use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::{self, Used};
 use bailiwick_reads::usage::MarksReply;
 use bailiwick_rpc::api::UsageWindow;
@@ -146,6 +146,7 @@ impl UsageLog {
                 .grants
                 .iter()
                 .map(Used::key)
+                .chain(follower_keys(org))
                 .collect(),
             None => Vec::new(),
         });
@@ -163,6 +164,11 @@ impl UsageLog {
         let log = self.clone();
         self.pdp.admission().pool().run_blocking(move || work(&log, &mut log.counts.lock())).await
     }
+}
+
+/// The last contact of a revoked follower still says how long its copy can be in use.
+fn follower_keys(org: &OrgState) -> impl Iterator<Item = String> {
+    org.attachments.followers().keys().map(|id| Used::Credential(id.clone()).key())
 }
 
 /// Marks the grants behind the recorded uses, each as of the revision that permitted it. Returns

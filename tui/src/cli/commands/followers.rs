@@ -156,7 +156,7 @@ fn apply(flags: &FollowerFlags, mut follower: Follower) -> Result<Follower, CliE
 
 impl Render for FollowerList {
     fn render(&self, text: &mut Text) {
-        if self.followers.is_empty() {
+        if self.followers.is_empty() && self.revoked.is_empty() {
             return text.note("no results");
         }
 
@@ -188,7 +188,7 @@ impl Render for FollowerList {
             "TLS expiry",
             "note",
         ];
-        text.table(&header, self.followers.iter().map(cells));
+        text.table(&header, self.followers.iter().chain(&self.revoked).map(cells));
         for node in &self.silent_nodes {
             text.note(format!("no response from node {node}: its latest contacts may be missing"));
         }

@@ -46,7 +46,8 @@ pub fn query(model: &Model) -> Option<Query> {
 
 /// The line for Home, unless all followers are current.
 pub fn alert(model: &Model) -> Option<String> {
-    let is_due = all(model).iter().any(|row| row.status != FollowerStatus::Current);
+    let is_due =
+        all(model).iter().any(|row| row.is_revoked || row.status != FollowerStatus::Current);
     is_due.then(|| format!("followers: {}", counts(model)))
 }
 
@@ -58,10 +59,10 @@ fn counts(model: &Model) -> String {
     Vec::from_iter(FollowerStatus::ALL.iter().rev().filter_map(count)).join(", ")
 }
 
-fn all(model: &Model) -> &[FollowerRow] {
+fn all(model: &Model) -> Vec<&FollowerRow> {
     match model.requests.reply(ROWS) {
-        Some((_, Response::Followers(reply))) => &reply.followers,
-        _ => &[],
+        Some((_, Response::Followers(reply))) => reply.all().collect(),
+        _ => Vec::new(),
     }
 }
 
@@ -76,7 +77,7 @@ fn rows(model: &Model) -> Vec<&FollowerRow> {
                 .contains(word)
         })
     };
-    all(model).iter().filter(passes).collect()
+    all(model).into_iter().filter(passes).collect()
 }
 
 fn current(model: &Model) -> Option<FollowerRecord> {
@@ -184,6 +185,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let table = Table { note: counts(model), ..Table::new(SCREEN.title, COLUMNS, true) };
     table.rows(canvas, area, &rows, Some(model.cursor(View::Followers)), |_, row| {
         let status = match row.status {
+            _ if row.is_revoked => Cell::new("✗ revoked", theme.bad),
             FollowerStatus::Current => Cell::new("✓ current", theme.good),
             FollowerStatus::Late => Cell::new("! late", theme.warn),
             _silent => Cell::new("✗ silent", theme.bad),
