@@ -19,8 +19,24 @@ impl Read for FollowersRequest {
 
     async fn serve(self, cx: Context) -> Result<FollowersReply, Error> {
         let snapshot = cx.snapshot(&self.at).await?;
-        list(&cx, snapshot.state(), &snapshot.caller.resolve_whole_org(self.org)?).await
+        list_visible(&cx, snapshot.state(), &snapshot.caller.resolve_org(self.org)?).await
     }
+}
+
+/// The followers that the caller sees with their present rights.
+async fn list_visible(
+    cx: &Context,
+    state: &State,
+    code: &OrgCode,
+) -> Result<FollowersReply, Error> {
+    let mut reply = list(cx, state, code).await?;
+
+    let latest = cx.latest();
+    let org = latest.state.orgs.get(code).ok_or_else(|| Error::org_not_found(code))?;
+    for rows in [&mut reply.followers, &mut reply.revoked] {
+        fleet::retain_visible(rows, cx.viewer(), &latest.state, org);
+    }
+    Ok(reply)
 }
 
 async fn list(cx: &Context, state: &State, code: &OrgCode) -> Result<FollowersReply, Error> {

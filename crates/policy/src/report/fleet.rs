@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::projection::{Projector, Selection};
+use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN};
 pub use crate::model::follower::Follower;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick, UserId};
@@ -131,6 +132,32 @@ pub fn revoked_rows(
         .map(|(id, settings)| FollowerRow { is_revoked: true, ..fleet.row(id, settings) })
         .filter(|row| may_use_its_copy(row, now))
         .collect()
+}
+
+/// Keeps the followers that decide for a viewer's places, without the users and the credentials
+/// that the viewer does not see.
+#[doc(hidden)]
+pub fn retain_visible(rows: &mut Vec<FollowerRow>, viewer: &Viewer, state: &State, org: &OrgState) {
+    let code = &org.org.org;
+    if viewer.sees_all(state, code.as_str()) {
+        return;
+    }
+    let user = viewer.user().and_then(|id| org.users.get(id));
+    let Some(admin) = user.filter(|_| viewer.administers(state)) else { return rows.clear() };
+
+    rows.retain(|row| {
+        let place = &row.settings.place;
+        viewer.knows_place(state, &place.to_string())
+            || admin.more().places.iter().any(|own| place.covers(org, own))
+    });
+
+    let sees = |id: ObjectId| visible(viewer, state, &id);
+    for row in rows {
+        row.settings.enforcement_points.retain(|id| sees(ObjectId::Credential(id.clone())));
+        if let Some(contact) = &mut row.contact {
+            contact.machine.blocked.retain(|id| sees(ObjectId::User(code.clone(), id.clone())));
+        }
+    }
 }
 
 /// Those of some followers whose copies or settings differ between two states.

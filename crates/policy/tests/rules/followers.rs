@@ -1,7 +1,9 @@
 //! Who may manage followers, and what their copies hold.
 
 use bailiwick_policy::action_resource::ActionResource;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
 use bailiwick_policy::decide::target::Asked;
@@ -263,4 +265,28 @@ fn a_revoked_follower_is_listed_while_its_copy_can_be_in_use() {
 
     contact.is_wiped = true;
     assert!(!is_listed(&world, &contact, 0));
+}
+
+fn viewer(world: &World, user: &str) -> Viewer {
+    let mut viewer = Viewer::of_credential(&world.state, &id("acme-ann")).expect("a credential");
+    viewer.principal = Principal::User { org: id("acme"), user: id(user) };
+    viewer
+}
+
+#[test]
+fn an_admin_sees_the_followers_that_decide_for_their_shop() {
+    let mut world = shops();
+    world.ok(create("county", 91, at("zone:kent")));
+    world.ok(create("elsewhere", 92, at("store:zzstore")));
+    let manager = json!({"name": "Max", "type": "admin", "places": ["store:dover"]});
+    world.ok(apply(&world, json!({"users": {"max": manager}})));
+
+    let seen_by = |user| {
+        let mut rows = fleet::rows(&world.state, world.acme_state(), &Contacts::new(), Tick(0));
+        fleet::retain_visible(&mut rows, &viewer(&world, user), &world.state, world.acme_state());
+        Vec::from_iter(rows.iter().map(|row| row.id.to_string()))
+    };
+    assert_eq!(seen_by("zzowner"), ["county", "elsewhere", "shop"]);
+    assert_eq!(seen_by("max"), ["county", "shop"]);
+    assert!(seen_by("kit").is_empty());
 }

@@ -901,7 +901,7 @@ whoCould:
   calls: [[browse, {Lint: {org: acme}}]]
 listFollowers:
   url: reports/followers
-  calls: [[browse, {Lint: {org: acme}}]]
+  calls: [[reports, {Matrix: {request: {org: acme}}}]]
 countStoresByZoneAndGroup:
   url: reports/zone-groups
   calls: [[reports, {Matrix: {request: {org: acme}}}]]
