@@ -358,3 +358,21 @@ async fn a_revoked_follower_is_listed_until_it_has_deleted_its_copy() {
     let _follower = shop.start("");
     until_printed(&shop.shell, "operator --org acme follower list", "no results").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dismissal_names_the_shop_that_has_just_gone_offline() {
+    let shop = Shop::enrol().await;
+    let change = |line: &str| shop.shell.output(&format!("operator --org acme {line} 2>&1"));
+    change("user create far --place store:s2");
+    let follower = shop.start("");
+    shop.until_listed("current").await;
+    drop(follower);
+
+    let elsewhere = change("suspend user far");
+    assert!(!elsewhere.contains("cannot reach"), "{elsewhere}");
+
+    for line in ["suspend user kim --json", "user-group members remove Cashiers lee"] {
+        let result = change(line);
+        assert!(result.contains("cannot reach 1 follower now: `shop` (store:s1)"), "{result}");
+    }
+}

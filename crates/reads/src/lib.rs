@@ -50,6 +50,7 @@ use serde_bytes::ByteBuf;
 
 pub use context::{Caller, Context, Snapshot};
 pub use fixed_host::FixedHost;
+pub use followers::delivery;
 pub use host::{AuditJob, Host, Job, NodeInfo};
 
 /// The implementation of a read. The host applies `callers`, `cost` and `size` before `serve`.

@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 
 use crate::audit::AuditLog;
 use crate::outcome::rejection_body;
-use crate::{Context, Read, Snapshot, abridge, erasure, followers, redact};
+use crate::{Context, Read, Snapshot, abridge, delivery, erasure, redact};
 
 /// Maximum number of changed objects that a preview lists. The rest are only counted.
 // limits.md: requests
@@ -43,7 +43,9 @@ impl Read for PreviewRequest {
         let (mut reply, changes) =
             cx.read_audit(move |audit| preview(&snapshot, audit, self)).await?;
         if with_impact && reply.rejected.is_none() {
-            reply.warnings.extend(followers::warn_of_unreachable(&cx, state, changes).await?);
+            let takes_access = reply.impact.takes_access();
+            let warning = delivery::preview_warning(&cx, state, changes, takes_access).await?;
+            reply.warnings.extend(warning);
         }
         Ok(reply)
     }

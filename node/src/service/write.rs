@@ -20,6 +20,7 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 use super::access::Context;
+use super::followers::{self, Delivery};
 use super::revocations::are_revocations;
 use super::{Inner, redact};
 use crate::cluster::{Leader, Write, WriteResult};
@@ -50,7 +51,28 @@ pub(super) enum Origin {
     Peer,
 }
 
+/// Submits a change, and adds a warning to its result if followers lack it.
 pub(super) async fn submit(
+    cx: Context,
+    request: SubmitRequest,
+    options: WriteOptions,
+) -> Result<SubmitReply, Error> {
+    if !followers::any_exist(&cx) {
+        return commit(cx, request, options).await;
+    }
+
+    let command = std::slice::from_ref(&request.command);
+    let is_revocation = are_revocations(&cx.service, cx.tenant(), command).await;
+    let mut reply = commit(cx.clone(), request, options).await?;
+
+    if let SubmitReply::Committed { receipt, revision, changed: true, warnings } = &mut reply {
+        let delivery = Delivery { cx: &cx, receipt, revision: *revision, is_revocation };
+        warnings.extend(Box::pin(delivery.warning(options.deadline)).await);
+    }
+    Ok(reply)
+}
+
+async fn commit(
     cx: Context,
     request: SubmitRequest,
     options: WriteOptions,

@@ -105,6 +105,19 @@ impl FollowerStatus {
     }
 }
 
+#[doc(hidden)]
+impl FollowerRow {
+    /// Whether it is expected to fetch a change at once.
+    pub fn is_reachable(&self) -> bool {
+        self.status == FollowerStatus::Current && !self.is_revoked
+    }
+
+    /// Whether its copy is known to have all changes up to a revision.
+    pub fn has_received(&self, revision: Revision) -> bool {
+        self.contact.as_ref().is_some_and(|it| it.is_wiped || it.revision >= Some(revision))
+    }
+}
+
 /// The last contact of each follower.
 #[doc(hidden)]
 pub type Contacts = BTreeMap<CredentialId, Contact>;
@@ -176,11 +189,15 @@ pub fn affected<'a>(
     let concerns_all = old.issuers() != new.issuers()
         || old.last_erasure() != new.last_erasure()
         || differ(sides.each_ref().map(|it| it.common(|_, _| Vec::new())));
-    let remaining = BTreeMap::from_iter(after.followers(new));
+
+    let old_settings = BTreeMap::from_iter(before.followers(old));
+    let new_settings = BTreeMap::from_iter(after.followers(new));
     let is_affected = |row: &&FollowerRow| {
-        concerns_all
-            || (!row.is_revoked && remaining.get(&row.id) != Some(&&row.settings))
-            || differ(sides.each_ref().map(|it| it.local(&row.settings)))
+        let existed = before.credentials.contains_key(&row.id);
+        existed
+            && (concerns_all
+                || old_settings.get(&row.id) != new_settings.get(&row.id)
+                || differ(sides.each_ref().map(|it| it.local(&row.settings))))
     };
     followers.iter().filter(is_affected).collect()
 }

@@ -10,9 +10,11 @@ use bailiwick_policy::report::fleet::{Contact, Contacts};
 use bailiwick_policy::state::OrgState;
 use bailiwick_policy::usage::Used;
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tracing::warn;
 
-use crate::lease::Marks;
+use super::publisher::Offer;
+use crate::lease::{Marks, Terms};
 use crate::service::Inner;
 use crate::service::peer_requests::ask_members;
 
@@ -27,16 +29,42 @@ pub(super) struct ContactLog(Mutex<BTreeMap<CredentialId, Entry>>);
 
 struct Entry {
     contact: Contact,
+    /// The terms that the follower holds and the offers for it, until this node sends other terms.
+    unanswered: Option<(Terms, Offers)>,
+}
+
+type Offers = watch::Receiver<Option<Offer>>;
+
+impl Entry {
+    /// A copy is as good as any later revision that leaves its terms as they are.
+    fn advance(&mut self) {
+        if let Some((terms, offers)) = &self.unanswered
+            && let Some(offer) = &*offers.borrow()
+            && offer.content.terms() == Some(*terms)
+        {
+            self.contact.revision = self.contact.revision.max(Some(offer.position.revision));
+        }
+    }
 }
 
 impl ContactLog {
     /// Records a poll of this node.
     pub fn record(&self, id: CredentialId, contact: Contact) {
-        self.0.lock().insert(id, Entry { contact });
+        self.0.lock().insert(id, Entry { contact, unanswered: None });
+    }
+
+    /// Starts or stops comparing the terms that a follower holds with the offers for it.
+    pub fn set_unanswered(&self, id: &CredentialId, poll: Option<(Terms, Offers)>) {
+        if let Some(entry) = self.0.lock().get_mut(id) {
+            entry.unanswered = poll;
+        }
     }
 
     pub fn get(&self, id: &CredentialId) -> Option<Contact> {
-        self.0.lock().get(id).map(|entry| entry.contact.clone())
+        let mut entries = self.0.lock();
+        let entry = entries.get_mut(id)?;
+        entry.advance();
+        Some(entry.contact.clone())
     }
 
     /// Adopts a contact from elsewhere, unless the known one is as recent.
@@ -45,7 +73,7 @@ impl ContactLog {
         match entries.get_mut(&id) {
             Some(known) if known.contact >= contact => {}
             Some(known) if known.contact.at == contact.at => known.contact = contact,
-            Some(_) | None => _ = entries.insert(id, Entry { contact }),
+            Some(_) | None => _ = entries.insert(id, Entry { contact, unanswered: None }),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Answers the polls of followers with signed leases, and takes their reports.
 
 mod contacts;
+mod delivery;
 mod publisher;
 mod status;
 
@@ -24,6 +25,7 @@ use tokio::time::timeout;
 
 use self::contacts::ContactLog;
 pub(super) use self::contacts::{TOPIC, contacts, known_contacts};
+pub(super) use self::delivery::{Delivery, any_exist};
 use self::publisher::{Content, Offer, Publisher};
 pub(super) use self::status::register_metrics;
 use super::Service;
@@ -128,7 +130,11 @@ impl Service {
         self.0.pdp.admission().admit_connection(cx.tenant(), connection)?;
         // A follower has only one waiting poll, which therefore needs no memory quota.
         drop(cx);
-        self.record_contact(id, poll);
+
+        let contacts = &self.0.followers.contacts;
+        self.record_contact(id.clone(), poll);
+        contacts.set_unanswered(&id, poll.terms.map(|terms| (terms, offers.clone())));
+
         if offers.borrow().as_ref().is_some_and(|it| it.position < poll.position) {
             tokio::time::sleep(CATCH_UP_WAIT).await;
         }
@@ -146,7 +152,13 @@ impl Service {
             Ok(Some(Err(_ended))) => return Err(unavailable("this node's state is stale")),
             Ok(Some(Ok(_))) | Err(_) => {}
         }
-        offers.borrow().clone().ok_or_else(|| unavailable("the copy is not ready yet"))
+
+        let offer =
+            offers.borrow().clone().ok_or_else(|| unavailable("the copy is not ready yet"))?;
+        if offer.content.terms() != poll.terms {
+            contacts.set_unanswered(&id, None);
+        }
+        Ok(offer)
     }
 
     fn record_contact(&self, id: CredentialId, poll: &Poll) {

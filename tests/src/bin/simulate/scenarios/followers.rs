@@ -75,9 +75,9 @@ pub async fn offline(world: &'static World, workload: &Workload) {
             group: "Admin".into(),
             lasts_ms,
         };
-        let (revision, committed) = (change(world, workload, command).await, now());
-        shop.reaches(revision).await;
-        assert!(now() - committed < Duration::from_secs(1), "a change took over a second");
+        let submitted = now();
+        shop.reaches(change(world, workload, command).await).await;
+        assert!(now() - submitted < Duration::from_secs(1), "a change took over a second");
     }
     network::cut(&shop.links(&[1, 2, 3]));
     clock.store(100 * HOUR_MS, SeqCst);

@@ -1,0 +1,90 @@
+//! The followers that a change concerns, but does not reach.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::impact::counted;
+use bailiwick_policy::limits::EXAMPLES_MAX;
+use bailiwick_policy::moment::moment;
+use bailiwick_policy::report::fleet::{self, FollowerRow};
+use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Delta;
+
+use super::list_visible;
+use crate::Context;
+
+/// Warns of the followers that planned changes could not reach. A follower that is not deciding
+/// matters only if the changes take access away.
+pub(crate) async fn preview_warning(
+    cx: &Context,
+    before: State,
+    changes: Vec<Delta>,
+    takes_access: bool,
+) -> Result<Option<String>, Error> {
+    let Some(org) = changes.iter().find_map(Delta::org).cloned() else { return Ok(None) };
+    if !before.orgs.contains_key(&org) {
+        return Ok(None);
+    }
+
+    let mut rows = Vec::from_iter(list_visible(cx, &before, &org).await?.all().cloned());
+    rows.retain(|row| !row.is_reachable() && (takes_access || row.decides_until.is_some()));
+    if rows.is_empty() {
+        return Ok(None);
+    }
+
+    cx.run_blocking(move || {
+        let mut after = before.clone();
+        changes.iter().for_each(|change| after.apply(change));
+        Ok(warning(&affected(&before, &after, &org, &rows)))
+    })
+    .await
+}
+
+/// The organisation that a committed change is about. A change of the platform has none.
+pub async fn org_of_change(cx: &Context, revision: Revision) -> Result<Option<OrgCode>, Error> {
+    cx.read_audit(move |audit| Ok(audit.first_from(revision)?.and_then(|row| row.org))).await
+}
+
+/// Keeps the followers whose copies the changes from `first` to `last` alter.
+pub async fn concerned(
+    cx: &Context,
+    org: OrgCode,
+    rows: Vec<FollowerRow>,
+    [first, last]: [Revision; 2],
+) -> Result<Vec<FollowerRow>, Error> {
+    if rows.is_empty() {
+        return Ok(rows);
+    }
+
+    let before = cx.state_at(Revision(first.0.saturating_sub(1))).await?;
+    let after = cx.state_at(last).await?;
+    cx.run_blocking(move || Ok(affected(&before, &after, &org, &rows))).await
+}
+
+/// Names some followers that lack a change, and says how long they can decide without it.
+pub fn warning(rows: &[FollowerRow]) -> Option<String> {
+    if rows.is_empty() {
+        return None;
+    }
+
+    let named = rows.iter().take(EXAMPLES_MAX);
+    let mut names = Vec::from_iter(named.map(|it| format!("`{}` ({})", it.id, it.settings.place)));
+    if rows.len() > EXAMPLES_MAX {
+        names.push("and others".to_owned());
+    }
+
+    let count = counted(rows.len() as u64, "follower");
+    let warning = format!("this change cannot reach {count} now: {}", names.join(", "));
+    Some(match rows.iter().filter_map(|row| row.decides_until).max() {
+        Some(end) => format!("{warning}; the old policy can apply there until {}", moment(end)),
+        None => warning,
+    })
+}
+
+fn affected(
+    before: &State,
+    after: &State,
+    org: &OrgCode,
+    rows: &[FollowerRow],
+) -> Vec<FollowerRow> {
+    fleet::affected(before, after, org, rows).into_iter().cloned().collect()
+}

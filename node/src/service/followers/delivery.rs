@@ -1,0 +1,124 @@
+//! Tells the sender of a change which followers it has not reached.
+
+use std::time::{Duration, Instant};
+
+use bailiwick_pdp::Error;
+use bailiwick_pdp::task::urgently;
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::report::fleet::{self, Contacts, FollowerRow, FollowerStatus};
+use bailiwick_policy::state::OrgState;
+use bailiwick_reads::delivery::{concerned, org_of_change, warning};
+use bailiwick_rpc::api::{At, Receipt};
+use tokio::time::{sleep, timeout};
+
+use super::contacts::{contacts, known_contacts};
+use crate::service::access::Context;
+
+/// Time that the result of a revocation waits for connected followers to confirm it.
+///
+/// A link that was cut within the last minute shows in no other way.
+// limits.md: requests
+const CONFIRMATION_WAIT: Duration = Duration::from_secs(2);
+const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(100);
+/// The longest delay of a result, including the comparison of the copies.
+const RESULT_WAIT: Duration = Duration::from_secs(4);
+const UNKNOWN: &str = "cannot tell yet whether this change has reached all followers: see \
+    `bailiwick follower list`";
+
+/// A committed change on its way to the followers.
+pub(in crate::service) struct Delivery<'a> {
+    pub cx: &'a Context,
+    pub receipt: &'a Receipt,
+    pub revision: Revision,
+    pub is_revocation: bool,
+}
+
+/// Whether an organisation that the caller can change has ever had a follower.
+pub(in crate::service) fn any_exist(cx: &Context) -> bool {
+    cx.latest().state.orgs.values().any(|org| has_followers_of_caller(cx, org))
+}
+
+impl Delivery<'_> {
+    /// Returns well before the sender's deadline, so that the outcome itself is not lost.
+    pub async fn warning(&self, deadline: Instant) -> Option<String> {
+        let time_left = deadline.saturating_duration_since(Instant::now());
+        let search = async {
+            if self.is_revocation {
+                urgently(self.find_unreached()).await
+            } else {
+                self.find_unreached().await
+            }
+        };
+
+        match timeout(RESULT_WAIT.min(time_left * 3 / 4), search).await {
+            Ok(Ok(rows)) => warning(&rows),
+            // The caller has ended their own access.
+            Ok(Err(Error::Unauthenticated(_))) => None,
+            Ok(Err(_)) | Err(_) => Some(UNKNOWN.to_owned()),
+        }
+    }
+
+    async fn find_unreached(&self) -> Result<Vec<FollowerRow>, Error> {
+        self.cx.read(&At::AtLeast(self.receipt.clone())).await?;
+        let reads = bailiwick_reads::Context::from(self.cx.clone());
+
+        let mut unreached = Vec::new();
+        for org in self.changed_orgs().await? {
+            let rows =
+                if self.is_revocation { self.unconfirmed(&org).await } else { self.offline(&org) };
+            unreached.extend(concerned(&reads, org, rows, [self.revision; 2]).await?);
+        }
+        Ok(unreached)
+    }
+
+    /// The organisations with followers that the change can concern.
+    async fn changed_orgs(&self) -> Result<Vec<OrgCode>, Error> {
+        let changed = match self.cx.viewer().org() {
+            Some(own) => Some(own.clone()),
+            None => org_of_change(&self.cx.clone().into(), self.revision).await?,
+        };
+
+        let view = self.cx.latest();
+        let orgs = view.state.orgs.values().filter(|org| has_followers_of_caller(self.cx, org));
+        let codes = orgs.map(|org| org.org.org.clone());
+        Ok(codes.filter(|code| changed.as_ref().is_none_or(|it| it == code)).collect())
+    }
+
+    /// The followers that are known to decide without contact.
+    fn offline(&self, org: &OrgCode) -> Vec<FollowerRow> {
+        let mut rows = self.lacking(org, &known_contacts(&self.cx.service, Some(org)));
+        rows.retain(|row| !row.is_reachable() && row.decides_until.is_some());
+        rows
+    }
+
+    /// The followers that lack the change after the connected ones have had time to confirm it.
+    async fn unconfirmed(&self, org: &OrgCode) -> Vec<FollowerRow> {
+        let deadline = Instant::now() + CONFIRMATION_WAIT;
+        loop {
+            let (contacts, _silent) = contacts(&self.cx.service, Some(org)).await;
+            let rows = self.lacking(org, &contacts);
+
+            let is_expected = rows.iter().any(|row| row.status == FollowerStatus::Current);
+            if !is_expected || Instant::now() >= deadline {
+                return rows;
+            }
+            sleep(CONFIRMATION_INTERVAL).await;
+        }
+    }
+
+    fn lacking(&self, org: &OrgCode, contacts: &Contacts) -> Vec<FollowerRow> {
+        let view = self.cx.latest();
+        let Some(org) = view.state.orgs.get(org) else { return Vec::new() };
+        let now = self.cx.service.pdp.reader().now();
+
+        let mut rows = fleet::rows(&view.state, org, contacts, now);
+        rows.extend(fleet::revoked_rows(&view.state, org, contacts, now));
+        rows.retain(|row| !row.has_received(self.revision));
+        fleet::retain_visible(&mut rows, self.cx.viewer(), &view.state, org);
+        rows
+    }
+}
+
+fn has_followers_of_caller(cx: &Context, org: &OrgState) -> bool {
+    cx.viewer().sees_org(org.org.org.as_str()) && !org.attachments.followers().is_empty()
+}
