@@ -376,3 +376,21 @@ async fn a_dismissal_names_the_shop_that_has_just_gone_offline() {
         assert!(result.contains("cannot reach 1 follower now: `shop` (store:s1)"), "{result}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_waits_for_the_shops_that_it_concerns() {
+    let shop = Shop::enrol().await;
+    let exit_of = |line: &str| {
+        shop.shell.output(&format!("operator --org acme {line} >out 2>&1 && echo 0 || echo $?"))
+    };
+
+    assert_eq!(exit_of("user create far --place store:s2 --wait-for-followers 1s"), "0");
+    for attempt in ["first", "repeated"] {
+        assert_eq!(exit_of("suspend user kim --wait-for-followers 100ms"), "7", "{attempt}");
+        assert!(shop.shell.output("cat out").contains("has not reached `shop`"));
+    }
+
+    let _follower = shop.start("");
+    assert_eq!(exit_of("suspend user lee --wait-for-followers 60s"), "0");
+    assert!(shop.shell.output(&shop.post("evaluation", &refund("lee", 5.0))).contains(SUSPENDED));
+}

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bailiwick_client::health::ClusterHealth;
 use bailiwick_client::{Client, ClientError, Committed, WriteOutcome};
-use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_rpc::api::{
     At, BackupReply, BackupRequest, MemberChangeReply, MemberChangeRequest, SubmitRequest,
     UpgradeReply, UpgradeRequest,
@@ -29,6 +29,7 @@ pub struct Remote {
     sign_in_problem: Option<watch::Receiver<Option<String>>>,
     last_change: Option<LastChange>,
     default_at: At,
+    changes: watch::Sender<Option<[Revision; 2]>>,
 }
 
 impl Remote {
@@ -41,6 +42,7 @@ impl Remote {
             sign_in_problem: None,
             last_change: None,
             default_at: At::Local,
+            changes: watch::Sender::new(None),
         }
     }
 
@@ -52,6 +54,11 @@ impl Remote {
     /// Records the receipt of each committed change.
     pub(crate) fn with_last_change(self, last_change: Option<LastChange>) -> Self {
         Self { last_change, ..self }
+    }
+
+    /// The first and the last revision that this connection has committed.
+    pub(crate) fn changes(&self) -> Option<[Revision; 2]> {
+        *self.changes.borrow()
     }
 
     /// Makes reads include the last change of an earlier command. If that fails, they stay local.
@@ -112,6 +119,10 @@ impl Api for Remote {
             })) => {
                 if let Some(last_change) = &self.last_change {
                     last_change.record(&receipt);
+                }
+                if changed {
+                    let first = self.changes().map_or(revision, |[first, _]| first);
+                    self.changes.send_replace(Some([first, revision]));
                 }
                 SubmitOutcome::Committed { receipt, revision, changed, warnings }
             }

@@ -77,6 +77,7 @@ macro_rules! with_calls {
                 "summaries": SummariesRequest => SummariesReply,
                 "tenures": TenuresRequest => TenuresReply,
                 "test_checks": TestChecksRequest => TestChecksReply,
+                "undelivered": UndeliveredRequest => FollowersReply,
                 "usage": UsageRequest => UsageReply,
                 "what_can": WhatCanRequest => WhatCanReply,
                 "who_can": WhoCanRequest => WhoCanReply,

@@ -80,6 +80,7 @@ Exit codes:
   4  indeterminate
   5  outcome unknown
   6  differences found (`diff --exit-code`)
+  7  applied, but not yet at every follower (`--wait-for-followers`)
 
 Example:
   bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42";

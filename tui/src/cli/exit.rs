@@ -22,6 +22,8 @@ pub enum Exit {
     Unknown = 5,
     /// `diff --exit-code` found differences.
     Differs = 6,
+    /// A change was applied, but `--wait-for-followers` ended before all followers had it.
+    Undelivered = 7,
 }
 
 impl From<Exit> for ExitCode {

@@ -113,6 +113,11 @@ impl Invocation {
                     .to_owned(),
             ));
         }
+        if cli.common.wait_for_followers.is_some() {
+            return Err(CliError::Usage(
+                "--wait-for-followers cannot be used here: run the command in a shell".to_owned(),
+            ));
+        }
         // clap also reads the profile from the environment.
         let common = Common { profile: None, ..cli.common };
         Ok(Parsed::Command(Self { words, ..Self::new(subcommand, common) }))

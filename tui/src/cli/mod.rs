@@ -35,6 +35,7 @@ mod commands;
 mod compare;
 mod confirm;
 mod credential;
+mod delivery;
 pub(crate) mod denies;
 mod diff;
 mod document;

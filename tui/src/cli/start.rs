@@ -25,7 +25,7 @@ use super::login::{self, LoginResult, Place};
 use super::out::Out;
 use super::settings::{self, Settings};
 use super::sso::{self, Refresher};
-use super::{help, lint, offline, open_console, run, scheduling};
+use super::{delivery, help, lint, offline, open_console, run, scheduling};
 use crate::last_change::LastChange;
 use crate::remote::{Remote, call_error};
 use crate::show;
@@ -177,6 +177,14 @@ pub(crate) fn report_error(error: &CliError, out: &mut Out<'_>) -> Exit {
 }
 
 fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
+    if cli.common.wait_for_followers.is_some() && !matches!(verb, Verb::Subcommand(_)) {
+        return Err(CliError::Usage(
+            "--wait-for-followers needs a change that applies at once: omit it, or pass it to \
+             `approve`"
+                .to_owned(),
+        ));
+    }
+
     let settings = settings::resolve(&cli.common, &environment)?.signed_in()?;
     if let Some(reminder) = reminder(&settings.client.credential, SystemTime::now()) {
         out.note(&reminder)?;
@@ -200,12 +208,20 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
             proposing: None,
             scheduling: None,
         };
-        match verb {
+
+        let exit = match verb {
             Verb::Subcommand(subcommand) => run::subcommand(&context, subcommand, out).await,
             Verb::Preview { subcommand } => run::preview(&context, subcommand, out).await,
             Verb::Propose(args) => run::propose(&context, args, out).await,
             Verb::Schedule(args) => scheduling::run(&context, args, out).await,
             Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour => Ok(Exit::Done),
+        }?;
+
+        match cli.common.wait_for_followers {
+            Some(limit) if exit == Exit::Done => {
+                delivery::wait(&context, remote.changes(), limit, out).await
+            }
+            Some(_) | None => Ok(exit),
         }
     })
 }

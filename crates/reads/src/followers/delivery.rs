@@ -8,9 +8,27 @@ use bailiwick_policy::moment::moment;
 use bailiwick_policy::report::fleet::{self, FollowerRow};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
+use bailiwick_rpc::api::At;
+use bailiwick_rpc::call::{FollowersReply, UndeliveredRequest};
 
 use super::list_visible;
-use crate::Context;
+use crate::{Context, Read};
+
+impl Read for UndeliveredRequest {
+    async fn serve(self, cx: Context) -> Result<FollowersReply, Error> {
+        let snapshot = cx.snapshot(&At::Linearizable).await?;
+        let org = snapshot.caller.resolve_org(self.org)?;
+
+        let mut reply = list_visible(&cx, snapshot.state(), &org).await?;
+        for rows in [&mut reply.followers, &mut reply.revoked] {
+            rows.retain(|row| !row.has_received(self.last));
+            if let Some(first) = self.first {
+                *rows = concerned(&cx, org.clone(), rows.clone(), [first, self.last]).await?;
+            }
+        }
+        Ok(reply)
+    }
+}
 
 /// Warns of the followers that planned changes could not reach. A follower that is not deciding
 /// matters only if the changes take access away.

@@ -59,6 +59,9 @@ requests! {
     Skipped { directory: ApplicationId, at: Tick, message: String }
     /// Lists an organisation's followers, with what the nodes last heard from them.
     FollowersRequest { org: Option<OrgCode>, at: At }
+    /// Lists the followers that have not confirmed the revision `last`. With `first`, it lists only
+    /// those that the changes from there to `last` concern.
+    UndeliveredRequest { org: Option<OrgCode>, first: Option<Revision>, last: Revision }
     /// Reads one object.
     GetRequest { id: ObjectId, at: At }
     /// Reads a page of the audit log, with the entries that changed the relations of its object.

@@ -68,6 +68,9 @@ pub struct Common {
     /// Reason for the change, recorded in the audit log
     #[arg(long, global = true, value_name = "TEXT")]
     pub reason: Option<String>,
+    /// After a change, wait up to this long until the followers have it, or else exit with 7
+    #[arg(long, global = true, value_name = "DURATION", value_parser = parse_duration, conflicts_with = "policy")]
+    pub wait_for_followers: Option<Duration>,
 }
 
 impl Common {
