@@ -375,6 +375,13 @@ async fn a_dismissal_names_the_shop_that_has_just_gone_offline() {
         let result = change(line);
         assert!(result.contains("cannot reach 1 follower now: `shop` (store:s1)"), "{result}");
     }
+
+    let shown: Value = serde_json::from_str(&change("follower show shop --json")).expect("JSON");
+    let users = shown["copy"]["users"].as_array().expect("users");
+    let standings = Vec::from_iter(users.iter().map(|it| [&it["id"], &it["standing"]]));
+    assert_eq!(json!(standings), json!([["kim", "suspended"], ["lee", "changed"]]));
+    assert_eq!(users[0]["until"], shown["decides_until"]);
+    assert_eq!(shown["copy"]["missed_total"], 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]

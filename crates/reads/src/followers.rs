@@ -1,5 +1,6 @@
 //! The status of followers, and what it means for other reads.
 
+mod copy;
 pub mod delivery;
 
 use bailiwick_pdp::Error;

@@ -79,7 +79,7 @@ async fn revision_at(cx: Context, request: RevisionAtRequest) -> Result<Revision
 }
 
 /// The last revision that was committed by `time`, and the entry after it.
-fn last_by(
+pub(crate) fn last_by(
     audit: &dyn AuditLog,
     head: Revision,
     time: Tick,

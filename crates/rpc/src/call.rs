@@ -44,6 +44,7 @@ macro_rules! with_calls {
                 "directories": DirectoriesRequest => DirectoriesReply,
                 "effective_scopes": ScopesRequest => ScopesReply,
                 "faults": FaultsRequest => FaultsReply,
+                "follower": FollowerRequest => FollowerReply,
                 "followers": FollowersRequest => FollowersReply,
                 "get": GetRequest => GetReply,
                 "history_start": HistoryStartRequest => Option<bailiwick_policy::ids::Tick>,

@@ -1,10 +1,11 @@
 //! Followers and their status.
 
-use bailiwick_policy::report::fleet::{Follower, FollowerRow, FollowerStatus};
-use bailiwick_rpc::call::FollowersReply;
+use bailiwick_policy::report::fleet::{CopyUser, Follower, FollowerRow, FollowerStatus};
+use bailiwick_rpc::call::{FollowerCopy, FollowerReply, FollowersReply};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::overview::RecentChange;
 use super::time::Timestamp;
 
 /// How long before its expiry a follower's certificate needs attention.
@@ -72,6 +73,37 @@ pub struct FollowerSettings {
     pub emails: bool,
 }
 
+/// A follower, and what its copy holds.
+#[derive(Serialize, JsonSchema)]
+pub struct FollowerDetails {
+    #[serde(flatten)]
+    pub follower: FollowerRecord,
+    /// Absent without a known contact, or if the audit log no longer reaches back to it.
+    pub copy: Option<CopyRecord>,
+    pub silent_nodes: Vec<u64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub struct CopyRecord {
+    /// The first users who can act by the copy. Those who no longer should come first.
+    pub users: Vec<CopyUserRecord>,
+    pub users_total: u64,
+    /// The latest changes that the copy lacks, as far as the caller sees them.
+    pub missed: Vec<RecentChange>,
+    pub missed_total: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub struct CopyUserRecord {
+    pub id: String,
+    pub name: String,
+    /// `removed`, `suspended`, `moved`, `changed` or `unchanged` since the copy was made.
+    pub standing: &'static str,
+    pub until: Timestamp,
+    /// Whether the shop had blocked the user at its last contact.
+    pub blocked: bool,
+}
+
 /// The IDs of the followers that are late or silent.
 pub fn not_current(reply: &FollowersReply) -> Vec<String> {
     let rows = reply.followers.iter().filter(|row| row.status != FollowerStatus::Current);
@@ -132,6 +164,39 @@ impl From<FollowersReply> for FollowerList {
         let followers = reply.followers.iter().map(Into::into).collect();
         let revoked = reply.revoked.iter().map(Into::into).collect();
         Self { followers, revoked, silent_nodes: reply.silent, revision: reply.revision.0 }
+    }
+}
+
+impl From<FollowerReply> for FollowerDetails {
+    fn from(reply: FollowerReply) -> Self {
+        Self {
+            follower: (&reply.follower).into(),
+            copy: reply.copy.map(Into::into),
+            silent_nodes: reply.silent,
+        }
+    }
+}
+
+impl From<FollowerCopy> for CopyRecord {
+    fn from(copy: FollowerCopy) -> Self {
+        Self {
+            users: copy.users.into_iter().map(Into::into).collect(),
+            users_total: copy.users_total,
+            missed: copy.missed.into_iter().map(Into::into).collect(),
+            missed_total: copy.missed_total,
+        }
+    }
+}
+
+impl From<CopyUser> for CopyUserRecord {
+    fn from(user: CopyUser) -> Self {
+        Self {
+            id: user.id.to_string(),
+            name: user.name,
+            standing: user.standing.as_str(),
+            until: user.until.into(),
+            blocked: user.is_blocked,
+        }
     }
 }
 

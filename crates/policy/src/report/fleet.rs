@@ -1,9 +1,12 @@
 //! Which followers are current, and which of the others a change concerns.
 
+mod old_copy;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::old_copy::{CopyUser, OldCopy, Standing};
 use super::projection::{Projector, Selection};
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::{FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN};

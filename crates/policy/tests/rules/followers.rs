@@ -13,7 +13,7 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::NewerCode;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::plan::plan;
-use bailiwick_policy::report::fleet::{self, Contact, Contacts, FollowerStatus};
+use bailiwick_policy::report::fleet::{self, Contact, Contacts, FollowerStatus, OldCopy, Standing};
 use bailiwick_policy::report::projection::{Part, Projector, assemble};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta};
@@ -289,4 +289,29 @@ fn an_admin_sees_the_followers_that_decide_for_their_shop() {
     assert_eq!(seen_by("zzowner"), ["county", "elsewhere", "shop"]);
     assert_eq!(seen_by("max"), ["county", "shop"]);
     assert!(seen_by("kit").is_empty());
+}
+
+#[test]
+fn an_old_copy_names_a_leaver_only_to_those_who_saw_them() {
+    let mut world = shops();
+    let person = |kind, place| json!({"name": "A", "type": kind, "places": [place]});
+    let users =
+        json!({"max": person("admin", "store:dover"), "lou": person("standard", "store:dover")});
+    world.ok(apply(&world, json!({ "users": users })));
+    let then = world.state.clone();
+
+    let removal = world.ok_row(remove(user_id("lou")));
+    let elsewhere = world.ok_row(suspend(user_id("zzuser")));
+    let contacts = Contacts::from([(id("shop"), Contact::default())]);
+    let rows = fleet::rows(&world.state, world.acme_state(), &contacts, Tick(0));
+    let copy = OldCopy::new(&then, &world.state, &id("acme"), &rows[0]).expect("a copy");
+    assert!(copy.misses(&removal) && !copy.misses(&elsewhere));
+
+    let standing = |seen_by: &str, user: &str| {
+        let users = copy.users(&viewer(&world, seen_by), Tick(0));
+        users.iter().find(|it| it.id.as_str() == user).map(|it| it.standing)
+    };
+    assert_eq!(standing("max", "lou"), Some(Standing::Removed));
+    assert_eq!(standing("zzowner", "kit"), Some(Standing::Unchanged));
+    assert_eq!(standing("max", "kit"), None, "kit also works at another admin's store");
 }

@@ -1,7 +1,10 @@
 //! Request types for the reads whose methods in the older services take plain arguments.
 
-use bailiwick_policy::ids::{ApplicationId, ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::ids::{
+    ApplicationId, CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick,
+};
 use bailiwick_policy::report::actions::{ActionMatrix, ActionRight};
+use bailiwick_policy::report::fleet::{CopyUser, FollowerRow};
 use bailiwick_policy::report::holders::period::Tenure;
 use bailiwick_policy::report::list::ListQuery;
 use bailiwick_policy::report::overview::{ChangeSummary, Notice};
@@ -57,6 +60,12 @@ requests! {
     SkippedRequest { org: Option<OrgCode> }
     /// A part of a directory's request that was skipped, although the request succeeded.
     Skipped { directory: ApplicationId, at: Tick, message: String }
+    /// Asks who can act by a follower's copy, and which changes it lacks.
+    FollowerRequest { org: Option<OrgCode>, id: CredentialId, at: At }
+    /// A follower, its copy unless that is unknown, and the nodes that did not reply.
+    FollowerReply { follower: FollowerRow, copy: Option<FollowerCopy>, silent: Vec<u64> }
+    /// The first users in a follower's copy and the latest changes that it lacks, with their totals.
+    FollowerCopy { users: Vec<CopyUser>, users_total: u64, missed: Vec<ChangeSummary>, missed_total: u64 }
     /// Lists an organisation's followers, with what the nodes last heard from them.
     FollowersRequest { org: Option<OrgCode>, at: At }
     /// Lists the followers that have not confirmed the revision `last`. With `first`, it lists only

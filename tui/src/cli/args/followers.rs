@@ -35,6 +35,12 @@ pub enum FollowerVerb {
     /// List the followers, and whether each is current, late or silent
     #[command(after_help = "Example:\n  bailiwick --dev follower list")]
     List,
+    /// Show which changes a follower lacks, who can still act there, and until when
+    #[command(after_help = "Example:\n  bailiwick --dev follower show shop-west-21")]
+    Show {
+        /// Follower ID
+        id: String,
+    },
     /// Change the settings of followers
     #[command(after_help = "Example:\n  bailiwick --dev follower edit --all --offline-for 48h")]
     Edit {

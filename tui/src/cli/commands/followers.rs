@@ -54,6 +54,7 @@ pub(crate) fn action<'a, A: Api>(
             let request = FollowersRequest::new(Some(context.org().await?), context.at());
             Ok(FollowerList::from(context.api.call(request).await?))
         }),
+        FollowerVerb::Show { id } => Action::query(super::follower_copy::show(context, id)),
         FollowerVerb::Edit { ids, settings, all: _ } => Action::plan(edit(context, ids, settings)),
         FollowerVerb::Revoke { id } => Action::command(async {
             find(context, std::slice::from_ref(id)).await?;

@@ -8,6 +8,7 @@ pub mod bundle;
 pub mod directories;
 pub mod endpoints;
 pub mod exclusions;
+mod follower_copy;
 pub mod followers;
 pub mod groups;
 pub mod hours;

@@ -1,0 +1,188 @@
+//! Compares the copy that a follower holds with the one that it should have.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::FollowerRow;
+use crate::authority::visibility::{Viewer, visible};
+use crate::model::follower::Follower;
+use crate::model::ids::{ObjectId, OrgCode, Tick, UserId};
+use crate::model::object::User;
+use crate::model::outcome::AuditRow;
+use crate::model::state::{OrgState, State};
+use crate::model::stored::{AttachmentKind, Delta, Stored};
+use crate::report::projection::{Part, Projector, assemble};
+
+/// A user who is active in a follower's copy.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CopyUser {
+    pub id: UserId,
+    pub name: String,
+    pub standing: Standing,
+    /// When the copy or the user's loan ends, whichever is first.
+    pub until: Tick,
+    /// Whether the shop had blocked the user at its last contact.
+    pub is_blocked: bool,
+}
+
+/// What has happened to a user since a copy was made, the gravest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Standing {
+    Removed,
+    Suspended,
+    /// The user no longer has the follower's place.
+    Moved,
+    /// The user's own assignments or identifiers differ.
+    Changed,
+    Unchanged,
+    /// A standing that only a newer build knows.
+    #[serde(other)]
+    Unknown,
+}
+
+impl Standing {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Removed => "removed",
+            Self::Suspended => "suspended",
+            Self::Moved => "moved",
+            Self::Changed => "changed",
+            Self::Unchanged => "unchanged",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+/// A follower's copy of an earlier state, and how it differs from a copy of the present one.
+#[doc(hidden)]
+pub struct OldCopy<'a> {
+    row: &'a FollowerRow,
+    then: Side<'a>,
+    present: Side<'a>,
+    outdated: BTreeSet<ObjectId>,
+}
+
+struct Side<'a> {
+    state: &'a State,
+    org: &'a OrgState,
+    parts: [Part; 2],
+    copy: Arc<OrgState>,
+}
+
+impl<'a> OldCopy<'a> {
+    /// Returns `None` if one of the states lacks the organisation.
+    pub fn new(
+        then: &'a State,
+        present: &'a State,
+        org: &OrgCode,
+        row: &'a FollowerRow,
+    ) -> Option<Self> {
+        // An edit of the follower itself may not have arrived either.
+        let held_settings = then.orgs.get(org)?.attachments.followers().get(&row.id);
+        let settings = held_settings.unwrap_or(&row.settings);
+        let then = Side::new(then, org, settings)?;
+        let present = Side::new(present, org, settings)?;
+
+        let mut outdated = differing_objects(&then, &present);
+        let key = ObjectId::Credential(row.id.clone());
+        outdated.extend([AttachmentKind::Follower.id(org, &key), key]);
+        Some(Self { row, then, present, outdated })
+    }
+
+    /// Whether a later audit log entry changed something in which the copy is outdated.
+    pub fn misses(&self, entry: &AuditRow) -> bool {
+        entry.changes.iter().any(Delta::marks_erasure)
+            || entry.changes.iter().filter_map(Delta::id).any(|id| self.outdated.contains(&id))
+    }
+
+    /// The users who can still act by this copy, as far as the viewer sees them, by standing.
+    pub fn users(&self, viewer: &Viewer, now: Tick) -> Vec<CopyUser> {
+        let Some(copy_ends) = self.row.decides_until else { return Vec::new() };
+        let blocked = self.row.contact.as_ref().map(|it| &it.machine.blocked);
+
+        let mut users = Vec::new();
+        for user in self.then.copy.users.values() {
+            let until = self.end_of_loans(user).map_or(copy_ends, |end| end.min(copy_ends));
+            if !user.active || until <= now || !self.is_visible(viewer, user) {
+                continue;
+            }
+
+            let named = self.then.org.users.get(&user.id).unwrap_or(user);
+            users.push(CopyUser {
+                id: user.id.clone(),
+                name: named.name.to_string(),
+                standing: self.standing(user),
+                until,
+                is_blocked: blocked.is_some_and(|all| all.contains(&user.id)),
+            });
+        }
+
+        users.sort_by_key(|user| user.standing);
+        users
+    }
+
+    fn is_visible(&self, viewer: &Viewer, user: &User) -> bool {
+        let id = ObjectId::User(user.org.clone(), user.id.clone());
+        let past_viewer = || viewer.at(self.present.state, self.then.state);
+
+        visible(viewer, self.present.state, &id)
+            || past_viewer().is_some_and(|it| visible(&it, self.then.state, &id))
+    }
+
+    fn standing(&self, user: &User) -> Standing {
+        let id = ObjectId::User(user.org.clone(), user.id.clone());
+        let attached =
+            |side: &Side<'_>| Vec::from_iter(side.copy.attachments.objects_of(id.clone()));
+        let is_changed =
+            self.outdated.contains(&id) || attached(&self.then) != attached(&self.present);
+
+        match self.present.org.users.get(&user.id) {
+            None => Standing::Removed,
+            Some(present) if !present.active => Standing::Suspended,
+            Some(_) if !self.present.copy.users.contains_key(&user.id) => Standing::Moved,
+            Some(_) if is_changed => Standing::Changed,
+            Some(_) => Standing::Unchanged,
+        }
+    }
+
+    /// When a user who is only lent to the place leaves it. `None` for those who stay.
+    fn end_of_loans(&self, user: &User) -> Option<Tick> {
+        let copy = &self.then.copy;
+        if !copy.permanent_places(user).is_empty() {
+            return None;
+        }
+
+        let places = copy.temporary_places(&user.id).iter().map(|it| it.bounds.not_after);
+        let memberships = copy.attachments.placed_memberships(&user.id);
+        let ends: Option<Vec<Tick>> =
+            places.chain(memberships.iter().map(|it| it.bounds.not_after)).collect();
+        ends?.into_iter().max()
+    }
+}
+
+impl<'a> Side<'a> {
+    fn new(state: &'a State, code: &OrgCode, settings: &Follower) -> Option<Self> {
+        let org: &OrgState = state.orgs.get(code)?;
+        let projector = Projector::new(state, org);
+        let selections = [projector.common(|_, _| Vec::new()), projector.local(settings)];
+
+        let parts = selections.map(|it| it.redact());
+        let copy = assemble(parts.each_ref(), state.revision, state.clock).orgs.remove(code)?;
+        Some(Self { state, org, parts, copy })
+    }
+
+    fn objects(&self) -> BTreeMap<ObjectId, &Stored> {
+        self.parts.iter().flat_map(|part| &part.objects).map(|it| (it.id(), it)).collect()
+    }
+}
+
+fn differing_objects(then: &Side<'_>, present: &Side<'_>) -> BTreeSet<ObjectId> {
+    let old = then.objects();
+    let new = present.objects();
+    old.keys().chain(new.keys()).filter(|id| old.get(*id) != new.get(*id)).cloned().collect()
+}

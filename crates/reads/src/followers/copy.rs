@@ -1,0 +1,90 @@
+//! What one follower's copy holds, rebuilt from the audit log.
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::report::fleet::{Contact, FollowerRow, OldCopy};
+use bailiwick_policy::report::overview::{LISTED, summarize_change};
+use bailiwick_policy::state::State;
+use bailiwick_rpc::api::{ApiError, At};
+use bailiwick_rpc::call::{FollowerCopy, FollowerReply, FollowerRequest};
+
+use super::list_visible;
+use crate::audit::{AuditLog, AuditPage, Order, restrict_to_org, subjects_of};
+use crate::history::last_by;
+use crate::{Context, Read, Snapshot};
+
+impl Read for FollowerRequest {
+    async fn serve(self, cx: Context) -> Result<FollowerReply, Error> {
+        if matches!(self.at, At::AtExactly(_)) {
+            let message = "a follower's copy is known only for the present: omit the revision";
+            return Err(Error::BadRequest(message.to_owned()));
+        }
+        let snapshot = cx.snapshot(&self.at).await?;
+        let org = snapshot.caller.resolve_org(self.org)?;
+
+        let fleet = list_visible(&cx, snapshot.state(), &org).await?;
+        let Some(row) = fleet.all().find(|row| row.id == self.id).cloned() else {
+            return Err(Error::NotFound(format!(
+                "follower `{}` not found: see `bailiwick follower list`",
+                self.id
+            )));
+        };
+
+        let mut reply = FollowerReply::new(row.clone(), None, fleet.silent);
+        let Some(contact) = &row.contact else { return Ok(reply) };
+        let then = match copied_state(&cx, contact, snapshot.revision()).await {
+            Err(error) if error.code() == ApiError::COMPACTED => return Ok(reply),
+            result => result?,
+        };
+
+        reply.copy =
+            cx.read_audit(move |audit| compare(&snapshot, audit, &then, &org, &row)).await?;
+        Ok(reply)
+    }
+}
+
+/// The state that a follower last confirmed. After a restart of all nodes, only its time is known.
+async fn copied_state(cx: &Context, contact: &Contact, head: Revision) -> Result<State, Error> {
+    let time = contact.confirmed_at.unwrap_or(contact.at);
+    let revision = match contact.revision.filter(|_| contact.offline_seconds.is_some()) {
+        Some(revision) => revision.min(head),
+        None => cx.read_audit(move |audit| last_by(audit, head, time)).await?.0,
+    };
+    cx.state_at(revision).await
+}
+
+fn compare(
+    snapshot: &Snapshot,
+    audit: &dyn AuditLog,
+    then: &State,
+    org: &OrgCode,
+    row: &FollowerRow,
+) -> Result<Option<FollowerCopy>, Error> {
+    let state = snapshot.state();
+    let viewer = snapshot.viewer()?;
+    let Some(copy) = OldCopy::new(then, state, org, row) else { return Ok(None) };
+
+    let mut users = copy.users(&viewer, snapshot.now);
+    let users_total = users.len() as u64;
+    users.truncate(PAGE_ROWS_MAX);
+    let mut report = FollowerCopy::new(users, users_total, Vec::new(), 0);
+
+    let max = state.revision.0.saturating_sub(then.revision.0) as usize;
+    let page = AuditPage { from: state.revision, order: Order::Down, max };
+    for entry in audit.about(&subjects_of(Some(org)), page)? {
+        let entry = entry?;
+        if entry.revision <= then.revision {
+            break;
+        }
+        let Some(entry) = restrict_to_org(entry, org).filter(|it| copy.misses(it)) else {
+            continue;
+        };
+
+        report.missed_total += 1;
+        if report.missed.len() < LISTED {
+            report.missed.extend(summarize_change(state, &viewer, org, entry));
+        }
+    }
+    Ok(Some(report))
+}
