@@ -96,6 +96,11 @@ impl Shop {
         until_printed(&self.shell, &script, text).await;
     }
 
+    async fn until_alarm(&self, text: &str) {
+        let script = format!("{{ operator cluster status 2>&1 || true; }} | grep -oF '{text}'");
+        until_printed(&self.shell, &script, text).await;
+    }
+
     async fn until_logged(&self, text: &str) {
         until_printed(&self.shell, &format!("grep -om1 '{text}' shop.log"), text).await;
     }
@@ -198,6 +203,7 @@ async fn a_clock_before_the_start_of_the_nodes_certificate_does_not_prevent_conn
     let _follower = shop.start_with_clock("-1000d");
     shop.until_reason(&refund("kim", 20.0), PERMIT).await;
     shop.until_listed("its clock is wrong").await;
+    shop.until_alarm("clock is wrong by").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -295,6 +301,7 @@ async fn head_office_sees_the_build_and_an_expiring_certificate() {
             "web_listen = '127.0.0.1:0'\ntls = {{ certificate = '{name}.pem', key = '{name}.key' }}"
         ));
         shop.until_listed(&format!("its certificate {note}")).await;
+        shop.until_alarm("is valid only until").await;
     }
     shop.until_listed(env!("CARGO_PKG_VERSION")).await;
 }

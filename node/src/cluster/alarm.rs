@@ -56,6 +56,8 @@ alarm_kinds! {
     ScheduleFailed = "schedule_failed",
     TestMisleading = "test_misleading",
     FollowerOutdated = "follower_outdated",
+    FollowerCertificate = "follower_certificate",
+    FollowerClock = "follower_clock",
     Clock = "clock",
     OpenFiles = "open_files",
     Quota = "quota",

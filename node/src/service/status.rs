@@ -10,7 +10,7 @@ use bailiwick_policy::credential::Principal;
 use bailiwick_rpc::api::{ClusterStatus, NodeStatus};
 
 use super::access::Context;
-use super::{Inner, credential_expiry};
+use super::{Inner, credential_expiry, followers};
 use crate::cluster::{Alarm, AlarmKind};
 
 /// How long users are served the same cluster status, so that they cannot keep the peers busy.
@@ -67,7 +67,7 @@ pub(super) fn alarms(service: &Inner) -> Vec<Alarm> {
     alarms.extend(AlarmKind::IssuerKeys.each(service.pdp.key_set_alarms()));
     alarms
         .extend(AlarmKind::CredentialExpiry.each(credential_expiry::alarm(service, wall_clock())));
-    alarms.extend(AlarmKind::FollowerOutdated.each(service.followers.alarm()));
+    alarms.extend(followers::alarms(service));
     let view = service.views.policy();
     alarms.extend(AlarmKind::LastOwner.each(service.provisioning.alarm(&view.state)));
     if !view.state.failed_schedules.is_empty() {

@@ -1,17 +1,14 @@
 //! Followers and their status.
 
-use bailiwick_policy::report::fleet::{CopyUser, Follower, FollowerRow, FollowerStatus};
+use bailiwick_policy::report::fleet::{
+    CERTIFICATE_NOTICE_MS, CLOCK_NOTICE_MS, CopyUser, Follower, FollowerRow, FollowerStatus,
+};
 use bailiwick_rpc::call::{FollowerCopy, FollowerReply, FollowersReply};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::overview::RecentChange;
 use super::time::Timestamp;
-
-/// How long before its expiry a follower's certificate needs attention.
-const CERTIFICATE_NOTICE_MS: u64 = 14 * 24 * 3_600_000;
-/// The error at which a follower's clock needs attention.
-const CLOCK_NOTICE_MS: u64 = 60_000;
 
 /// An organisation's followers.
 #[derive(Serialize, JsonSchema)]

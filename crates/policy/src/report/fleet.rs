@@ -16,6 +16,12 @@ use crate::model::object::Meta;
 use crate::model::state::{OrgState, State};
 use crate::model::stored::AttachmentKind;
 
+/// How long before its expiry a follower's certificate needs attention.
+#[doc(hidden)]
+pub const CERTIFICATE_NOTICE_MS: u64 = 14 * 24 * 3_600_000;
+/// The error above which a follower's clock needs attention.
+#[doc(hidden)]
+pub const CLOCK_NOTICE_MS: u64 = 60_000;
 /// How long after a recorded contact a follower can have got a lease. A node holds a poll for a
 /// while, and a contact that is read from disk is rounded down to the minute.
 const CONTACT_ERROR_MS: u64 = 90_000;

@@ -27,7 +27,7 @@ use self::contacts::ContactLog;
 pub(super) use self::contacts::{TOPIC, contacts, known_contacts};
 pub(super) use self::delivery::{Delivery, any_exist};
 use self::publisher::{Content, Offer, Publisher};
-pub(super) use self::status::register_metrics;
+pub(super) use self::status::{alarms, register_metrics};
 use super::Service;
 use super::access::{Access, Context};
 use super::status::Cache;
@@ -51,14 +51,6 @@ impl Followers {
     pub fn new(sign: Signer) -> Self {
         let (publisher, contacts, silent_nodes) = Default::default();
         Self { sign, publisher, contacts, silent_nodes }
-    }
-
-    /// Every user can read alarms, so this names no follower.
-    pub fn alarm(&self) -> Option<String> {
-        const MESSAGE: &str = "a follower is too old for rules, opening hours or memberships at \
-            places, and denies what only they grant: find it with `bailiwick follower list`, and \
-            upgrade it";
-        (!self.publisher.outdated().is_empty()).then(|| MESSAGE.to_owned())
     }
 }
 
