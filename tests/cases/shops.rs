@@ -204,6 +204,10 @@ async fn a_clock_before_the_start_of_the_nodes_certificate_does_not_prevent_conn
     shop.until_reason(&refund("kim", 20.0), PERMIT).await;
     shop.until_listed("its clock is wrong").await;
     shop.until_alarm("clock is wrong by").await;
+    shop.shell.output("operator cluster report report.json");
+    let wrong_clocks =
+        "jq -r '.followers[] | select(.build and .clock_error_ms != 0) | .id' report.json";
+    assert_eq!(shop.shell.output(wrong_clocks), "shop");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,9 +1,16 @@
 //! `cluster report`: writes what a support request needs to one file.
 
 use std::path::Path;
+use std::time::Duration;
 
-use bailiwick_rpc::call::{DiagnosticsRequest, NodeDiagnostics};
+use bailiwick_admin::results::followers::FollowerRecord;
+use bailiwick_admin::results::time::Timestamp;
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::report::list::{Item, List};
+use bailiwick_rpc::api::At;
+use bailiwick_rpc::call::{DiagnosticsRequest, FollowersRequest, NodeDiagnostics};
 use serde::Serialize;
+use tokio::time::timeout;
 
 use super::cluster::{self, StatusView};
 use super::context::Context;
@@ -13,6 +20,9 @@ use super::out::Out;
 use super::render::{Render, Text};
 use crate::api::Api;
 
+/// How long the report waits for the followers, which a cluster without a quorum cannot list.
+const FOLLOWERS_WAIT: Duration = Duration::from_secs(5);
+
 /// The contents of the file.
 #[derive(Serialize)]
 struct Report {
@@ -20,6 +30,21 @@ struct Report {
     client_version: &'static str,
     status: StatusView,
     nodes: Vec<NodeDiagnostics>,
+    /// `None` if they could not be listed.
+    followers: Option<Vec<FollowerHealth>>,
+}
+
+/// A follower's machine, without its settings or any user.
+#[derive(Serialize)]
+struct FollowerHealth {
+    org: OrgCode,
+    id: String,
+    status: &'static str,
+    last_contact: Option<Timestamp>,
+    problem: Option<String>,
+    build: Option<String>,
+    clock_error_ms: Option<i64>,
+    certificate_expires: Option<Timestamp>,
 }
 
 /// The result of the command.
@@ -41,17 +66,46 @@ pub(crate) async fn write<A: Api>(
         file: path.display().to_string(),
         nodes: nodes.iter().map(|it| it.node).collect(),
     };
+
+    let followers =
+        timeout(FOLLOWERS_WAIT, list_followers(context)).await.ok().and_then(Result::ok);
+    if followers.is_none() {
+        out.note("warning: the followers cannot be listed now, so the report omits them")?;
+    }
+
     let report = Report {
         created_at: crate::time::moment(super::backup::directory::local_time()),
         client_version: env!("CARGO_PKG_VERSION"),
         status: cluster::status(context, false).await?,
         nodes,
+        followers,
     };
     let json = serde_json::to_vec_pretty(&report)
         .map_err(|error| CliError::Local(format!("cannot encode the report: {error}")))?;
     file.write(&json)?;
     file.finish()?;
     out.report(&written)
+}
+
+async fn list_followers<A: Api>(context: &Context<'_, A>) -> Result<Vec<FollowerHealth>, CliError> {
+    let mut followers = Vec::new();
+    for item in context.list(None, List::Orgs, "", None).await?.items {
+        let Item::Org { org, .. } = item else { continue };
+        let reply =
+            context.api.call(FollowersRequest::new(Some(org.org.clone()), At::Local)).await?;
+
+        followers.extend(reply.all().map(FollowerRecord::from).map(|it| FollowerHealth {
+            org: org.org.clone(),
+            id: it.id,
+            status: it.status,
+            last_contact: it.last_contact,
+            problem: it.problem,
+            build: it.build,
+            clock_error_ms: it.clock_error_ms,
+            certificate_expires: it.certificate_expires,
+        }));
+    }
+    Ok(followers)
 }
 
 impl Render for Written {
