@@ -59,6 +59,8 @@ pub struct Poll {
     /// The position and the terms of the follower's lease.
     pub position: Position,
     pub terms: Option<Terms>,
+    /// The hash of that lease's certificates. A node omits its own if they are the same.
+    pub chain: Option<Hash>,
     /// The age of its copy, if it knows that.
     pub age_ms: Option<u64>,
     /// Why it could not use or save the last copy.

@@ -9,6 +9,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::ParsedCertificate;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
+use sha2::{Digest, Sha256};
 use webpki::EndEntityCert;
 
 use crate::identity::{NODE_SUFFIX, dns_names};
@@ -38,6 +39,27 @@ impl Signed {
         let signature = signer.sign(&[PREFIX, &message].concat())?.into();
         let chain = material.chain.iter().map(|it| it.to_vec().into()).collect();
         Ok(Self { message: message.into(), signature, chain })
+    }
+
+    /// Identifies the certificates, so that a recipient can say which it already has.
+    pub fn chain_hash(&self) -> [u8; 32] {
+        let mut hasher = Sha256::new();
+        for certificate in &self.chain {
+            hasher.update(certificate);
+        }
+        hasher.finalize().into()
+    }
+
+    /// Removes the certificates. The message cannot be verified until they are restored.
+    pub fn omit_chain(&mut self) {
+        self.chain.clear();
+    }
+
+    /// Takes omitted certificates from an earlier message.
+    pub fn restore_chain(&mut self, earlier: &Self) {
+        if self.chain.is_empty() {
+            self.chain.clone_from(&earlier.chain);
+        }
     }
 
     /// Verifies that a node of `cluster` signed the message, with a certificate that was valid `at`.

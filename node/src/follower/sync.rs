@@ -184,6 +184,7 @@ impl Synchroniser {
             waits,
             position: old.as_ref().map(|it| it.lease.position).unwrap_or_default(),
             terms: old.as_ref().map(|it| it.terms),
+            chain: old.as_ref().map(|it| it.signed.chain_hash().into()),
             age_ms: self.source.present().ok().map(|(_, age)| millis_rounded_up(age)),
             problem: self.problem.clone(),
             version: Some(VersionRange::SUPPORTED.max),
@@ -191,8 +192,12 @@ impl Synchroniser {
         };
         self.upstream.not_before = old.as_ref().map(|it| it.lease.time).unwrap_or_default();
         let sent = Timestamp::now();
-        let update = self.upstream.poll(&poll).await?;
+        let mut update = self.upstream.poll(&poll).await?;
         let (received, round_trip) = (Timestamp::now(), sent.elapsed_max());
+
+        if let Some(old) = &old {
+            update.lease.restore_chain(&old.signed);
+        }
         let Some(copy) = self.trust.verify(update, Some(poll.nonce), old.as_deref())? else {
             self.delete(Unusable::Revoked);
             error!("{}", Unusable::Revoked);

@@ -123,6 +123,26 @@ fn a_changed_byte_in_the_lease_or_in_a_part_is_refused() {
 }
 
 #[test]
+fn a_lease_without_certificates_needs_those_of_its_signer() {
+    let node = Node::new();
+    let own = node.copy().signed;
+    let foreign = Node::new().copy().signed;
+    assert_ne!(own.chain_hash(), foreign.chain_hash());
+
+    for (earlier, is_valid) in [(&own, true), (&foreign, false)] {
+        let mut update = node.update(|_| {});
+        update.lease.restore_chain(earlier);
+        assert_eq!(update.lease.chain_hash(), own.chain_hash());
+
+        update.lease.omit_chain();
+        assert!(node.trust.verify(update.clone(), Some(7), None).is_err());
+
+        update.lease.restore_chain(earlier);
+        assert_eq!(node.trust.verify(update, Some(7), None).is_ok(), is_valid);
+    }
+}
+
+#[test]
 fn a_damaged_file_is_refused_until_the_next_save() {
     let node = Node::new();
     let data = node.directory.path().join("data");

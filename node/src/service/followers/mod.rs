@@ -100,8 +100,12 @@ impl Service {
             Content::Failed(message) => return Err(Error::BadRequest(message)),
         };
         parts.retain(|part| poll.terms.is_none_or(|held| !held.parts.contains(&part.hash)));
-        let lease = (self.0.followers.sign)(strict::to_named(&lease))
+
+        let mut lease = (self.0.followers.sign)(strict::to_named(&lease))
             .map_err(|error| Error::Unavailable(format!("cannot sign the lease: {error}")))?;
+        if poll.chain == Some(Hash::new(lease.chain_hash())) {
+            lease.omit_chain();
+        }
         Ok(Update { lease, parts: parts.into_iter().map(|part| part.bytes).collect() })
     }
 
