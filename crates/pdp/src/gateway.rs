@@ -20,7 +20,7 @@ use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::token::Token;
 
 use crate::admission::{ConnectionSlot, Limit, Tenant};
-use crate::authn::{Authenticated, jwt};
+use crate::authn::{Authenticated, UNKNOWN_TO_FOLLOWER, is_copy, jwt};
 use crate::check::{loggable_path, normalize_action};
 use crate::{Error, Pdp};
 
@@ -316,6 +316,9 @@ impl Pdp {
             ));
         }
         let authenticated = self.authenticate(identity).map_err(|error| match error {
+            Error::Unauthenticated(_) if is_copy(&self.reader().latest().state) => {
+                Refusal::gateway(UNKNOWN_TO_FOLLOWER)
+            }
             // The usual advice is for people.
             Error::Unauthenticated(_) if identity.token_hash.is_some() => Refusal::gateway(
                 "the gateway's key is not a valid credential: it was revoked, has expired, or \

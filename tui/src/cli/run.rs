@@ -2,7 +2,7 @@
 
 use super::action::{Action, Change, Download, Follow, Plan};
 use super::args::{CredentialVerb, Import, Propose, Subcommand, Sure, UserVerb};
-use super::commands::{self, applications};
+use super::commands::{self, applications, followers};
 use super::context::{Context, Proposing};
 use super::exit::{CliError, Exit};
 use super::out::Out;
@@ -185,6 +185,12 @@ async fn submit<A: Api>(
             let (command, secret) = task.await?;
             // The secret is printed before anything else is read, so that it cannot be lost.
             let exit = out.report(&secret::register(context, &command, secret).await?)?;
+            if exit == Exit::Done
+                && !out.json
+                && let Some(note) = followers::no_callers_note(&command)
+            {
+                out.note(note)?;
+            }
             if exit == Exit::Done
                 && context.proposing.is_none()
                 && !out.json

@@ -30,6 +30,11 @@ use crate::{Error, Pdp};
 // limits.md: node
 const CONNECTION_RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 
+/// What a follower tells a caller whose credential is not in its copy.
+pub(crate) const UNKNOWN_TO_FOLLOWER: &str = "this follower does not accept this key or \
+    certificate: use an application's key, or one of the enforcement points that `bailiwick \
+    follower edit ID --enforcement-point` has set";
+
 /// An authenticated caller. Only [`Pdp::authenticate`] creates one.
 #[derive(Clone, Debug)]
 pub struct Authenticated {
@@ -202,11 +207,17 @@ fn overrides(state: &State, registered: &Credential, named: &Credential) -> bool
     state.issuing_user(registered).is_none() || registered.kind.org() == named.kind.org()
 }
 
+/// Whether a state is a follower's copy, which has only one organisation.
+pub(crate) fn is_copy(state: &State) -> bool {
+    state.orgs.values().next().is_some_and(|org| org.extent.is_some())
+}
+
 fn explain_failure(state: &State, identity: &CallerIdentity) -> String {
     // A revoked credential is reported like an unknown one.
     let known = credentials(state, identity).find(|credential| !credential.revoked);
     match known {
         Some(credential) => explain_inactive(state, credential),
+        None if is_copy(state) => UNKNOWN_TO_FOLLOWER.to_owned(),
         None if identity.token_hash.is_none() => {
             "this certificate is not registered as a credential: register it with `credential \
              create … --with-certificate FILE`, or bind one of its names with `--with-name NAME`"

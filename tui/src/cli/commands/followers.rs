@@ -8,10 +8,11 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::follower::{self, Follower};
 use bailiwick_policy::ids::{CredentialId, ObjectId};
 use bailiwick_policy::limits::ATTACHMENT_EDITS_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::fleet::FollowerRow;
 use bailiwick_policy::selector::Selector;
-use bailiwick_policy::stored::AttachmentKind;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_rpc::call::FollowersRequest;
 use bailiwick_rpc::token::Token;
 
@@ -61,6 +62,20 @@ pub(crate) fn action<'a, A: Api>(
             Ok(Command::RevokeCredential { id: build::value("ID", id)? })
         }),
     }
+}
+
+/// The warning for a command that creates followers which no gateway can call.
+pub(crate) fn no_callers_note(command: &Command) -> Option<&'static str> {
+    let Mutation::Compound { edits, .. } = Mutation::from(command) else { return None };
+    let AttachmentEdit::Set { value: AttachmentValue::Follower(follower), .. } = edits.first()?
+    else {
+        return None;
+    };
+
+    follower.enforcement_points.is_empty().then_some(
+        "warning: a follower without an enforcement point refuses every gateway and service: add \
+         one with `follower edit ID --enforcement-point ID`",
+    )
 }
 
 /// Skips the stores that already have their follower, so that it can be repeated for new stores.

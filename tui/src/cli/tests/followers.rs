@@ -19,6 +19,17 @@ fn an_edit_keeps_the_other_settings_and_announces_a_loss() {
 }
 
 #[test]
+fn a_new_follower_without_an_enforcement_point_gets_a_warning() {
+    let fake = Fake::acme_at(ClusterVersion::V3);
+    let alone = done(&fake, "follower create alone --place org");
+    assert_has(&alone.stderr, "without an enforcement point");
+
+    done(&fake, "credential create enforcement-point portal");
+    let called = done(&fake, "follower create pc --place org --enforcement-point portal");
+    assert!(!called.stderr.contains("warning"), "{}", called.stderr);
+}
+
+#[test]
 fn the_list_of_credentials_tells_a_follower_from_a_gateway() {
     let fake = Fake::acme_at(ClusterVersion::V3);
     done(&fake, "follower create shop-pc --place org");
