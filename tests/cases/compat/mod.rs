@@ -271,7 +271,7 @@ fn assert_every_kind(objects: &[Stored]) {
     assert_every_variant!(attachments, AttachmentValue:
         ExternalId ServiceAccount ActionTable SearchRight Directory Link IssuerOptions SignIn
         PermissionSets Labels TemporaryPlaces Author Intent ProviderSessions Exclusions Modules
-        Follower PlacedMemberships MayAssign
+        Follower PlacedMemberships MayAssign FollowerKey
     );
     assert_every_variant!(records, RecordValue: Schedule Review ReviewedUser);
 }

@@ -218,7 +218,7 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
         return Err(CliError::Usage(message.to_owned()));
     }
     if let Some(NewSecret { purpose: Purpose::Followers { .. }, .. }) = secret {
-        let message = "the console shows one key at a time: use --where in a shell";
+        let message = "the console shows one key at a time: run this in a shell";
         return Err(CliError::Usage(message.to_owned()));
     }
     let secret = secret.map(|secret| (secret.description(), secret.token));

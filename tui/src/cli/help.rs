@@ -39,7 +39,8 @@ const IMMEDIATE: &str = "approve audit catalogue cluster credential/create/audit
 
 /// The other changes that cannot be scheduled.
 const UNSCHEDULABLE: &str = "application/rotate-key break-glass credential/create \
-    directory/create directory/rotate-key follower/create review undo user/erase user/invite";
+    directory/create directory/rotate-key follower/create follower/rotate-key \
+    review undo user/erase user/invite";
 
 /// The definition in which the wrappers show only the changes that they accept.
 pub(super) fn filtered() -> Command {

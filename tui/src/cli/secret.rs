@@ -158,9 +158,11 @@ pub(crate) async fn register<A: Api>(
     let description = secret.description();
     let NewSecret { token, purpose, file } = secret;
     let mut files = Vec::from_iter(file.as_deref().map(|path| (path, &token)));
-    if let Purpose::Followers { directory, others } = &purpose {
-        fs::create_dir_all(directory).map_err(|error| file_failure(directory, &error))?;
+    if let Purpose::Followers { others, .. } = &purpose {
         files.extend(others.iter().map(|(path, token)| (path.as_path(), token)));
+        for directory in files.iter().filter_map(|(path, _)| path.parent()) {
+            fs::create_dir_all(directory).map_err(|error| file_failure(directory, &error))?;
+        }
     }
     let outcome = submit(context, command, id, &files).await?;
     let shown = (may_be_valid(&outcome) && file.is_none()).then(|| token.reveal().to_owned());

@@ -25,6 +25,9 @@ pub fn table_row(record: &ItemRecord) -> Value {
     }
     if record.attached.follower.is_some() {
         row.insert("kind".to_owned(), "follower".into());
+    } else if let Some(key) = &record.attached.follower_key {
+        let kind = if key.retired { "retired follower key" } else { "follower key" };
+        row.insert("kind".to_owned(), kind.into());
     }
     if let Some(link) = record.attached.link() {
         row.insert(MANAGED_BY.to_owned(), link.directory.as_str().into());
@@ -63,6 +66,9 @@ pub fn attached(attached: &AttachedFields) -> Map<String, Value> {
     }
     if let Some(Value::Object(settings)) = all.remove("follower") {
         all.extend(settings.into_iter().map(|(name, value)| (format!("follower_{name}"), value)));
+    }
+    if let Some(Value::Object(key)) = all.remove("follower_key") {
+        all.extend(key.into_iter().map(|(name, value)| (format!("key_{name}"), value)));
     }
     all.remove("exclusions");
     for exclusion in attached.exclusions.iter().flatten() {

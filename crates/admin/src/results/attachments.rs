@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::action_table::{Condition, Row, Table};
 use bailiwick_policy::condition::{Property, PropertyType, WrittenTest};
+use bailiwick_policy::follower::FollowerKey;
 use bailiwick_policy::ids::{EntityId, IssuerId, Revision, ScopeId, UserGroupId};
 use bailiwick_policy::issuer::{EmailVerification, IssuerOptions};
 use bailiwick_policy::labels::Labels;
@@ -67,6 +68,9 @@ pub struct AttachedFields {
     /// The settings of a credential that is a follower's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub follower: Option<Box<FollowerSettings>>,
+    /// Set for a follower's key that was added or retired.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub follower_key: Option<Box<FollowerKey>>,
 }
 
 impl AttachedFields {
@@ -86,6 +90,7 @@ impl AttachedFields {
                 AttachmentKind::Modules => fields.modules = Some(CustomModules::new()),
                 AttachmentKind::SignIn
                 | AttachmentKind::Follower
+                | AttachmentKind::FollowerKey
                 | AttachmentKind::Author
                 | AttachmentKind::Intent
                 | AttachmentKind::ProviderSessions => {}
@@ -109,6 +114,9 @@ impl AttachedFields {
                     fields.exclusions = Some(all.iter().map(Into::into).collect())
                 }
                 AttachmentValue::Follower(it) => fields.follower = Some(Box::new(it.into())),
+                AttachmentValue::FollowerKey(it) => {
+                    fields.follower_key = Some(Box::new(it.clone()))
+                }
                 AttachmentValue::Modules(all) => fields.modules = Some(all.clone()),
                 AttachmentValue::Author(_)
                 | AttachmentValue::Intent(_)

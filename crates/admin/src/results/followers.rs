@@ -55,6 +55,10 @@ pub struct FollowerRecord {
     pub blocked: Vec<String>,
     /// The number of all blocked users.
     pub blocked_count: u64,
+    /// The credentials of its valid keys, oldest first. Only owners and operators see them.
+    pub keys: Vec<String>,
+    /// The credential of the key that it used last.
+    pub key_in_use: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
@@ -120,6 +124,7 @@ impl FollowerRecord {
             self.problem.as_deref(),
             blocks.as_deref(),
             self.certificate_note(),
+            self.keys_note(),
             has_wrong_clock.then_some("its clock is wrong"),
             self.lacks_hardware_clock.then_some("no hardware clock"),
         ];
@@ -134,6 +139,13 @@ impl FollowerRecord {
         }
 
         (!names.is_empty()).then(|| format!("blocked in the shop: {}", names.join(", ")))
+    }
+
+    fn keys_note(&self) -> Option<&'static str> {
+        if self.key_in_use.as_ref()? != self.keys.last()? {
+            return Some("it does not use its newest key");
+        }
+        (self.keys.len() > 1).then_some("its old key can be retired")
     }
 
     fn certificate_note(&self) -> Option<&'static str> {
@@ -219,6 +231,8 @@ impl From<&FollowerRow> for FollowerRecord {
             certificate_expires: machine.certificate_expires.map(Timestamp),
             blocked: machine.blocked.iter().map(ToString::to_string).collect(),
             blocked_count: machine.blocked_count,
+            keys: row.keys.iter().map(ToString::to_string).collect(),
+            key_in_use: contact.and_then(|it| it.key.as_ref()).map(ToString::to_string),
         }
     }
 }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_policy::authority::visibility::Viewer;
-use bailiwick_policy::credential::PlatformRole;
+use bailiwick_policy::credential::{PlatformRole, Principal};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, Revision};
 use bailiwick_policy::object::{Credential, CredentialKind, Secret};
@@ -86,6 +86,14 @@ impl Pdp {
             self.seen_certificates().record(&credential.secret, certificate, wall_clock());
         }
         self.usage().record_credential(view.revision, &viewer);
+
+        // A follower with a newer key must not look unused, or someone would revoke it.
+        if matches!(viewer.principal, Principal::Follower { .. })
+            && let Some(follower) = view.state.follower_of(credential)
+        {
+            let follower = Viewer { credential: follower.id.clone(), ..viewer.clone() };
+            self.usage().record_credential(view.revision, &follower);
+        }
         Ok(Authenticated { viewer, identity: identity.clone(), revision: view.revision })
     }
 
@@ -233,6 +241,9 @@ fn explain_failure(state: &State, identity: &CallerIdentity) -> String {
 
 fn explain_inactive(state: &State, credential: &Credential) -> String {
     let Credential { id, bounds, kind, .. } = credential;
+    if state.is_retired_key(credential) {
+        return format!("key `{id}` is retired: use the follower's newest key");
+    }
     if state.has_lost_issuer(credential) {
         return format!("sign-in `{id}` has ended, because its issuer was removed or changed");
     }

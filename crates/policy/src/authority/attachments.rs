@@ -107,6 +107,7 @@ fn is_delegated(
         | AttachmentKind::Modules
         | AttachmentKind::SearchRight
         | AttachmentKind::Follower
+        | AttachmentKind::FollowerKey
         | AttachmentKind::SignIn
         | AttachmentKind::IssuerOptions
         | AttachmentKind::Directory => false,

@@ -46,7 +46,9 @@ impl Viewer {
         let lets_in = !credential.revoked
             && credential.bounds.hold(state.clock)
             && is_active(state, &principal)
-            && !state.has_lost_issuer(credential);
+            && !state.has_lost_issuer(credential)
+            && !(matches!(principal, Principal::Follower { .. })
+                && state.is_retired_key(credential));
         lets_in.then(|| Self {
             credential: credential.id.clone(),
             label: credential.label.as_str().into(),

@@ -9,7 +9,7 @@ use crate::model::codec::Compound;
 use crate::model::command::Command;
 use crate::model::ids::{CredentialId, ObjectId, OrgCode, Revision};
 use crate::model::name::{Name, fold};
-use crate::model::object::{CredentialKind, Secret};
+use crate::model::object::{Credential, CredentialKind, Secret};
 use crate::model::place::Place;
 use crate::model::reach::Reach;
 use crate::model::state::{OrgState, State};
@@ -31,6 +31,18 @@ pub struct Follower {
     pub org_wide_users: bool,
     /// Whether its copy has the users' email addresses.
     pub emails: bool,
+}
+
+/// Ties a key to a follower. The JSON form is stored.
+///
+/// A follower's own credential is its first key. Revoking that ends the follower, so an old key is
+/// retired instead.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct FollowerKey {
+    pub follower: CredentialId,
+    pub retired: bool,
 }
 
 /// What a follower's copy of an organisation covers.
@@ -65,30 +77,92 @@ impl Follower {
     }
 }
 
+impl FollowerKey {
+    /// The edit that retires one of a follower's keys.
+    pub fn retire(follower: CredentialId, key: CredentialId) -> AttachmentEdit {
+        Self { follower, retired: true }.into_edit(key)
+    }
+
+    fn into_edit(self, key: CredentialId) -> AttachmentEdit {
+        AttachmentEdit::Set {
+            target: ObjectId::Credential(key),
+            value: AttachmentValue::FollowerKey(self),
+        }
+    }
+}
+
 /// The change that creates followers.
 pub fn create(
     org: &OrgCode,
     followers: impl IntoIterator<Item = (CredentialId, Secret, Follower)>,
 ) -> Compound {
-    let label: Name = "follower".parse().expect("this is a valid name");
     let parts = followers.into_iter().map(|(id, secret, follower)| {
-        let (label, kind) = (label.clone(), CredentialKind::EnforcementPoint { org: org.clone() });
-        (Command::CreateCredential { id: id.clone(), label, kind, secret }, follower.into_edit(id))
+        (create_key(org, id.clone(), secret), follower.into_edit(id))
     });
     let (commands, attachments) = parts.unzip();
     Compound { org: org.clone(), commands, attachments }
 }
 
+/// The change that adds keys. Each item has the key's ID, its secret and its follower.
+pub fn add_keys(
+    org: &OrgCode,
+    keys: impl IntoIterator<Item = (CredentialId, Secret, CredentialId)>,
+) -> Compound {
+    let parts = keys.into_iter().map(|(id, secret, follower)| {
+        let key = FollowerKey { follower, retired: false };
+        (create_key(org, id.clone(), secret), key.into_edit(id))
+    });
+    let (commands, attachments) = parts.unzip();
+    Compound { org: org.clone(), commands, attachments }
+}
+
+fn create_key(org: &OrgCode, id: CredentialId, secret: Secret) -> Command {
+    let label: Name = "follower".parse().expect("this is a valid name");
+    let kind = CredentialKind::EnforcementPoint { org: org.clone() };
+    Command::CreateCredential { id, label, kind, secret }
+}
+
 impl State {
+    /// The credential of the follower to which a key belongs. Either may be invalid.
+    #[doc(hidden)]
+    pub fn follower_of<'a>(&'a self, key: &'a Credential) -> Option<&'a Credential> {
+        let attachments = &self.orgs.get(key.kind.org()?)?.attachments;
+        match attachments.follower_key(&key.id) {
+            Some(record) => self.credentials.get(&record.follower).map(|it| &**it),
+            None => attachments.followers().contains_key(&key.id).then_some(key),
+        }
+    }
+
+    /// Whether a credential is a follower's key that was retired, or has ended with its follower.
+    #[doc(hidden)]
+    pub fn is_retired_key(&self, key: &Credential) -> bool {
+        let org = key.kind.org().and_then(|org| self.orgs.get(org));
+        let record = org.and_then(|org| org.attachments.follower_key(&key.id));
+        record.is_some_and(|it| it.retired || self.credential_in_force(&it.follower).is_none())
+    }
+
+    /// The valid keys of a follower, oldest first.
+    #[doc(hidden)]
+    pub fn follower_keys(&self, org: &OrgState, follower: &CredentialId) -> Vec<CredentialId> {
+        let ids = std::iter::once(follower).chain(org.attachments.added_keys(follower));
+        let mut keys = Vec::from_iter(ids.filter_map(|id| self.credential_in_force(id)));
+
+        keys.retain(|key| !self.is_retired_key(key));
+        keys.sort_by_key(|key| key.meta.revision);
+        keys.into_iter().map(|key| key.id.clone()).collect()
+    }
+
+    pub(crate) fn credential_in_force(&self, id: &CredentialId) -> Option<&Arc<Credential>> {
+        self.credentials.get(id).filter(|it| !it.revoked && it.bounds.hold(self.clock))
+    }
+
     /// An organisation's followers whose credentials are valid, ordered by ID.
     #[doc(hidden)]
     pub fn followers<'a>(
         &'a self,
         org: &'a OrgState,
     ) -> impl Iterator<Item = (&'a CredentialId, &'a Follower)> {
-        org.attachments.followers().iter().filter(|(id, _)| {
-            self.credentials.get(*id).is_some_and(|it| !it.revoked && it.bounds.hold(self.clock))
-        })
+        org.attachments.followers().iter().filter(|(id, _)| self.credential_in_force(id).is_some())
     }
 }
 

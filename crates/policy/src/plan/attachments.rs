@@ -193,6 +193,7 @@ pub(super) fn warn_of_effects(draft: &mut Draft<'_>) {
             | AttachmentKind::ServiceAccount
             | AttachmentKind::SearchRight
             | AttachmentKind::Follower
+            | AttachmentKind::FollowerKey
             | AttachmentKind::SignIn
             | AttachmentKind::IssuerOptions
             | AttachmentKind::PermissionSets
@@ -245,7 +246,8 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         // These also depend on other objects, so `invariants` validates them with the whole change.
         AttachmentValue::Exclusions(_)
         | AttachmentValue::Modules(_)
-        | AttachmentValue::Follower(_) => Ok(()),
+        | AttachmentValue::Follower(_)
+        | AttachmentValue::FollowerKey(_) => Ok(()),
         AttachmentValue::IssuerOptions(all) => issuer_options::validate(org.new, all),
         AttachmentValue::Directory(directory) => directories::validate(org, target, directory),
         AttachmentValue::Link(link) => {

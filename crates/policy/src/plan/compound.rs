@@ -22,11 +22,10 @@ pub(super) fn plan(
     parts: &[Mutation],
     edits: &[AttachmentEdit],
 ) -> Result<(), Rejection> {
-    // Each new follower takes a credential, which is as cheap to plan as an edit.
-    let followers = edits.iter().filter(|it| it.kind() == AttachmentKind::Follower).count();
+    let allowance: usize = edits.iter().map(credentials_for).sum();
     let credentials =
         parts.iter().filter(|it| matches!(it.command(), Some(Command::CreateCredential { .. })));
-    check_size(parts.len() - credentials.count().min(followers), edits.len())?;
+    check_size(parts.len() - credentials.count().min(allowance), edits.len())?;
     let mut result = Parts::new(draft);
     for part in parts {
         check_combinable(org, part)?;
@@ -87,6 +86,14 @@ impl Parts {
             }
         }
         draft.can_be_undone()
+    }
+}
+
+/// How many new credentials may accompany an edit. Each is as cheap to plan as the edit.
+fn credentials_for(edit: &AttachmentEdit) -> usize {
+    match edit.kind() {
+        AttachmentKind::Follower | AttachmentKind::FollowerKey => 1,
+        _other => 0,
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::draft::Draft;
 use super::objects::list_names;
-use super::{credential_terms, org as org_of, sign_ins};
+use super::{credential_terms, follower_keys, org as org_of, sign_ins};
 use crate::authority::rights::AdminRights;
 use crate::authority::visibility::{Viewer, visible};
 use crate::limits::EXAMPLES_MAX;
@@ -133,6 +133,7 @@ pub(super) fn revoke(
     }
     draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**credential).clone() })));
     sign_ins::revoke_session(draft, credential);
+    follower_keys::complete_revocation(draft, credential);
     Ok(())
 }
 
@@ -270,8 +271,12 @@ pub(super) fn end_invitations_by(draft: &mut Draft<'_>, actor: &Actor) {
             list_names(&users)
         ));
     }
-    let lets_in =
-        |one: &Credential| !one.revoked && one.bounds.hold(state.clock) && !is_open_invitation(one);
+    let lets_in = |one: &Credential| {
+        !one.revoked
+            && one.bounds.hold(state.clock)
+            && !is_open_invitation(one)
+            && !state.is_retired_key(one)
+    };
     let is_stopped = |one: &Credential| {
         stopped.contains(&ObjectId::Credential(one.id.clone()))
             || stopped.contains(&one.kind.holder())

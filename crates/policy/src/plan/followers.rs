@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::invariants::Transition;
 use super::objects::list_names;
-use super::users;
+use super::{follower_keys, users};
 use crate::limits::{
     FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN, FOLLOWER_POINTS_MAX, FOLLOWERS_MAX,
 };
@@ -34,6 +34,8 @@ pub(super) fn check(
         _other => None,
     });
     let new_keys = BTreeSet::from_iter(new_keys);
+    follower_keys::check(org, changes, &new_keys)?;
+
     for (id, before, after) in changes.iter().filter_map(sides) {
         match after {
             // The key in the shop would become that of an enforcement point.
@@ -137,6 +139,6 @@ fn sides(change: &Delta) -> Option<(CredentialId, Option<&Follower>, Option<&Fol
     Some((id, before, after))
 }
 
-fn invalid(message: String) -> Rejection {
+pub(super) fn invalid(message: String) -> Rejection {
     Rejection::new(NewerCode::FollowerInvalid, message)
 }

@@ -24,6 +24,7 @@ mod erasure;
 mod events;
 mod exclusions;
 pub mod execute;
+mod follower_keys;
 mod followers;
 mod group_sets;
 mod groups;
@@ -355,6 +356,7 @@ fn warnings(
         all.extend(applications::warn_of_no_access(after, changes));
         all.extend(issuers::warnings(changes));
         all.extend(followers::warnings(changes));
+        all.extend(follower_keys::warn_of_retirement(changes));
         all.extend(exclusions::warn_of_violations(state, after, changes));
         all.extend(exclusions::warn_of_bypasses(state, after, changes, actor));
         all.extend(action_tables::warn_of_flaws(changes));

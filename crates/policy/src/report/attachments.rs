@@ -98,6 +98,7 @@ pub(super) fn describe_change(change: &Delta) -> Option<(&'static str, &'static 
         (AttachmentKind::Exclusions, _) => ("changed the exclusions of", ""),
         (AttachmentKind::Modules, _) => ("changed the custom modules of", ""),
         (AttachmentKind::Follower, _) => ("changed the follower settings of", ""),
+        (AttachmentKind::FollowerKey, _) => ("changed the follower key", ""),
         (AttachmentKind::SignIn, _) => ("signed in with", ""),
         (AttachmentKind::SearchRight, true) => ("allowed", " to search"),
         (AttachmentKind::SearchRight, false) => ("forbade", " to search"),

@@ -45,6 +45,8 @@ pub struct Contact {
     pub offline_seconds: Option<u64>,
     /// Whether it has confirmed that it deleted its copy, after its revocation.
     pub is_wiped: bool,
+    /// The credential of the key that it used.
+    pub key: Option<CredentialId>,
 }
 
 /// What a follower says of itself. The first followers say none of it.
@@ -100,6 +102,9 @@ pub struct FollowerRow {
     /// Whether its key is revoked or has expired.
     #[serde(default)]
     pub is_revoked: bool,
+    /// The credentials of its valid keys, oldest first.
+    #[serde(default)]
+    pub keys: Vec<CredentialId>,
 }
 
 impl FollowerStatus {
@@ -176,7 +181,9 @@ pub fn retain_visible(rows: &mut Vec<FollowerRow>, viewer: &Viewer, state: &Stat
     let sees = |id: ObjectId| visible(viewer, state, &id);
     for row in rows {
         row.settings.enforcement_points.retain(|id| sees(ObjectId::Credential(id.clone())));
+        row.keys.clear();
         if let Some(contact) = &mut row.contact {
+            contact.key = None;
             contact.machine.blocked.retain(|id| sees(ObjectId::User(code.clone(), id.clone())));
         }
     }
@@ -250,6 +257,7 @@ impl<'a> Fleet<'a> {
             certificate_left_ms: expiry.map(|at| at.0.saturating_sub(self.now.0)),
             decides_until: end.filter(|end| *end > self.now),
             is_revoked: false,
+            keys: self.state.follower_keys(self.org, id),
             contact,
         }
     }

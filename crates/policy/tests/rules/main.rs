@@ -40,6 +40,7 @@ mod document_beside;
 mod document_files;
 mod erasure;
 mod exclusions;
+mod follower_keys;
 mod follower_rules;
 mod followers;
 mod group_sets;

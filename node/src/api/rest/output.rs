@@ -155,7 +155,12 @@ pub fn etag(snapshot: &Snapshot, id: &ObjectId) -> String {
 fn is_newer_attachment(id: &ObjectId) -> bool {
     matches!(
         id.classify(),
-        IdKind::Attachment(AttachmentKind::PlacedMemberships | AttachmentKind::MayAssign, _)
+        IdKind::Attachment(
+            AttachmentKind::PlacedMemberships
+                | AttachmentKind::MayAssign
+                | AttachmentKind::FollowerKey,
+            _
+        )
     )
 }
 

@@ -10,7 +10,6 @@ use std::time::Duration;
 use bailiwick_pdp::Error;
 use bailiwick_pdp::admission::ConnectionSlot;
 use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up};
-use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
 use bailiwick_policy::limits::TEXT_CHARS_MAX;
 use bailiwick_policy::object::Secret;
@@ -124,11 +123,12 @@ impl Service {
         let (mut offers, superseded) =
             self.0.followers.publisher.subscribe(&org, &id, poll.supported_version())?;
         self.0.pdp.admission().admit_connection(cx.tenant(), connection)?;
+        let key = cx.viewer().credential.clone();
         // A follower has only one waiting poll, which therefore needs no memory quota.
         drop(cx);
 
         let contacts = &self.0.followers.contacts;
-        self.record_contact(id.clone(), poll);
+        self.record_contact(id.clone(), key, poll);
         contacts.set_unanswered(&id, poll.terms.map(|terms| (terms, offers.clone())));
 
         if offers.borrow().as_ref().is_some_and(|it| it.position < poll.position) {
@@ -157,13 +157,14 @@ impl Service {
         Ok(offer)
     }
 
-    fn record_contact(&self, id: CredentialId, poll: &Poll) {
+    fn record_contact(&self, id: CredentialId, key: CredentialId, poll: &Poll) {
         let (mut contact, now) = (Contact::default(), self.0.pdp.reader().now());
         let own = Position::of(&self.0.views.policy().state);
         let printable = |text: &String| {
             text.chars().filter(|it| !it.is_control()).take(TEXT_CHARS_MAX).collect()
         };
         contact.at = now;
+        contact.key = Some(key);
         contact.confirmed_at = poll.age_ms.map(|age| Tick(now.0.saturating_sub(age)));
         contact.revision =
             (poll.position.incarnation == own.incarnation).then_some(poll.position.revision);
@@ -180,17 +181,21 @@ impl Service {
     fn revocation(&self, caller: &CallerIdentity, poll: &Poll) -> Option<Offer> {
         let state = &self.0.views.policy().state;
         let credential = state.credential_with(&Secret::TokenHash(caller.token_hash?))?;
-        let is_valid = !credential.revoked && credential.bounds.hold(state.clock);
-        if is_valid || !matches!(state.principal(credential), Principal::Follower { .. }) {
+        let follower = state.follower_of(credential)?;
+        if !follower.revoked && follower.bounds.hold(state.clock) {
             return None;
         }
 
+        // The holder of a retired key does not speak for the shop.
+        let attachments = &state.orgs.get(follower.kind.org()?)?.attachments;
+        let is_retired = attachments.follower_key(&credential.id).is_some_and(|it| it.retired);
+
         // The notice can be lost on its way, so only a later poll shows that the copy is gone.
-        if poll.terms.is_none() && poll.problem.is_none() {
+        if poll.terms.is_none() && poll.problem.is_none() && !is_retired {
             let mut contact = Contact::default();
             contact.at = self.0.pdp.reader().now();
             contact.is_wiped = true;
-            self.0.followers.contacts.record(credential.id.clone(), contact);
+            self.0.followers.contacts.record(follower.id.clone(), contact);
         }
 
         let read = (Timestamp::now(), Duration::ZERO);
@@ -245,8 +250,12 @@ fn decode_report(
 }
 
 fn follower_of(cx: &Context) -> Result<(OrgCode, CredentialId), Error> {
-    Ok((
-        cx.viewer().org().cloned().ok_or_else(Error::org_required)?,
-        cx.viewer().credential.clone(),
-    ))
+    let org = cx.viewer().org().cloned().ok_or_else(Error::org_required)?;
+
+    let view = cx.latest();
+    let key = view.state.credentials.get(&cx.viewer().credential);
+    match key.and_then(|key| view.state.follower_of(key)) {
+        Some(follower) => Ok((org, follower.id.clone())),
+        None => Err(Error::Forbidden("this is not a follower's key".to_owned())),
+    }
 }

@@ -54,6 +54,35 @@ pub enum FollowerVerb {
         #[command(flatten)]
         settings: FollowerFlags,
     },
+    /// Give a follower a new key; its old keys stay valid until `retire-keys`
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev follower rotate-key north-7 --token-out new.token\n  bailiwick --dev follower rotate-key --all --token-out new-keys"
+    )]
+    RotateKey {
+        /// Follower ID
+        #[arg(required_unless_present = "all")]
+        id: Option<String>,
+        /// Give each follower of the organisation a new key
+        #[arg(long, conflicts_with = "id", requires = "token_out")]
+        all: bool,
+        /// Write the key to this new file (mode 0600) instead of printing it; with --all, a
+        /// directory for the files ID/follower.token
+        #[arg(long, value_name = "FILE")]
+        token_out: Option<PathBuf>,
+    },
+    /// Permanently end the old keys of the followers that have connected with their newest key
+    #[command(after_help = "Example:\n  bailiwick --dev follower retire-keys --all")]
+    RetireKeys {
+        /// Follower IDs
+        #[arg(value_name = "ID", required_unless_present = "all")]
+        ids: Vec<String>,
+        /// Consider all followers of the organisation
+        #[arg(long, conflicts_with = "ids")]
+        all: bool,
+        /// Also end a key that may still be in use; its follower then gets no changes
+        #[arg(long)]
+        force: bool,
+    },
     /// Revoke a follower permanently; it deletes its copy at its next contact
     #[command(alias = "remove", after_help = "Example:\n  bailiwick --dev follower revoke north-7")]
     Revoke {

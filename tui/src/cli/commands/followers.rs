@@ -16,6 +16,7 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_rpc::call::FollowersRequest;
 use bailiwick_rpc::token::Token;
 
+use super::follower_keys;
 use crate::api::Api;
 use crate::cli::action::{Action, Plan};
 use crate::cli::args::{FollowerFlags, FollowerVerb};
@@ -57,6 +58,12 @@ pub(crate) fn action<'a, A: Api>(
         }),
         FollowerVerb::Show { id } => Action::query(super::follower_copy::show(context, id)),
         FollowerVerb::Edit { ids, settings, all: _ } => Action::plan(edit(context, ids, settings)),
+        FollowerVerb::RotateKey { id, token_out, all: _ } => {
+            Action::secret(follower_keys::rotate(context, id.as_slice(), token_out.as_deref()))
+        }
+        FollowerVerb::RetireKeys { ids, force, all: _ } => {
+            Action::plan(follower_keys::retire(context, ids, *force))
+        }
         FollowerVerb::Revoke { id } => Action::command(async {
             find(context, std::slice::from_ref(id)).await?;
             Ok(Command::RevokeCredential { id: build::value("ID", id)? })
@@ -138,7 +145,7 @@ async fn edit<A: Api>(
 }
 
 /// The followers with these IDs, or all if none is given.
-async fn find<A: Api>(
+pub(super) async fn find<A: Api>(
     context: &Context<'_, A>,
     ids: &[String],
 ) -> Result<Vec<FollowerRow>, CliError> {

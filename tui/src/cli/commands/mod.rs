@@ -9,6 +9,7 @@ pub mod directories;
 pub mod endpoints;
 pub mod exclusions;
 mod follower_copy;
+mod follower_keys;
 pub mod followers;
 pub mod groups;
 pub mod hours;

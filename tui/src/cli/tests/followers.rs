@@ -30,6 +30,25 @@ fn a_new_follower_without_an_enforcement_point_gets_a_warning() {
 }
 
 #[test]
+fn a_key_that_may_be_in_use_is_retired_only_by_force() {
+    let fake = Fake::acme_at(ClusterVersion::V4);
+    done(&fake, "follower create pc --place org");
+    done(&fake, "follower rotate-key pc");
+    assert_has(&done(&fake, "credential list").stdout, "follower key");
+
+    assert_has(&run(&fake, "follower retire-keys --all").stderr, "keys of `pc` stay valid");
+    assert_has(&done(&fake, "follower retire-keys pc --force").stderr, "gets no more changes");
+    assert_has(&run(&fake, "follower retire-keys pc --force").stderr, "no old keys");
+}
+
+#[test]
+fn a_second_key_needs_cluster_version_4() {
+    let fake = Fake::acme_at(ClusterVersion::V3);
+    done(&fake, "follower create pc --place org");
+    assert_has(&run(&fake, "follower rotate-key pc").stderr, "requires cluster version 4");
+}
+
+#[test]
 fn the_list_of_credentials_tells_a_follower_from_a_gateway() {
     let fake = Fake::acme_at(ClusterVersion::V3);
     done(&fake, "follower create shop-pc --place org");

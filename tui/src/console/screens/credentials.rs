@@ -135,9 +135,10 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
 /// Who holds a credential. Only the followers of the current organisation are recognised.
 pub(super) fn principal(model: &Model, credential: &Credential) -> Principal {
     let target = ObjectId::Credential(credential.id.clone());
+    let kinds = [AttachmentKind::Follower, AttachmentKind::FollowerKey];
     if let Some((_, Response::Attachments(attached))) = model.requests.reply(FOLLOWERS)
-        && let Some(follower) = (attached.iter())
-            .find(|it| it.target == target && it.value.kind() == AttachmentKind::Follower)
+        && let Some(follower) =
+            (attached.iter()).find(|it| it.target == target && kinds.contains(&it.value.kind()))
     {
         return Principal::Follower { org: follower.org.clone() };
     }

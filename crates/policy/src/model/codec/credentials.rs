@@ -64,13 +64,8 @@ impl State {
         let is_directory = |org, id| {
             self.orgs.get(org).is_some_and(|it| it.attachments.directory(org, id).is_some())
         };
-        let is_follower = |org| {
-            self.orgs
-                .get(org)
-                .is_some_and(|it| it.attachments.followers().contains_key(&credential.id))
-        };
         match &credential.kind {
-            CredentialKind::EnforcementPoint { org } if is_follower(org) => {
+            CredentialKind::EnforcementPoint { org } if self.follower_of(credential).is_some() => {
                 Principal::Follower { org: org.clone() }
             }
             CredentialKind::Application { org, application } if is_directory(org, application) => {

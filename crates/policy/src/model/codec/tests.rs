@@ -74,6 +74,10 @@ const OBJECTS: &[(&str, &str)] = &[
         "attachment:follower:credential:shop",
         r#"{"follower":{"place":"store:s1","offline_seconds":60,"enforcement_points":["gate"],"org_wide_users":false,"emails":true}}"#,
     ),
+    (
+        "attachment:follower-key:credential:k2",
+        r#"{"follower_key":{"follower":"shop","retired":false}}"#,
+    ),
     ("attachment:directory:application:okta", r#"{"directory":{"places":["zone:north"]}}"#),
     ("attachment:link:user-group:north", r#"{"link":{"directory":"okta"}}"#),
     (

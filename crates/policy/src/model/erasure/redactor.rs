@@ -385,6 +385,7 @@ impl Redactor {
             | AttachmentValue::Exclusions(_)
             | AttachmentValue::Modules(_)
             | AttachmentValue::Follower(_)
+            | AttachmentValue::FollowerKey(_)
             | AttachmentValue::SearchRight
             | AttachmentValue::Directory(_)
             | AttachmentValue::IssuerOptions(_)

@@ -430,6 +430,11 @@ fn compound_name(parts: &[Mutation], edits: &[AttachmentEdit]) -> &'static str {
         {
             EntryKind::FollowerCreate.name()
         }
+        (Some(Mutation::Basic(Command::CreateCredential { .. })), Some(edit))
+            if edit.kind() == AttachmentKind::FollowerKey =>
+        {
+            "follower rotate-key"
+        }
         (Some(part), _) => part.operation().name,
         (None, Some(edit)) => match (edit.kind(), edit.target()) {
             (AttachmentKind::ExternalId, ObjectId::Application(..)) => "application edit",
@@ -437,6 +442,7 @@ fn compound_name(parts: &[Mutation], edits: &[AttachmentEdit]) -> &'static str {
             (AttachmentKind::ActionTable, _) => "entity actions",
             (AttachmentKind::SearchRight | AttachmentKind::SignIn, _) => "credential edit",
             (AttachmentKind::Follower, _) => "follower edit",
+            (AttachmentKind::FollowerKey, _) => "follower retire-keys",
             (AttachmentKind::Directory, _) => "directory edit",
             (AttachmentKind::Link, _) if matches!(edit, AttachmentEdit::Set { .. }) => {
                 "directory link"

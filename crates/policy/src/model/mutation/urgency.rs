@@ -155,6 +155,7 @@ fn of_value(org: &OrgState, target: &ObjectId, new: &AttachmentValue) -> Urgency
         (AttachmentValue::Modules(new), _) => {
             urgent_if(new.iter().all(|(id, offered)| is_offered(org, id, *offered)), Growth)
         }
+        (AttachmentValue::FollowerKey(key), _) if key.retired => Urgent,
         // A service account cannot approve.
         (AttachmentValue::ServiceAccount, _) => Urgent,
         (
@@ -171,6 +172,7 @@ fn of_value(org: &OrgState, target: &ObjectId, new: &AttachmentValue) -> Urgency
             | AttachmentValue::IssuerOptions(_)
             | AttachmentValue::ActionTable(_)
             | AttachmentValue::Follower(_)
+            | AttachmentValue::FollowerKey(_)
             | AttachmentValue::PermissionSets(_)
             | AttachmentValue::TemporaryPlaces(_)
             | AttachmentValue::PlacedMemberships(_)

@@ -8,7 +8,7 @@ use super::memberships::MembershipLookups;
 use super::put::{join, leave};
 use crate::model::action_table::Table;
 use crate::model::directory::{Directory, Link};
-use crate::model::follower::Follower;
+use crate::model::follower::{Follower, FollowerKey};
 use crate::model::ids::*;
 use crate::model::intent::Intent;
 use crate::model::issuer::OptionsByIssuer;
@@ -39,6 +39,10 @@ pub struct Attachments {
     labelled: OrdMap<StoreCode, Arc<Attachment>>,
     /// Derived: the followers, revoked ones too.
     followers: OrdMap<CredentialId, Follower>,
+    /// Derived: the followers' keys that were added or retired.
+    follower_keys: OrdMap<CredentialId, FollowerKey>,
+    /// Derived: those keys by follower.
+    keys_by_follower: OrdMap<CredentialId, OrdSet<CredentialId>>,
     /// Derived.
     pub(super) memberships: MembershipLookups,
 }
@@ -180,6 +184,17 @@ impl Attachments {
         &self.followers
     }
 
+    /// The record of a follower's key. A first key has none until it is retired.
+    pub fn follower_key(&self, credential: &CredentialId) -> Option<&FollowerKey> {
+        self.follower_keys.get(credential)
+    }
+
+    /// The keys that a follower has got since its first, valid or not.
+    pub(crate) fn added_keys(&self, follower: &CredentialId) -> Vec<&CredentialId> {
+        let all = self.keys_by_follower.get(follower).into_iter().flatten();
+        all.filter(|key| *key != follower).collect()
+    }
+
     /// The settings of an application, if it is a directory.
     pub fn directory(&self, org: &OrgCode, id: &ApplicationId) -> Option<&Directory> {
         let target = ObjectId::Application(org.clone(), id.clone());
@@ -281,6 +296,12 @@ impl Attachments {
         {
             self.followers.insert(id.clone(), follower.clone());
         }
+        if let (AttachmentValue::FollowerKey(key), ObjectId::Credential(id)) =
+            (&attachment.value, &target)
+        {
+            join(&mut self.keys_by_follower, &key.follower, id);
+            self.follower_keys.insert(id.clone(), key.clone());
+        }
         self.memberships.add(&attachment);
         self.by_target.insert((target, kind), attachment);
     }
@@ -293,6 +314,11 @@ impl Attachments {
         }
         if let (AttachmentKind::Follower, ObjectId::Credential(id)) = (kind, target) {
             self.followers.remove(id);
+        }
+        if let (AttachmentValue::FollowerKey(key), ObjectId::Credential(id)) = (&old.value, target)
+        {
+            leave(&mut self.keys_by_follower, &key.follower, id);
+            self.follower_keys.remove(id);
         }
         if let Some(id) = external_id_of(&old) {
             self.by_external_id.remove(&(id.clone().into(), target.clone(), kind));

@@ -12,7 +12,7 @@ use crate::model::codec::{Compound, IdKind};
 use crate::model::command::Command;
 use crate::model::directory::{Directory, Link};
 use crate::model::exclusion::{Exclusion, Exclusions};
-use crate::model::follower::Follower;
+use crate::model::follower::{Follower, FollowerKey};
 use crate::model::ids::{
     CredentialId, ExclusionId, ExternalId, IssuerId, ModuleId, ObjectId, OrgCode, UserGroupId,
     UserId,
@@ -83,6 +83,8 @@ pub enum AttachmentValue {
     PlacedMemberships(PlacedMemberships),
     /// The user groups that the admins in a user group may assign; never empty.
     MayAssign(BTreeSet<UserGroupId>),
+    /// Makes a credential a further key of a follower, or retires a follower's key.
+    FollowerKey(FollowerKey),
 }
 
 /// The kind of an attachment. An object has at most one attachment of each kind.
@@ -108,6 +110,7 @@ pub enum AttachmentKind {
     Follower,
     PlacedMemberships,
     MayAssign,
+    FollowerKey,
 }
 
 /// A requested change of an attachment.
@@ -215,6 +218,7 @@ impl Attachment {
                 | AttachmentValue::ProviderSessions(_)
                 | AttachmentValue::Exclusions(_)
                 | AttachmentValue::Follower(_)
+                | AttachmentValue::FollowerKey(_)
                 | AttachmentValue::MayAssign(_),
                 _,
             ) => Grants::Nothing,
@@ -266,6 +270,7 @@ impl AttachmentValue {
             Self::Follower(_) => AttachmentKind::Follower,
             Self::PlacedMemberships(_) => AttachmentKind::PlacedMemberships,
             Self::MayAssign(_) => AttachmentKind::MayAssign,
+            Self::FollowerKey(_) => AttachmentKind::FollowerKey,
         }
     }
 
@@ -302,6 +307,7 @@ impl AttachmentKind {
         Self::Follower,
         Self::PlacedMemberships,
         Self::MayAssign,
+        Self::FollowerKey,
     ];
 
     /// Whether only planning writes this kind. No client can set, undo or read it.
@@ -321,6 +327,7 @@ impl AttachmentKind {
             | Self::TemporaryPlaces
             | Self::Exclusions
             | Self::Follower
+            | Self::FollowerKey
             | Self::Modules
             | Self::PlacedMemberships
             | Self::MayAssign => false,
@@ -349,6 +356,7 @@ impl AttachmentKind {
             Self::Follower => "follower",
             Self::PlacedMemberships => "placed-memberships",
             Self::MayAssign => "may-assign",
+            Self::FollowerKey => "follower-key",
         }
     }
 
@@ -363,7 +371,7 @@ impl AttachmentKind {
                 matches!(target, ObjectId::User(..))
             }
             Self::ActionTable => matches!(target, ObjectId::Entity(..)),
-            Self::SearchRight | Self::SignIn | Self::Follower => {
+            Self::SearchRight | Self::SignIn | Self::Follower | Self::FollowerKey => {
                 matches!(target, ObjectId::Credential(_))
             }
             Self::Directory => matches!(target, ObjectId::Application(..)),
@@ -402,6 +410,7 @@ impl AttachmentKind {
             Self::Follower => Feature::v3("a follower", "run a learner"),
             Self::PlacedMemberships => Feature::v4("a membership at a place", "omit the place"),
             Self::MayAssign => Feature::v4("a user group with `may-assign`", "omit it"),
+            Self::FollowerKey => Feature::v4("rotating a follower's key", "create a new follower"),
             Self::TemporaryPlaces => {
                 Feature::v2("widening a user's places", "edit the user's places")
             }
@@ -434,6 +443,7 @@ impl fmt::Display for AttachmentKind {
             Self::Follower => "follower settings",
             Self::PlacedMemberships => "memberships at places",
             Self::MayAssign => "assignable groups",
+            Self::FollowerKey => "follower key",
         })
     }
 }

@@ -144,7 +144,7 @@ enums! {
     stored::AttachmentValue { ExternalId(_), ServiceAccount, ActionTable(_), SearchRight,
         Directory(_), Link(_), IssuerOptions(_), SignIn(_), PermissionSets(_), Labels(_),
         TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_), Exclusions(_), Modules(_),
-        Follower(_), PlacedMemberships(_), MayAssign(_) }
+        Follower(_), PlacedMemberships(_), MayAssign(_), FollowerKey(_) }
     action_table::PropertySource { Resource, Action }
     action_table::Scalar { Bool(_), Integer(_), Text(_) }
     issuer::EmailVerification { Required, Vouched, Assumed }
@@ -181,10 +181,11 @@ enums! {
     intent::BundleKind { AccessGroup, AccessControl, UserGroup, PermissionSet, Role }
 }
 
-// Cluster version 4, with the last two kinds of attachment.
+// Cluster version 4, with the last three kinds of attachment.
 structs! {
     access_rule::AccessRule { org, id, terms, meta }
     access_rule::RuleTerms { group, allow, tests, at, except, bounds }
+    follower::FollowerKey { follower, retired }
     hours::Hours { org, place, opening, meta }
     memberships::PlacedMembership { group, place, bounds }
 }

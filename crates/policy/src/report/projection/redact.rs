@@ -52,7 +52,8 @@ pub(super) fn is_sent(object: &Stored) -> bool {
         | AttachmentKind::ProviderSessions
         | AttachmentKind::Exclusions
         | AttachmentKind::MayAssign
-        | AttachmentKind::Follower => false,
+        | AttachmentKind::Follower
+        | AttachmentKind::FollowerKey => false,
     }
 }
 

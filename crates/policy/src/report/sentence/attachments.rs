@@ -32,6 +32,12 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentValue::Link(link) => format!("link {target} to directory {}", link.directory),
             AttachmentValue::IssuerOptions(_) => "set the options of all issuers".to_owned(),
             AttachmentValue::Follower(it) => format!("make {target} a follower at {}", it.place),
+            AttachmentValue::FollowerKey(key) if key.retired => {
+                format!("retire {target} as a key of follower {}", key.follower)
+            }
+            AttachmentValue::FollowerKey(key) => {
+                format!("make {target} a key of follower {}", key.follower)
+            }
             AttachmentValue::Exclusions(_)
             | AttachmentValue::Modules(_)
             | AttachmentValue::Author(_)
@@ -71,6 +77,7 @@ pub(super) fn describe_edit(edit: &AttachmentEdit, target: &str) -> String {
             AttachmentKind::Exclusions
             | AttachmentKind::Modules
             | AttachmentKind::Follower
+            | AttachmentKind::FollowerKey
             | AttachmentKind::Author
             | AttachmentKind::Intent
             | AttachmentKind::ProviderSessions => {

@@ -180,7 +180,8 @@ impl Kind for Credentials {
             application: record.application.map(Valid),
             uses_certificate: matches!(credential.secret, Secret::CertificateFingerprint(_)),
             allow_search: entry.attachment(AttachmentKind::SearchRight).is_some(),
-            follower: entry.attachment(AttachmentKind::Follower).is_some(),
+            follower: entry.attachment(AttachmentKind::Follower).is_some()
+                || entry.attachment(AttachmentKind::FollowerKey).is_some(),
             revoked: credential.revoked,
             until: credential.bounds.not_after.map(Time),
             metadata: (&credential.meta).into(),

@@ -1,0 +1,108 @@
+//! The rules for rotating a follower's key. A key belongs to one follower from its creation, and its
+//! only later changes are retirement and revocation.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::draft::Draft;
+use super::followers::invalid;
+use super::invariants::Transition;
+use super::objects::list_names;
+use crate::model::follower::FollowerKey;
+use crate::model::ids::{CredentialId, ObjectId};
+use crate::model::object::Credential;
+use crate::model::outcome::Rejection;
+use crate::model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
+
+/// `new_keys` are the credentials that the same change creates.
+pub(super) fn check(
+    org: Transition<'_>,
+    changes: &[Delta],
+    new_keys: &BTreeSet<&CredentialId>,
+) -> Result<(), Rejection> {
+    let followers = org.new.attachments.followers();
+
+    for change in changes {
+        let Some((AttachmentKind::FollowerKey, ObjectId::Credential(id))) = change.attachment_key()
+        else {
+            continue;
+        };
+        let refusal = || {
+            invalid(format!(
+                "`{id}` cannot be restored or reassigned as a key: rotate the key instead"
+            ))
+        };
+
+        // Without its record, the key would be valid again, or become an enforcement point's.
+        let key = key_in(change.after.as_ref()).ok_or_else(refusal)?;
+        let is_allowed = match key_in(change.before.as_ref()) {
+            Some(old) => key.retired && key.follower == old.follower,
+            None if followers.contains_key(&id) => key.retired && key.follower == id,
+            None => new_keys.contains(&id),
+        };
+        if !is_allowed {
+            return Err(refusal());
+        }
+
+        check_follower(org, &key.follower)?;
+    }
+    Ok(())
+}
+
+/// Revokes the added keys together with their follower, or warns that only one key ends.
+pub(super) fn complete_revocation(draft: &mut Draft<'_>, revoked: &Credential) {
+    let state = draft.state;
+    let Some(org) = revoked.kind.org().and_then(|org| state.orgs.get(org)) else { return };
+    let Some(follower) = state.follower_of(revoked).filter(|it| !it.revoked) else { return };
+    let id = &follower.id;
+
+    if *id != revoked.id {
+        draft.warn(format!(
+            "this revokes only one key of follower `{id}`: a server that uses it gets no more \
+             changes, but keeps deciding until its offline period ends"
+        ));
+        return;
+    }
+
+    let added = org.attachments.added_keys(id);
+    if !added.is_empty() {
+        draft.warn(format!("this revokes follower `{id}` with all its keys"));
+    }
+    for key in added.into_iter().filter_map(|key| state.credential_in_force(key)) {
+        draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..(**key).clone() })));
+    }
+}
+
+pub(super) fn warn_of_retirement(changes: &[Delta]) -> Option<Arc<str>> {
+    let keys = changes.iter().filter_map(|change| key_in(change.after.as_ref()));
+    let ids = BTreeSet::from_iter(keys.filter(|it| it.retired).map(|it| it.follower.as_str()));
+    if ids.is_empty() {
+        return None;
+    }
+
+    let message = format!(
+        "a server with a retired key gets no more changes, and stops deciding after its offline \
+         period: replace any spare copies of the keys of {}",
+        list_names(&Vec::from_iter(ids))
+    );
+    Some(message.into())
+}
+
+fn check_follower(org: Transition<'_>, id: &CredentialId) -> Result<(), Rejection> {
+    let is_follower = org.new.attachments.followers().contains_key(id);
+    if !is_follower || org.after.credential_in_force(id).is_none() {
+        return Err(invalid(format!("follower `{id}` does not exist, or is revoked")));
+    }
+
+    if org.after.follower_keys(org.new, id).is_empty() {
+        return Err(invalid(format!("follower `{id}` would have no key: rotate its key first")));
+    }
+    Ok(())
+}
+
+fn key_in(object: Option<&Stored>) -> Option<&FollowerKey> {
+    match &object?.attachment()?.value {
+        AttachmentValue::FollowerKey(key) => Some(key),
+        _other => None,
+    }
+}
