@@ -16,6 +16,7 @@ mod tests;
 mod upstream;
 mod verify;
 
+use std::convert::Infallible;
 use std::fmt::Display;
 use std::num::NonZeroU64;
 use std::path::PathBuf;
@@ -57,6 +58,8 @@ const REQUEST_THREADS: usize = 2;
 const LOG_ROTATE_BYTES: u64 = 100 << 20;
 /// How often the blocks are read again.
 const BLOCKS_INTERVAL: Duration = Duration::from_millis(250);
+/// How often `token_file` is read again.
+const KEY_INTERVAL: Duration = Duration::from_secs(2);
 /// How often the listener's certificate is read again.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -84,7 +87,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     signals.listen(host)?;
     let token = read_token(config)?;
     let trust = build_trust(config, &token)?;
-    let upstream = build_upstream(host.web_net(), config, token)?;
+    let upstream = build_upstream(host.web_net(), config, token.clone())?;
     let disk = Disk::open(&config.data)?;
 
     let runtime = &Handle::current();
@@ -137,7 +140,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
         _ = signals.received() => Ok(()),
         stopped = listeners.first_stopped() => Err(stopped.into()),
         stopped = duties.first_stopped() => Err(stopped.into()),
-        never = synchroniser.run() => match never {},
+        never = synchronise(&mut synchroniser, host, config, token) => match never {},
     };
     pdp.reader().begin_shutdown();
     stop.cancel();
@@ -145,6 +148,63 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     synchroniser.checkpoint();
     flush_decision_log(&pdp).await;
     result
+}
+
+/// Runs the synchroniser, and gives it each new key that appears in `token_file`.
+async fn synchronise(
+    synchroniser: &mut Synchroniser,
+    host: &dyn Host,
+    config: &FollowerConfig,
+    mut token: Token,
+) -> Infallible {
+    loop {
+        let (trust, upstream) = tokio::select! {
+            biased;
+            changed = wait_for_new_key(host, config, &mut token) => changed,
+            never = synchroniser.run() => match never {},
+        };
+
+        info!("switching to the new key in `token_file`");
+        synchroniser.switch_key(trust, upstream);
+    }
+}
+
+async fn wait_for_new_key(
+    host: &dyn Host,
+    config: &FollowerConfig,
+    token: &mut Token,
+) -> (Trust, Upstream) {
+    let mut has_failed = false;
+    loop {
+        tokio::time::sleep(KEY_INTERVAL).await;
+
+        match load_new_key(host, config, token) {
+            Ok(Some(changed)) => return changed,
+            Ok(None) => has_failed = false,
+            Err(_) if has_failed => {}
+            Err(error) => {
+                warn!(%error, "cannot reload the key: the previous one stays in use");
+                has_failed = true;
+            }
+        }
+    }
+}
+
+/// Replaces `token` if the file has another key.
+fn load_new_key(
+    host: &dyn Host,
+    config: &FollowerConfig,
+    token: &mut Token,
+) -> Result<Option<(Trust, Upstream)>, BoxError> {
+    let new = read_token(config)?;
+    if new == *token {
+        return Ok(None);
+    }
+
+    let trust = build_trust(config, &new)?;
+    let upstream = build_upstream(host.web_net(), config, new.clone())?;
+    *token = new;
+    Ok(Some((trust, upstream)))
 }
 
 fn build_pdp(config: &FollowerConfig, source: &Arc<Source>) -> Result<Pdp, BoxError> {

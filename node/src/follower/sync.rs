@@ -60,6 +60,9 @@ impl Synchroniser {
             let Some((update, anchor, marks)) = disk.load()? else { return Ok(Marks::new()) };
             let copy = trust.verify(update, None, None)?.ok_or(Unusable::Revoked)?;
             info!(revision = copy.view.revision.0, "loaded the stored copy");
+            if copy.lease.key != trust.key {
+                warn!("the copy is from before this key: if it is another shop's, empty `data`");
+            }
             source.publish(Ok(Held { copy: Arc::new(copy), anchor }));
             Ok::<_, BoxError>(marks)
         };
@@ -109,6 +112,17 @@ impl Synchroniser {
             if !self.pdp.reader().is_fresh() {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
+        }
+    }
+
+    /// Continues with another key. The next poll does not wait.
+    pub fn switch_key(&mut self, trust: Trust, upstream: Upstream) {
+        self.trust = trust;
+        self.upstream = upstream;
+        self.source.is_connected.store(false, Ordering::Relaxed);
+
+        if self.source.held().err() == Some(Unusable::Revoked) {
+            self.source.publish(Err(Unusable::NoCopy));
         }
     }
 
@@ -239,7 +253,11 @@ impl Synchroniser {
         if let Some(issuer) = issuers.find(|it| it.keys == KeySource::Fixed(Vec::new())) {
             self.problem.get_or_insert(format!("the copy has no keys of issuer `{}`", issuer.id));
         }
-        if old.is_none_or(|old| old.terms.last_erasure != terms.last_erasure) {
+
+        // A new key can be that of another organisation, which must not get the waiting denials.
+        let is_same_org =
+            old.is_some_and(|old| old.view.state.orgs.keys().eq(self.collected.state.orgs.keys()));
+        if !is_same_org || old.is_some_and(|old| old.terms.last_erasure != terms.last_erasure) {
             self.pdp.deny_feed().drain();
         }
     }

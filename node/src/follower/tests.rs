@@ -109,6 +109,18 @@ fn a_forged_foreign_replayed_or_older_copy_is_refused() {
 }
 
 #[test]
+fn a_new_key_keeps_the_stored_copy_and_accepts_no_older_one() {
+    let mut node = Node::new();
+    let stored = node.update(|_| {});
+    node.trust.key = Hash::new([2; 32]);
+    let held = node.trust.verify(stored, None, None).unwrap().unwrap();
+
+    let verify = |edit| node.trust.verify(node.update(edit), Some(7), Some(&held));
+    assert!(matches!(verify(|it| it.position.revision.0 = 9), Err(Refusal::Older(_))));
+    assert!(matches!(verify(|it| it.position.revision.0 = 11), Ok(Some(_))));
+}
+
+#[test]
 fn a_changed_byte_in_the_lease_or_in_a_part_is_refused() {
     let node = Node::new();
     let good = node.update(|_| {});

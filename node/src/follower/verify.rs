@@ -64,13 +64,18 @@ impl Trust {
         held: Option<&Verified>,
     ) -> Result<Option<Verified>, Refusal> {
         let lease = self.lease(&update.lease)?;
-        if lease.key != self.key || held.is_some_and(|it| it.lease.cluster != lease.cluster) {
+
+        // The stored copy and the held one may be from before a change of the key.
+        let is_for_other_key = nonce.is_some() && lease.key != self.key;
+        let earlier =
+            held.filter(|it| it.lease.key == lease.key || it.lease.cluster == lease.cluster);
+        if is_for_other_key || earlier.is_some_and(|it| it.lease.cluster != lease.cluster) {
             return Err(Refusal::Foreign);
         }
         if nonce.is_some_and(|nonce| nonce != lease.nonce) {
             return Err(Refusal::Replayed);
         }
-        if held.is_some_and(|it| it.lease.position > lease.position) {
+        if earlier.is_some_and(|it| it.lease.position > lease.position) {
             return Err(Refusal::Older(lease.position.revision));
         }
         let Some(terms) = lease.terms else { return Ok(None) };
