@@ -27,6 +27,7 @@ mod decision_log;
 mod dev;
 mod disks;
 mod effects;
+mod enrolment;
 mod erasure;
 mod faults;
 mod followers;

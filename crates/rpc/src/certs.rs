@@ -16,11 +16,11 @@ use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyPair, KeyUsagePurpose, SanType,
 };
-use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, ServerName};
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::identity::{check_cluster, node_dns_name, shared_dns_name};
+use crate::identity::{NODE_SUFFIX, check_cluster, node_dns_name, shared_dns_name};
 
 pub use crate::identity::fingerprint;
 
@@ -37,6 +37,9 @@ pub const OPERATOR_VALID_FOR: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// What an authority's common name starts with; the cluster follows.
 const AUTHORITY_NAME: &str = "bailiwick authority of ";
+
+/// What the followers' CA has in place of a cluster's name.
+const FOLLOWERS: &str = "enrolled-followers";
 
 /// Why a certificate could not be made, read or kept.
 #[derive(Debug, thiserror::Error)]
@@ -115,6 +118,13 @@ impl Authority {
     pub fn create(cluster: &str) -> Result<Self, CertError> {
         check_cluster(cluster).map_err(|e| CertError::Name(e.to_string()))?;
         Self::with_key(cluster, KeyPair::generate()?)
+    }
+
+    /// A new CA for followers' listeners. No node, client or follower trusts it, so a stolen
+    /// certificate cannot stand in for a node's, whatever hosts it names.
+    #[doc(hidden)]
+    pub fn create_for_followers() -> Result<Self, CertError> {
+        Self::create(FOLLOWERS)
     }
 
     /// The same authority for as long again. It has the same name and key, so that what it has
@@ -205,6 +215,22 @@ impl Authority {
         self.issue_server(&shared_dns_name(&self.cluster), hosts, lasting(NODE_VALID_FOR))
     }
 
+    /// A certificate for a follower's listener, which cannot authenticate a client.
+    #[doc(hidden)]
+    pub fn issue_follower(&self, hosts: &[String]) -> Result<Issued, CertError> {
+        if self.cluster != FOLLOWERS {
+            return Err(CertError::Authority(format!(
+                "the CA of cluster `{}` must not sign a follower's certificate: use the one that \
+                 `follower enrol` creates",
+                self.cluster
+            )));
+        }
+
+        let names = hosts.iter().map(|host| follower_name(host)).collect::<Result<_, _>>()?;
+        let usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+        self.issue("bailiwick follower", names, usages, lasting(NODE_VALID_FOR))
+    }
+
     fn issue_server(
         &self,
         name: &str,
@@ -213,10 +239,7 @@ impl Authority {
     ) -> Result<Issued, CertError> {
         let mut names = vec![SanType::DnsName(ia5(name)?)];
         for host in hosts {
-            names.push(match host.parse::<IpAddr>() {
-                Ok(ip) => SanType::IpAddress(ip),
-                Err(_) => SanType::DnsName(ia5(host)?),
-            });
+            names.push(host_name(host)?);
         }
         let usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         self.issue(name, names, usages, term)
@@ -294,6 +317,25 @@ fn lasting(time: Duration) -> (SystemTime, SystemTime) {
     (now - DAY, now + time)
 }
 
+fn host_name(host: &str) -> Result<SanType, CertError> {
+    Ok(match host.parse::<IpAddr>() {
+        Ok(ip) => SanType::IpAddress(ip),
+        Err(_) => SanType::DnsName(ia5(host)?),
+    })
+}
+
+/// Refuses a wildcard, with which one shop could pose as the others.
+fn follower_name(host: &str) -> Result<SanType, CertError> {
+    if ServerName::try_from(host).is_err() || host.to_ascii_lowercase().ends_with(NODE_SUFFIX) {
+        return Err(CertError::Name(format!(
+            "invalid host `{}`: expected an IP address, or a host name without a port, a wildcard \
+             or the suffix `{NODE_SUFFIX}`",
+            host.escape_debug()
+        )));
+    }
+    host_name(host)
+}
+
 fn ia5(text: &str) -> Result<Ia5String, CertError> {
     Ia5String::try_from(text).map_err(|_| {
         CertError::Name(format!(
@@ -344,6 +386,24 @@ mod tests {
         assert_eq!(hosts_of(&der(&node)), ["localhost", "127.0.0.1"]);
         let operator = authority.issue_operator("alice").unwrap();
         assert!(PeerIdentity::of_certificate(&der(&operator)).is_err());
+    }
+
+    #[test]
+    fn a_followers_certificate_is_neither_a_nodes_nor_a_clients() {
+        let hosts = ["s1.shops.example".to_owned(), "10.0.0.1".to_owned()];
+        assert!(Authority::create("demo").unwrap().issue_follower(&hosts).is_err());
+
+        let authority = Authority::create_for_followers().unwrap();
+        let issued = der(&authority.issue_follower(&hosts).unwrap());
+        assert_eq!(hosts_of(&issued), hosts);
+
+        let (_, parsed) = X509Certificate::from_der(&issued).unwrap();
+        let usage = parsed.extended_key_usage().unwrap().unwrap().value;
+        assert!(usage.server_auth && !usage.client_auth && !parsed.is_ca());
+
+        for host in ["", "*.shops.example", "s1:7420", "{shop}", "N1.demo.Bailiwick.internal"] {
+            assert!(authority.issue_follower(&[host.to_owned()]).is_err(), "{host}");
+        }
     }
 
     #[test]

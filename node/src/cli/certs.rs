@@ -45,6 +45,14 @@ pub struct Options {
     #[arg(long = "renew-ca", alias = "renew-authority")]
     #[arg(conflicts_with_all = ["operator", "cluster"])]
     renew_authority: bool,
+    /// Renew the server certificate in each of these directories from `bailiwick follower enrol`;
+    /// --dir is the directory `ca` beside them
+    #[arg(long, value_name = "DIR", num_args = 1..)]
+    #[arg(conflicts_with_all = ["cluster", "nodes", "shared", "operator", "renew"])]
+    renew_followers: Vec<PathBuf>,
+    /// With --renew-followers, replace the certificate's hosts (repeatable)
+    #[arg(long = "host", value_name = "HOST", value_delimiter = ',', requires = "renew_followers")]
+    hosts: Vec<String>,
 }
 
 /// A node's ID and the hosts for its certificate.
@@ -190,10 +198,33 @@ fn issue(options: &Options) -> Result<Vec<String>, BoxError> {
         let (path, hosts) = (certificate.display(), hosts.join(", "));
         lines.push(format!("all nodes: {path} and its key, for {own_name}, {hosts}"));
     }
+    for directory in &options.renew_followers {
+        lines.push(renew_follower(&ca, directory, &options.hosts)?);
+    }
     if lines.is_empty() {
         return Err("no certificates to issue: specify --node, --shared or --operator".into());
     }
     Ok(lines)
+}
+
+/// Replaces the server certificate in a follower's directory. It keeps its hosts if none are given.
+fn renew_follower(ca: &Authority, directory: &Path, hosts: &[String]) -> Result<String, BoxError> {
+    let current = read_certificates(&directory.join("server.pem"))
+        .map_err(|error| format!("{error}: give a directory from `bailiwick follower enrol`"))?;
+    let hosts = match current.first() {
+        Some(certificate) if hosts.is_empty() => hosts_of(certificate),
+        Some(_) | None => hosts.to_vec(),
+    };
+
+    let (certificate, _) = ca.issue_follower(&hosts)?.write(directory, "server")?;
+    let line = format!("follower: {} and its key, for {}", certificate.display(), hosts.join(", "));
+
+    let path = directory.join("server-ca.pem");
+    if fs::read_to_string(&path).is_ok_and(|old| old == ca.certificate_pem()) {
+        return Ok(line);
+    }
+    fs::write(&path, ca.certificate_pem()).map_err(|source| CertError::File { path, source })?;
+    Ok(format!("{line} (server-ca.pem has changed: give it to the shop's callers first)"))
 }
 
 /// Fills in the hosts from the current certificate for each node that was given without hosts.
@@ -271,6 +302,8 @@ mod tests {
             operator: operator.map(str::to_owned),
             renew: false,
             renew_authority: false,
+            renew_followers: Vec::new(),
+            hosts: Vec::new(),
         }
     }
 

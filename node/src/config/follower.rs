@@ -17,6 +17,8 @@ pub struct FollowerConfig {
     pub ca: PathBuf,
     pub token_file: PathBuf,
     pub data: PathBuf,
+    /// Whether relative paths start at the file's directory instead of the working directory.
+    pub relative_to_config: bool,
     pub plain_listen: Option<String>,
     pub web_listen: Option<String>,
     pub tls: FollowerTls,
@@ -81,7 +83,15 @@ impl FollowerConfig {
         variables: &Variables,
         flags: &impl Serialize,
     ) -> Result<Self, ConfigError> {
-        load::resolve(file, variables, flags, |config: &mut Self, _| config.check())
+        let mut config =
+            load::resolve(file, variables, flags, |config: &mut Self, _| config.check())?;
+
+        if config.relative_to_config
+            && let Some(directory) = file.and_then(Path::parent)
+        {
+            config.start_paths_at(directory);
+        }
+        Ok(config)
     }
 
     /// The upstreams as `HOST:PORT`.
@@ -109,6 +119,18 @@ impl FollowerConfig {
             ca: ca.unwrap_or_else(|| self.ca.clone()),
             own: KeyFiles { certificate, key },
         })
+    }
+
+    fn start_paths_at(&mut self, directory: &Path) {
+        let FollowerTls { ca, certificate, key, peer_ca, peer_name: _ } = &mut self.tls;
+        let tls_files = [ca, certificate, key, peer_ca].into_iter().flatten();
+        let log_file = self.decision_log.as_mut().map(|log| &mut log.file);
+        let log_file = log_file.filter(|file| file.as_os_str() != "-");
+
+        let required = [&mut self.ca, &mut self.token_file, &mut self.data];
+        for path in required.into_iter().chain(tls_files).chain(log_file) {
+            *path = directory.join(path.as_path());
+        }
     }
 
     fn check(&self) -> Result<(), String> {

@@ -9,7 +9,8 @@ use bailiwick_rpc::api::MemberChange;
 use futures::future::LocalBoxFuture;
 
 use super::args::{
-    Apply, Approve, AuditFilter, BackupArgs, Denies, Export, Import, Notify, Replace, Sure, Watch,
+    Apply, Approve, AuditFilter, BackupArgs, Denies, Enrol, Export, Import, Notify, Replace, Sure,
+    Watch,
 };
 use super::audit;
 use super::exit::CliError;
@@ -46,6 +47,8 @@ pub(crate) enum Change<'a> {
     Commands(Task<'a, Plan>),
     /// A command that registers a new secret, which must be handed over afterwards.
     Secret(Task<'a, (Command, NewSecret)>),
+    /// Commands that register the keys in shops' directories, which must be written first.
+    Enrol(&'a Enrol),
     Apply(&'a Apply),
     Approve(&'a Approve),
 }

@@ -12,8 +12,8 @@ use super::args::{
 };
 use super::check::CheckResult;
 use super::commands::{
-    access_groups, applications, directories, endpoints, exclusions, followers, groups, hours,
-    issuers, orgs, places, platform, roles, rules, scopes, sets, users,
+    access_groups, applications, directories, endpoints, enrolment, exclusions, followers, groups,
+    hours, issuers, orgs, places, platform, roles, rules, scopes, sets, users,
 };
 use super::context::Context;
 use super::exit::CliError;
@@ -134,6 +134,7 @@ pub(crate) async fn plan<A: Api>(
             let (command, secret) = task.await?;
             (vec![command].into(), Some(secret))
         }
+        Change::Enrol(args) => (enrolment::prepare(context, args).await?.plan, None),
         Change::Apply(args) => (files::commands(context, args).await?, None),
         Change::Approve(args) => {
             (vec![Command::Approve { org: context.org().await?, proposal: args.id }].into(), None)
@@ -147,6 +148,9 @@ pub(crate) async fn plan_of<A: Api>(
     subcommand: &Subcommand,
 ) -> Result<(Plan, Option<NewSecret>), CliError> {
     match action(context, subcommand) {
+        Action::Change(Change::Enrol(_)) => Err(CliError::Usage(
+            "`follower enrol` writes directories: run it on its own in a shell".to_owned(),
+        )),
         Action::Change(change) => plan(context, change).await,
         _ => Err(not_a_change()),
     }

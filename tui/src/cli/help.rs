@@ -39,7 +39,7 @@ const IMMEDIATE: &str = "approve audit catalogue cluster credential/create/audit
 
 /// The other changes that cannot be scheduled.
 const UNSCHEDULABLE: &str = "application/rotate-key break-glass credential/create \
-    directory/create directory/rotate-key follower/create follower/rotate-key \
+    directory/create directory/rotate-key follower/create follower/enrol follower/rotate-key \
     review undo user/erase user/invite";
 
 /// The definition in which the wrappers show only the changes that they accept.

@@ -2,7 +2,7 @@
 
 use super::action::{Action, Change, Download, Follow, Plan};
 use super::args::{CredentialVerb, Import, Propose, Subcommand, Sure, UserVerb};
-use super::commands::{self, applications, followers};
+use super::commands::{self, applications, enrolment, followers};
 use super::context::{Context, Proposing};
 use super::exit::{CliError, Exit};
 use super::out::Out;
@@ -199,6 +199,13 @@ async fn submit<A: Api>(
                 out.note(&note)?;
             }
             Ok(exit)
+        }
+        Change::Enrol(args) => {
+            context.writable()?;
+            let enrolment = enrolment::prepare(context, args).await?;
+            warn(&enrolment.plan, out)?;
+            let result = enrolment.submit(context, out).await?;
+            out.report(&result)
         }
         Change::Apply(args) => {
             let result = files::apply(context, args, retry_key, out).await?;

@@ -121,7 +121,7 @@ fn check_schedulable<A: Api>(
     subcommand: &Subcommand,
 ) -> Result<(), CliError> {
     let message = match dispatch::action(context, subcommand) {
-        Action::Change(Change::Secret(_)) => {
+        Action::Change(Change::Secret(_) | Change::Enrol(_)) => {
             "this command cannot be scheduled, because it creates a secret: run it directly"
         }
         Action::Change(_) | Action::Import(_) if run::can_be_proposed(subcommand) => return Ok(()),

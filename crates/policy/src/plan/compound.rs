@@ -92,7 +92,9 @@ impl Parts {
 /// How many new credentials may accompany an edit. Each is as cheap to plan as the edit.
 fn credentials_for(edit: &AttachmentEdit) -> usize {
     match edit.kind() {
-        AttachmentKind::Follower | AttachmentKind::FollowerKey => 1,
+        // The follower's key, and that of its enforcement point.
+        AttachmentKind::Follower => 2,
+        AttachmentKind::FollowerKey => 1,
         _other => 0,
     }
 }

@@ -12,6 +12,13 @@ use crate::parse::{parse_lifetime, parse_place, parse_switch};
 /// Subcommands of `follower`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum FollowerVerb {
+    /// Create a follower and an enforcement point for each store that has no follower, and write
+    /// a directory to copy to each shop
+    #[command(
+        alias = "enroll",
+        after_help = "Example:\n  bailiwick --dev follower enrol shop --where zone:ireland --out shops --upstream https://bailiwick.example:7420 --host '{store}.shops.example'"
+    )]
+    Enrol(Box<Enrol>),
     /// Create a follower, and print the key for `bailiwick-node follow`
     #[command(
         group(ArgGroup::new("covered").required(true).args(["place", "selector"])),
@@ -89,6 +96,41 @@ pub enum FollowerVerb {
         /// Follower ID
         id: String,
     },
+}
+
+/// Arguments of `follower enrol`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+#[command(group(ArgGroup::new("covered").required(true).args(["place", "selector"])))]
+pub struct Enrol {
+    /// Start of the IDs: each store gets the follower PREFIX-STORE and the enforcement point
+    /// PREFIX-STORE-gateway
+    pub prefix: String,
+    /// Enrol the stores that match a selector, instead of the one store of --place; `store list
+    /// --help` has the syntax
+    #[arg(long = "where", value_name = "SELECTOR")]
+    pub selector: Option<Selector>,
+    /// Directory for the shops' directories and their CA; use the same one for every run
+    #[arg(long, value_name = "DIR")]
+    pub out: PathBuf,
+    /// HTTPS URL at which the shops reach a node or the load balancer (repeatable)
+    #[arg(long, value_name = "URL", value_delimiter = ',', required = true)]
+    pub upstream: Vec<String>,
+    /// CA certificates of the upstream, if it has another CA than the nodes (PEM)
+    #[arg(long, value_name = "FILE")]
+    pub upstream_ca: Option<PathBuf>,
+    /// CA certificates in the nodes' `tls.peer_ca`, if they set it (PEM)
+    #[arg(long, value_name = "FILE")]
+    pub peer_ca: Option<PathBuf>,
+    /// Host name or IP address at which a shop's callers reach its follower; `{store}` stands for
+    /// the store's code (repeatable)
+    #[arg(long = "host", value_name = "HOST", value_delimiter = ',', required = true)]
+    pub hosts: Vec<String>,
+    /// TOML file with further settings for each follower.toml, such as `proxy`
+    #[arg(long, value_name = "FILE")]
+    pub template: Option<PathBuf>,
+    /// The followers' settings.
+    #[command(flatten)]
+    pub settings: FollowerFlags,
 }
 
 /// The settings of a follower.

@@ -18,7 +18,7 @@ use bailiwick_rpc::token::Token;
 
 use super::follower_keys;
 use crate::api::Api;
-use crate::cli::action::{Action, Plan};
+use crate::cli::action::{Action, Change, Plan};
 use crate::cli::args::{FollowerFlags, FollowerVerb};
 use crate::cli::context::Context;
 use crate::cli::exit::CliError;
@@ -31,6 +31,7 @@ pub(crate) fn action<'a, A: Api>(
     verb: &'a FollowerVerb,
 ) -> Action<'a> {
     match verb {
+        FollowerVerb::Enrol(args) => Action::Change(Change::Enrol(args)),
         FollowerVerb::Create {
             id,
             selector: Some(selector),
@@ -160,7 +161,7 @@ pub(super) async fn find<A: Api>(
     }
 }
 
-fn apply(flags: &FollowerFlags, mut follower: Follower) -> Result<Follower, CliError> {
+pub(super) fn apply(flags: &FollowerFlags, mut follower: Follower) -> Result<Follower, CliError> {
     let FollowerFlags { place, enforcement_points, offline_for, org_wide_users, emails } =
         flags.clone();
     if let Some(ids) = enforcement_points {

@@ -7,6 +7,7 @@ pub mod applications;
 pub mod bundle;
 pub mod directories;
 pub mod endpoints;
+pub mod enrolment;
 pub mod exclusions;
 mod follower_copy;
 mod follower_keys;

@@ -80,7 +80,8 @@ fn wrappers_list_a_command_if_they_accept_one_of_its_examples() {
             let can_wait = changes && run::can_be_proposed(&subcommand);
             accepted[0] |= changes;
             accepted[1] |= can_wait;
-            accepted[2] |= can_wait && !matches!(action, Action::Change(Change::Secret(_)));
+            accepted[2] |=
+                can_wait && !matches!(action, Action::Change(Change::Secret(_) | Change::Enrol(_)));
         }
         match path.split_whitespace().collect::<Vec<_>>()[..] {
             // With `--without-key`, it creates no secret.
