@@ -54,7 +54,7 @@ need_test_tools() {
     case ":$PATH:" in *:/usr/sbin:*) ;; *) export PATH="$PATH:/usr/sbin" ;; esac
     local missing=() tool
     compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null || missing+=(faketime)
-    for tool in ip:iproute2 nft:nftables nginx:nginx curl:curl age:age jq:jq python3:python3 luajit:luajit mkfs.ext4:e2fsprogs; do
+    for tool in ip:iproute2 nft:nftables nginx:nginx haproxy:haproxy curl:curl age:age jq:jq python3:python3 luajit:luajit mkfs.ext4:e2fsprogs; do
         command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
     done
     [ ${#missing[@]} = 0 ] || install_packages "${missing[@]}"

@@ -26,6 +26,7 @@ mod credentials;
 mod decision_log;
 mod dev;
 mod disks;
+mod dismissal;
 mod effects;
 mod enrolment;
 mod erasure;
