@@ -412,3 +412,15 @@ async fn a_change_waits_for_the_shops_that_it_concerns() {
     assert_eq!(exit_of("suspend user lee --wait-for-followers 60s"), "0");
     assert!(shop.shell.output(&shop.post("evaluation", &refund("lee", 5.0))).contains(SUSPENDED));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dismissal_names_the_offline_shop_that_the_user_has_left() {
+    let shop = Shop::enrol().await;
+    let follower = shop.start("");
+    shop.until_listed("current").await;
+    drop(follower);
+
+    shop.shell.output("operator --org acme user edit kim --place store:s2");
+    let result = shop.shell.output("operator --org acme suspend user kim 2>&1");
+    assert!(result.contains("cannot reach 1 follower now: `shop`"), "{result}");
+}

@@ -2,6 +2,7 @@
 
 mod copy;
 pub mod delivery;
+mod leftovers;
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::OrgCode;

@@ -47,7 +47,7 @@ impl Read for FollowerRequest {
 /// The state that a follower last confirmed. After a restart of all nodes, only its time is known.
 async fn copied_state(cx: &Context, contact: &Contact, head: Revision) -> Result<State, Error> {
     let time = contact.confirmed_at.unwrap_or(contact.at);
-    let revision = match contact.revision.filter(|_| contact.offline_seconds.is_some()) {
+    let revision = match contact.revision {
         Some(revision) => revision.min(head),
         None => cx.read_audit(move |audit| last_by(audit, head, time)).await?.0,
     };

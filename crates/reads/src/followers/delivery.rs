@@ -1,5 +1,7 @@
 //! The followers that a change concerns, but does not reach.
 
+use std::collections::BTreeSet;
+
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::impact::counted;
@@ -11,7 +13,8 @@ use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::{FollowersReply, UndeliveredRequest};
 
-use super::list_visible;
+use super::{leftovers, list_visible};
+use crate::audit::AuditLog;
 use crate::{Context, Read};
 
 impl Read for UndeliveredRequest {
@@ -23,7 +26,7 @@ impl Read for UndeliveredRequest {
         for rows in [&mut reply.followers, &mut reply.revoked] {
             rows.retain(|row| !row.has_received(self.last));
             if let Some(first) = self.first {
-                *rows = concerned(&cx, org.clone(), rows.clone(), [first, self.last]).await?;
+                *rows = concerned(&cx, org.clone(), rows.clone(), [first, self.last], true).await?;
             }
         }
         Ok(reply)
@@ -49,10 +52,10 @@ pub(crate) async fn preview_warning(
         return Ok(None);
     }
 
-    cx.run_blocking(move || {
+    cx.read_audit(move |audit| {
         let mut after = before.clone();
         changes.iter().for_each(|change| after.apply(change));
-        Ok(warning(&affected(&before, &after, &org, &rows)))
+        Ok(warning(&affected(audit, [&before, &after], &org, rows, takes_access)?))
     })
     .await
 }
@@ -68,6 +71,7 @@ pub async fn concerned(
     org: OrgCode,
     rows: Vec<FollowerRow>,
     [first, last]: [Revision; 2],
+    takes_access: bool,
 ) -> Result<Vec<FollowerRow>, Error> {
     if rows.is_empty() {
         return Ok(rows);
@@ -75,7 +79,7 @@ pub async fn concerned(
 
     let before = cx.state_at(Revision(first.0.saturating_sub(1))).await?;
     let after = cx.state_at(last).await?;
-    cx.run_blocking(move || Ok(affected(&before, &after, &org, &rows))).await
+    cx.read_audit(move |audit| affected(audit, [&before, &after], &org, rows, takes_access)).await
 }
 
 /// Names some followers that lack a change, and says how long they can decide without it.
@@ -99,10 +103,20 @@ pub fn warning(rows: &[FollowerRow]) -> Option<String> {
 }
 
 fn affected(
-    before: &State,
-    after: &State,
+    audit: &dyn AuditLog,
+    [before, after]: [&State; 2],
     org: &OrgCode,
-    rows: &[FollowerRow],
-) -> Vec<FollowerRow> {
-    fleet::affected(before, after, org, rows).into_iter().cloned().collect()
+    mut rows: Vec<FollowerRow>,
+    takes_access: bool,
+) -> Result<Vec<FollowerRow>, Error> {
+    let mut affected =
+        Vec::from_iter(fleet::affected(before, after, org, &rows).into_iter().cloned());
+
+    // Only a loss of access is worth the search through the audit log.
+    let named = BTreeSet::from_iter(affected.iter().map(|row| row.id.clone()));
+    rows.retain(|row| row.decides_until.is_some() && !named.contains(&row.id));
+    if takes_access && !rows.is_empty() {
+        affected.extend(leftovers::concerned(audit, [before, after], org, rows)?);
+    }
+    Ok(affected)
 }

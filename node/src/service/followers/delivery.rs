@@ -66,7 +66,9 @@ impl Delivery<'_> {
         for org in self.changed_orgs().await? {
             let rows =
                 if self.is_revocation { self.unconfirmed(&org).await } else { self.offline(&org) };
-            unreached.extend(concerned(&reads, org, rows, [self.revision; 2]).await?);
+            unreached.extend(
+                concerned(&reads, org, rows, [self.revision; 2], self.is_revocation).await?,
+            );
         }
         Ok(unreached)
     }

@@ -166,8 +166,8 @@ impl Service {
         contact.at = now;
         contact.key = Some(key);
         contact.confirmed_at = poll.age_ms.map(|age| Tick(now.0.saturating_sub(age)));
-        contact.revision =
-            (poll.position.incarnation == own.incarnation).then_some(poll.position.revision);
+        contact.revision = (poll.terms.is_some() && poll.position.incarnation == own.incarnation)
+            .then_some(poll.position.revision);
         contact.offline_seconds = poll.terms.map(|it| it.offline_seconds);
         contact.problem = poll.problem.as_ref().map(printable);
         contact.machine = poll.machine.clone();

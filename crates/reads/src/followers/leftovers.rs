@@ -1,0 +1,67 @@
+//! Finds the offline followers that a change concerns only through what they should no longer hold,
+//! such as a cashier who was moved to another shop before being dismissed.
+
+use std::collections::BTreeSet;
+
+use bailiwick_pdp::Error;
+use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode};
+use bailiwick_policy::outcome::AuditRow;
+use bailiwick_policy::report::fleet::FollowerRow;
+use bailiwick_policy::report::projection::Projector;
+use bailiwick_policy::state::State;
+use bailiwick_policy::stored::Stored;
+
+use crate::audit::{AuditLog, AuditPage, Order, subjects_of};
+
+/// How many changed objects are undone to rebuild old copies. An older copy counts as concerned.
+const REWOUND_CHANGES: usize = 20_000;
+
+/// Keeps the followers with a leftover object that differs between two states. One pass back through
+/// the audit log rebuilds all their copies.
+pub(super) fn concerned(
+    audit: &dyn AuditLog,
+    [before, after]: [&State; 2],
+    org: &OrgCode,
+    mut rows: Vec<FollowerRow>,
+) -> Result<Vec<FollowerRow>, Error> {
+    let mut concerned = Vec::new();
+    let mut past = before.clone();
+    let mut rewound = 0;
+
+    let page = AuditPage { from: before.revision, order: Order::Down, max: REWOUND_CHANGES };
+    for entry in audit.about(&subjects_of(Some(org)), page)? {
+        let entry = entry?;
+        for row in rows.extract_if(.., |row| has_entry(row, &entry)) {
+            let held = copied_objects(&past, org, &row.id);
+            let due = copied_objects(before, org, &row.id);
+            if held.difference(&due).any(|id| before.get(id) != after.get(id)) {
+                concerned.push(row);
+            }
+        }
+
+        rewound += entry.changes.len();
+        if rows.is_empty() || rewound > REWOUND_CHANGES {
+            break;
+        }
+        entry.changes.iter().rev().for_each(|change| past.apply(&change.inverse()));
+    }
+
+    concerned.extend(rows);
+    Ok(concerned)
+}
+
+/// After a restart of all nodes, only the time of a contact is known.
+fn has_entry(row: &FollowerRow, entry: &AuditRow) -> bool {
+    row.contact.as_ref().is_none_or(|contact| match contact.revision {
+        Some(revision) => entry.revision <= revision,
+        None => entry.at <= contact.at,
+    })
+}
+
+fn copied_objects(state: &State, org: &OrgCode, follower: &CredentialId) -> BTreeSet<ObjectId> {
+    let Some(org) = state.orgs.get(org) else { return BTreeSet::new() };
+    let Some(settings) = org.attachments.followers().get(follower) else { return BTreeSet::new() };
+
+    let part = Projector::new(state, org).local(settings).redact();
+    part.objects.iter().map(Stored::id).collect()
+}
