@@ -243,10 +243,17 @@ impl<'a> Fleet<'a> {
         let last = contact.as_ref();
         let offline_seconds = last.and_then(|it| it.offline_seconds);
         let offline_ms = offline_seconds.unwrap_or(settings.offline_seconds).saturating_mul(1_000);
-        let end = last.map(|it| end_of_use(it, offline_ms));
         let expiry = last.and_then(|it| it.machine.certificate_expires);
         let target = ObjectId::Credential(id.clone());
         let stored = self.org.attachments.get(&target, AttachmentKind::Follower);
+
+        // A contact from disk lacks the period in the copy, which a later edit may have shortened.
+        let is_edited = last
+            .zip(stored)
+            .is_some_and(|(last, it)| it.meta.updated_at > last.at.max(it.meta.created_at));
+        let is_period_unknown = offline_seconds.is_none() && is_edited;
+        let longest_ms = if is_period_unknown { FOLLOWER_OFFLINE_MS_MAX } else { offline_ms };
+        let end = last.map(|it| end_of_use(it, longest_ms));
 
         FollowerRow {
             id: id.clone(),

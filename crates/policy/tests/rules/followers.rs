@@ -315,3 +315,20 @@ fn an_old_copy_names_a_leaver_only_to_those_who_saw_them() {
     assert_eq!(standing("zzowner", "kit"), Some(Standing::Unchanged));
     assert_eq!(standing("max", "kit"), None, "kit also works at another admin's store");
 }
+
+#[test]
+fn a_shorter_offline_period_counts_only_once_it_has_arrived() {
+    let mut world = shops();
+    let mut settings = at("store:dover");
+    settings.offline_seconds = 60;
+    world.ok(edit("shop", settings));
+
+    let decides_next_day = |held_seconds| {
+        let mut contact = Contact::default();
+        contact.offline_seconds = held_seconds;
+        let contacts = Contacts::from([(id("shop"), contact)]);
+        let rows = fleet::rows(&world.state, world.acme_state(), &contacts, Tick(86_400_000));
+        rows[0].decides_until.is_some()
+    };
+    assert_eq!([Some(60), Some(72 * 3_600), None].map(decides_next_day), [false, true, true]);
+}
