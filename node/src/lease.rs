@@ -68,6 +68,9 @@ pub struct Poll {
     /// The newest cluster version whose objects it can decode.
     pub version: Option<ClusterVersion>,
     pub machine: Machine,
+    /// Whether it has just deleted a copy because it is revoked.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_deleted_copy: bool,
 }
 
 /// The response to a [`Poll`].

@@ -364,7 +364,12 @@ async fn a_revoked_follower_is_listed_until_it_has_deleted_its_copy() {
     drop(follower);
 
     shop.shell.output("operator --org acme follower revoke shop");
+
+    // A spare computer with the same key has no copy to delete.
+    let spare = shop.shell.spawn(&format!("{FOLLOW} --data spare"));
+    shop.until_logged("was revoked").await;
     shop.until_listed("revoked").await;
+    drop(spare);
 
     let _follower = shop.start("");
     until_printed(&shop.shell, "operator --org acme follower list", "no results").await;

@@ -203,6 +203,7 @@ impl Synchroniser {
             problem: self.problem.clone(),
             version: Some(VersionRange::SUPPORTED.max),
             machine: self.source.describe(),
+            has_deleted_copy: false,
         };
         self.upstream.not_before = old.as_ref().map(|it| it.lease.time).unwrap_or_default();
         let sent = Timestamp::now();
@@ -215,7 +216,9 @@ impl Synchroniser {
         let Some(copy) = self.trust.verify(update, Some(poll.nonce), old.as_deref())? else {
             self.delete(Unusable::Revoked);
             error!("{}", Unusable::Revoked);
-            self.confirm_deletion().await;
+            if old.is_some() {
+                self.confirm_deletion().await;
+            }
             return Err(Unusable::Revoked.into());
         };
         let in_transit = round_trip.saturating_sub(Duration::from_millis(copy.lease.held_ms));
@@ -225,10 +228,11 @@ impl Synchroniser {
         Ok(())
     }
 
-    /// A poll without a copy takes a revoked follower off the cluster's list.
+    /// A last poll takes a revoked follower off the cluster's list.
     async fn confirm_deletion(&mut self) {
         let is_deleted = matches!(self.disk.load(), Ok(None));
-        if is_deleted && let Err(error) = self.upstream.poll(&Poll::default()).await {
+        let poll = Poll { has_deleted_copy: true, ..Poll::default() };
+        if is_deleted && let Err(error) = self.upstream.poll(&poll).await {
             debug!(%error, "cannot confirm that the copy is deleted");
         }
     }

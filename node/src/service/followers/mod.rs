@@ -191,7 +191,7 @@ impl Service {
         let is_retired = attachments.follower_key(&credential.id).is_some_and(|it| it.retired);
 
         // The notice can be lost on its way, so only a later poll shows that the copy is gone.
-        if poll.terms.is_none() && poll.problem.is_none() && !is_retired {
+        if poll.has_deleted_copy && !is_retired {
             let mut contact = Contact::default();
             contact.at = self.0.pdp.reader().now();
             contact.is_wiped = true;
