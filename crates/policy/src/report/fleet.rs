@@ -119,6 +119,14 @@ impl FollowerStatus {
     }
 }
 
+impl Contact {
+    #[doc(hidden)]
+    pub fn is_current(&self, now: Tick) -> bool {
+        let age_ms = self.confirmed_at.map(|at| now.0.saturating_sub(at.0));
+        self.problem.is_none() && age_ms.is_some_and(|age| age <= FOLLOWER_OFFLINE_MS_MIN)
+    }
+}
+
 #[doc(hidden)]
 impl FollowerRow {
     /// Whether it is expected to fetch a change at once.
@@ -143,6 +151,21 @@ pub fn rows(state: &State, org: &OrgState, contacts: &Contacts, now: Tick) -> Ve
     state.followers(org).map(|(id, settings)| fleet.row(id, settings)).collect()
 }
 
+/// The followers of some contacts that are deciding, but cannot be reached.
+#[doc(hidden)]
+pub fn offline_rows(
+    state: &State,
+    org: &OrgState,
+    contacts: &Contacts,
+    now: Tick,
+) -> Vec<FollowerRow> {
+    let fleet = Fleet::new(state, org, contacts, now);
+    let followers = org.attachments.followers();
+
+    let rows = contacts.keys().filter_map(|id| Some(fleet.row(id, followers.get(id)?)));
+    rows.filter(|row| !row.is_reachable() && row.decides_until.is_some()).collect()
+}
+
 /// The revoked followers that may still decide, or hold an erased user.
 #[doc(hidden)]
 pub fn revoked_rows(
@@ -156,7 +179,7 @@ pub fn revoked_rows(
     let revoked = org.attachments.followers().iter().filter(|(id, _)| !valid.contains_key(id));
 
     revoked
-        .map(|(id, settings)| FollowerRow { is_revoked: true, ..fleet.row(id, settings) })
+        .map(|(id, settings)| fleet.row(id, settings))
         .filter(|row| may_use_its_copy(row, now))
         .collect()
 }
@@ -263,17 +286,18 @@ impl<'a> Fleet<'a> {
             is_erasure_pending: self.is_erasure_pending(id, last),
             certificate_left_ms: expiry.map(|at| at.0.saturating_sub(self.now.0)),
             decides_until: end.filter(|end| *end > self.now),
-            is_revoked: false,
+            is_revoked: self.state.credential_in_force(id).is_none(),
             keys: self.state.follower_keys(self.org, id),
             contact,
         }
     }
 
     fn status(&self, contact: &Contact, offline_ms: u64) -> FollowerStatus {
+        if contact.is_current(self.now) {
+            return FollowerStatus::Current;
+        }
+
         match contact.confirmed_at.map(|at| self.now.0.saturating_sub(at.0)) {
-            Some(..=FOLLOWER_OFFLINE_MS_MIN) if contact.problem.is_none() => {
-                FollowerStatus::Current
-            }
             Some(age_ms) if age_ms < offline_ms => FollowerStatus::Late,
             Some(_) | None => FollowerStatus::Silent,
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bailiwick_pdp::task::ticker;
-use bailiwick_policy::ids::{CredentialId, OrgCode};
+use bailiwick_policy::ids::{CredentialId, OrgCode, Tick};
 use bailiwick_policy::report::fleet::{Contact, Contacts};
 use bailiwick_policy::state::OrgState;
 use bailiwick_policy::usage::Used;
@@ -65,6 +65,13 @@ impl ContactLog {
         let entry = entries.get_mut(id)?;
         entry.advance();
         Some(entry.contact.clone())
+    }
+
+    /// The contacts that are not current. Every change looks at these, which are usually few.
+    pub fn overdue(&self, now: Tick) -> Contacts {
+        let entries = self.0.lock();
+        let overdue = entries.iter().filter(|(_, entry)| !entry.contact.is_current(now));
+        overdue.map(|(id, entry)| (id.clone(), entry.contact.clone())).collect()
     }
 
     /// Adopts a contact from elsewhere, unless the known one is as recent.

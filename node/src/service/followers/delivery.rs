@@ -11,7 +11,7 @@ use bailiwick_reads::delivery::{concerned, org_of_change, warning};
 use bailiwick_rpc::api::{At, Receipt};
 use tokio::time::{sleep, timeout};
 
-use super::contacts::{contacts, known_contacts};
+use super::contacts::contacts;
 use crate::service::access::Context;
 
 /// Time that the result of a revocation waits for connected followers to confirm it.
@@ -88,8 +88,14 @@ impl Delivery<'_> {
 
     /// The followers that are known to decide without contact.
     fn offline(&self, org: &OrgCode) -> Vec<FollowerRow> {
-        let mut rows = self.lacking(org, &known_contacts(&self.cx.service, Some(org)));
-        rows.retain(|row| !row.is_reachable() && row.decides_until.is_some());
+        let view = self.cx.latest();
+        let Some(org) = view.state.orgs.get(org) else { return Vec::new() };
+        let now = self.cx.service.pdp.reader().now();
+
+        let overdue = self.cx.service.followers.contacts.overdue(now);
+        let mut rows = fleet::offline_rows(&view.state, org, &overdue, now);
+        rows.retain(|row| !row.has_received(self.revision));
+        fleet::retain_visible(&mut rows, self.cx.viewer(), &view.state, org);
         rows
     }
 
