@@ -14,7 +14,6 @@ use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::{FollowersReply, UndeliveredRequest};
 
 use super::{leftovers, list_visible};
-use crate::audit::AuditLog;
 use crate::{Context, Read};
 
 impl Read for UndeliveredRequest {
@@ -52,17 +51,13 @@ pub(crate) async fn preview_warning(
         return Ok(None);
     }
 
-    cx.read_audit(move |audit| {
+    let apply = move || {
         let mut after = before.clone();
         changes.iter().for_each(|change| after.apply(change));
-        Ok(warning(&affected(audit, [&before, &after], &org, rows, takes_access)?))
-    })
-    .await
-}
-
-/// The organisation that a committed change is about. A change of the platform has none.
-pub async fn org_of_change(cx: &Context, revision: Revision) -> Result<Option<OrgCode>, Error> {
-    cx.read_audit(move |audit| Ok(audit.first_from(revision)?.and_then(|row| row.org))).await
+        Ok([before, after])
+    };
+    let states = cx.run_blocking(apply).await?;
+    Ok(warning(&affected(cx, states, org, rows, takes_access).await?))
 }
 
 /// Keeps the followers whose copies the changes from `first` to `last` alter.
@@ -79,7 +74,7 @@ pub async fn concerned(
 
     let before = cx.state_at(Revision(first.0.saturating_sub(1))).await?;
     let after = cx.state_at(last).await?;
-    cx.read_audit(move |audit| affected(audit, [&before, &after], &org, rows, takes_access)).await
+    affected(cx, [before, after], org, rows, takes_access).await
 }
 
 /// Names some followers that lack a change, and says how long they can decide without it.
@@ -102,21 +97,30 @@ pub fn warning(rows: &[FollowerRow]) -> Option<String> {
     })
 }
 
-fn affected(
-    audit: &dyn AuditLog,
-    [before, after]: [&State; 2],
-    org: &OrgCode,
-    mut rows: Vec<FollowerRow>,
+/// `states` are those before and after the changes.
+async fn affected(
+    cx: &Context,
+    states: [State; 2],
+    org: OrgCode,
+    rows: Vec<FollowerRow>,
     takes_access: bool,
 ) -> Result<Vec<FollowerRow>, Error> {
-    let mut affected =
-        Vec::from_iter(fleet::affected(before, after, org, &rows).into_iter().cloned());
+    let [before, after] = states.clone();
+    let code = org.clone();
+    let compare = move || {
+        let affected = fleet::affected(&before, &after, &code, &rows);
+        let ids = BTreeSet::from_iter(affected.into_iter().map(|row| row.id.clone()));
+        Ok(rows.into_iter().partition(|row| ids.contains(&row.id)))
+    };
+    let (mut affected, mut others): (Vec<FollowerRow>, Vec<FollowerRow>) =
+        cx.run_blocking(compare).await?;
 
     // Only a loss of access is worth the search through the audit log.
-    let named = BTreeSet::from_iter(affected.iter().map(|row| row.id.clone()));
-    rows.retain(|row| row.decides_until.is_some() && !named.contains(&row.id));
-    if takes_access && !rows.is_empty() {
-        affected.extend(leftovers::concerned(audit, [before, after], org, rows)?);
+    others.retain(|row| row.decides_until.is_some());
+    if takes_access && !others.is_empty() {
+        let search = cx
+            .read_audit(move |audit| leftovers::concerned(audit, states.each_ref(), &org, others));
+        affected.extend(search.await?);
     }
     Ok(affected)
 }

@@ -7,7 +7,7 @@ use bailiwick_pdp::task::urgently;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::report::fleet::{self, Contacts, FollowerRow, FollowerStatus};
 use bailiwick_policy::state::OrgState;
-use bailiwick_reads::delivery::{concerned, org_of_change, warning};
+use bailiwick_reads::delivery::{concerned, warning};
 use bailiwick_rpc::api::{At, Receipt};
 use tokio::time::{sleep, timeout};
 
@@ -77,13 +77,21 @@ impl Delivery<'_> {
     async fn changed_orgs(&self) -> Result<Vec<OrgCode>, Error> {
         let changed = match self.cx.viewer().org() {
             Some(own) => Some(own.clone()),
-            None => org_of_change(&self.cx.clone().into(), self.revision).await?,
+            None => self.org_in_audit_log().await?,
         };
 
         let view = self.cx.latest();
         let orgs = view.state.orgs.values().filter(|org| has_followers_of_caller(self.cx, org));
         let codes = orgs.map(|org| org.org.org.clone());
         Ok(codes.filter(|code| changed.as_ref().is_none_or(|it| it == code)).collect())
+    }
+
+    /// A change of the platform has no organisation.
+    async fn org_in_audit_log(&self) -> Result<Option<OrgCode>, Error> {
+        let revision = self.revision;
+        let mut rows =
+            self.cx.service.audit.read_for_write(move |log| log.rows(revision, 1)).await?;
+        Ok(rows.pop().and_then(|row| row.org))
     }
 
     /// The followers that are known to decide without contact.
