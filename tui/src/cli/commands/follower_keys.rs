@@ -6,7 +6,7 @@ use std::path::Path;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::follower::{self, FollowerKey};
-use bailiwick_policy::limits::ATTACHMENT_EDITS_MAX;
+use bailiwick_policy::limits::{ATTACHMENT_EDITS_MAX, EXAMPLES_MAX};
 use bailiwick_rpc::token::Token;
 
 use super::followers::find;
@@ -72,6 +72,10 @@ pub(super) async fn retire<A: Api>(
         }
     }
 
+    if waiting.len() > EXAMPLES_MAX {
+        let others = waiting.split_off(EXAMPLES_MAX);
+        waiting.push(format!("and {} more", others.len()));
+    }
     let warning = (!waiting.is_empty()).then(|| {
         format!(
             "the old keys of {} stay valid, because the newest key is not in use: install it and \
