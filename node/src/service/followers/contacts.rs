@@ -70,7 +70,9 @@ impl ContactLog {
     /// The contacts that are not current. Every change looks at these, which are usually few.
     pub fn overdue(&self, now: Tick) -> Contacts {
         let entries = self.0.lock();
-        let overdue = entries.iter().filter(|(_, entry)| !entry.contact.is_current(now));
+        let overdue = entries
+            .iter()
+            .filter(|(_, entry)| !entry.contact.is_wiped && !entry.contact.is_current(now));
         overdue.map(|(id, entry)| (id.clone(), entry.contact.clone())).collect()
     }
 

@@ -19,7 +19,7 @@ use crate::service::access::Context;
 /// A link that was cut within the last minute shows in no other way.
 // limits.md: requests
 const CONFIRMATION_WAIT: Duration = Duration::from_secs(2);
-const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(100);
+const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(200);
 /// The longest delay of a result, including the comparison of the copies.
 const RESULT_WAIT: Duration = Duration::from_secs(4);
 const UNKNOWN: &str = "cannot tell yet whether this change has reached all followers: see \
@@ -33,6 +33,23 @@ pub(in crate::service) struct Delivery<'a> {
     pub is_revocation: bool,
 }
 
+/// A credential's right to wait for confirmations, which one of its changes has at a time. A wait
+/// reads the whole fleet repeatedly, so a program's parallel changes would overload the node.
+struct Turn<'a>(&'a Context);
+
+impl<'a> Turn<'a> {
+    fn take(cx: &'a Context) -> Option<Self> {
+        let is_free = cx.service.followers.waiting.lock().insert(cx.viewer().credential.clone());
+        if is_free { Some(Self(cx)) } else { None }
+    }
+}
+
+impl Drop for Turn<'_> {
+    fn drop(&mut self) {
+        self.0.service.followers.waiting.lock().remove(&self.0.viewer().credential);
+    }
+}
+
 /// Whether an organisation that the caller can change has ever had a follower.
 pub(in crate::service) fn any_exist(cx: &Context) -> bool {
     cx.latest().state.orgs.values().any(|org| has_followers_of_caller(cx, org))
@@ -42,11 +59,12 @@ impl Delivery<'_> {
     /// Returns well before the sender's deadline, so that the outcome itself is not lost.
     pub async fn warning(&self, deadline: Instant) -> Option<String> {
         let time_left = deadline.saturating_duration_since(Instant::now());
+        let turn = self.is_revocation.then(|| Turn::take(self.cx)).flatten();
         let search = async {
-            if self.is_revocation {
-                urgently(self.find_unreached()).await
-            } else {
-                self.find_unreached().await
+            match turn {
+                Some(_) => urgently(self.find_unreached(true)).await,
+                None if self.overdue().is_empty() => Ok(Vec::new()),
+                None => self.find_unreached(false).await,
             }
         };
 
@@ -58,17 +76,14 @@ impl Delivery<'_> {
         }
     }
 
-    async fn find_unreached(&self) -> Result<Vec<FollowerRow>, Error> {
+    async fn find_unreached(&self, waits: bool) -> Result<Vec<FollowerRow>, Error> {
         self.cx.read(&At::AtLeast(self.receipt.clone())).await?;
         let reads = bailiwick_reads::Context::from(self.cx.clone());
 
         let mut unreached = Vec::new();
         for org in self.changed_orgs().await? {
-            let rows =
-                if self.is_revocation { self.unconfirmed(&org).await } else { self.offline(&org) };
-            unreached.extend(
-                concerned(&reads, org, rows, [self.revision; 2], self.is_revocation).await?,
-            );
+            let rows = if waits { self.unconfirmed(&org).await } else { self.offline(&org) };
+            unreached.extend(concerned(&reads, org, rows, [self.revision; 2], waits).await?);
         }
         Ok(unreached)
     }
@@ -94,14 +109,18 @@ impl Delivery<'_> {
         Ok(rows.pop().and_then(|row| row.org))
     }
 
+    fn overdue(&self) -> Contacts {
+        let service = &self.cx.service;
+        service.followers.contacts.overdue(service.pdp.reader().now())
+    }
+
     /// The followers that are known to decide without contact.
     fn offline(&self, org: &OrgCode) -> Vec<FollowerRow> {
         let view = self.cx.latest();
         let Some(org) = view.state.orgs.get(org) else { return Vec::new() };
         let now = self.cx.service.pdp.reader().now();
 
-        let overdue = self.cx.service.followers.contacts.overdue(now);
-        let mut rows = fleet::offline_rows(&view.state, org, &overdue, now);
+        let mut rows = fleet::offline_rows(&view.state, org, &self.overdue(), now);
         rows.retain(|row| !row.has_received(self.revision));
         fleet::retain_visible(&mut rows, self.cx.viewer(), &view.state, org);
         rows

@@ -5,6 +5,7 @@ mod delivery;
 mod publisher;
 mod status;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bailiwick_pdp::Error;
@@ -20,6 +21,7 @@ use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_rpc::tls::TlsError;
 use bailiwick_storage::codec::strict;
+use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use self::contacts::ContactLog;
@@ -44,12 +46,14 @@ pub(super) struct Followers {
     contacts: ContactLog,
     /// The nodes that did not send their contacts when they were last asked.
     silent_nodes: Cache<Vec<u64>>,
+    /// The credentials with a change that is waiting for confirmations.
+    waiting: Mutex<BTreeSet<CredentialId>>,
 }
 
 impl Followers {
     pub fn new(sign: Signer) -> Self {
-        let (publisher, contacts, silent_nodes) = Default::default();
-        Self { sign, publisher, contacts, silent_nodes }
+        let (publisher, contacts, silent_nodes, waiting) = Default::default();
+        Self { sign, publisher, contacts, silent_nodes, waiting }
     }
 }
 
