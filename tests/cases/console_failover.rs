@@ -32,7 +32,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     let mut console = on_the_leader(&cluster);
 
     story.phase("an edit is staged, and another is being typed");
-    console.press("2 /");
+    console.press("4 /");
     console.type_text("kiosk");
     console.press("enter");
     console.expect("Kiosk active first operator");
@@ -44,7 +44,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.expect("Customer [Read]");
     console.press("b");
     console.expect("±Read+Write");
-    console.press("2 n");
+    console.press("4 n");
     console.type_text("Night shift");
     console.expect("Night shift");
 
@@ -79,7 +79,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.expect_gone("1 pending");
     console.expect_gone("in flight");
     answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;
-    console.press("2 esc");
+    console.press("4 esc");
     console.expect("Night shift tills active first operator");
 
     story.phase("heal");
@@ -87,7 +87,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     cluster.fresh_node(leader).await;
 
     story.phase("once more, while a filter is typed");
-    console.press("3 /");
+    console.press("2 /");
     console.type_text("s12");
     console.press("enter");
     console.expect("s12 Store s12");

@@ -121,12 +121,12 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
         story.note(&format!("{keys:<10} {bytes:>6} bytes, {:.1} s", began.elapsed().as_secs_f64()));
         assert!(bytes <= BYTES_MAX, "`{keys}` costs {bytes} bytes");
     };
-    step("3", "s1 Store s1");
+    step("2", "s1 Store s1");
     step("end", "s500 Store s500");
 
     // The list of stores causes further reads, which must not count for the next screen's keys.
     line.wait_until_idle().await;
-    step("2", "Kiosk active first operator");
+    step("4", "Kiosk active first operator");
     console.press("/");
     let mut typed = String::new();
     for character in "kiosk".chars() {

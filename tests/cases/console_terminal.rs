@@ -24,7 +24,7 @@ async fn retailer() -> Cluster {
 
 /// Stages one cell of Kiosk's matrix.
 fn stage_a_cell(console: &Terminal) {
-    console.press("2 /");
+    console.press("4 /");
     console.type_text("kiosk");
     console.press("enter enter");
     console.expect("Kiosk (custom)");

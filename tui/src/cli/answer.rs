@@ -188,8 +188,8 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
         }
         Action::Follow(_) => {
             return Err(CliError::Usage(
-                "streaming commands cannot run in the console: use screen 9 to follow changes, \
-                 or screen 7 to follow denials"
+                "streaming commands cannot run in the console: press 7 to follow changes, \
+                 or 6 to follow denials"
                     .to_owned(),
             ));
         }

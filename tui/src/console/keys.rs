@@ -11,7 +11,7 @@ use super::model::{Model, Tone};
 use super::mouse::toggle_mouse;
 use super::navigation::*;
 use super::query::QueryKey;
-use super::screen::{View, go, open_section, travel};
+use super::screen::{View, go, open_tab, travel};
 use super::screens::records::{has_record, keys_of};
 use super::screens::{answers, audit, explain, grants, rights, who_can};
 use super::stage::pipeline::preview_again;
@@ -263,51 +263,47 @@ pub static EVERYWHERE: &[Binding] = &[
             Ok(())
         }
     }),
-    // Released profiles bind this action by its old name.
-    Binding::lead("go-pulse", "1", "", "Home", |model, _| open_section(model, "1")),
-    Binding::lead("go-groups", "2", "", "Groups: access groups, places, resources", |model, _| {
-        open_section(model, "2")
-    }),
+    // Released profiles bind these actions by name, so the names differ from the sections.
+    Binding::lead("go-pulse", "1", "", "Home", |model, _| open_tab(model, View::Home)),
     Binding::lead(
         "go-allocate",
-        "3",
+        "2",
         "",
-        "Stores: allocation, stores, tills, zones, concepts",
-        |model, _| open_section(model, "3"),
+        "Stores: allocation, places, offline shops",
+        |model, _| open_tab(model, View::Allocate),
     ),
+    Binding::lead("go-users", "3", "", "People: users, groups, applications", |model, _| {
+        open_tab(model, View::Users)
+    }),
     Binding::lead(
-        "go-users",
+        "go-groups",
         "4",
         "",
-        "Users: users, user groups, applications, credentials",
-        |model, _| open_section(model, "4"),
+        "Access: access groups, permission sets, controls, roles",
+        |model, _| open_tab(model, View::Groups),
     ),
+    Binding::lead("go-matrices", "5", "", "Matrix: permissions and limits", |model, _| {
+        open_tab(model, View::GroupMatrix)
+    }),
+    Binding::lead("go-denials", "6", "", "Checks: denials, explain, who can", |model, _| {
+        open_tab(model, View::Denies)
+    }),
     Binding::lead(
-        "go-bundles",
-        "5",
+        "go-audit",
+        "7",
         "",
-        "Sets: permission sets, access controls, roles, scopes",
-        |model, _| open_section(model, "5"),
+        "Changes: audit log, proposals, schedules, reviews",
+        |model, _| open_tab(model, View::Audit),
     ),
-    Binding::lead("go-matrices", "6", "", "Matrix: the permission matrices", |model, _| {
-        open_section(model, "6")
-    }),
-    Binding::lead("go-denials", "7", "", "Checks: denials, explain, who can", |model, _| {
-        open_section(model, "7")
-    }),
     Binding::lead("go-cluster", "8", "", "Cluster: nodes, organisations", |model, _| {
-        open_section(model, "8")
+        open_tab(model, View::Cluster)
     }),
-    Binding::lead("go-audit", "9", "", "Audit log: review and undo changes", |model, _| {
-        open_section(model, "9")
+    Binding::lead("go-bundles", "", "", "Show the permission sets", |model, _| {
+        open_tab(model, View::Sets)
     }),
-    Binding::lead(
-        "go-proposals",
-        "0",
-        "",
-        "Tasks: proposals, schedules, imports and exports, access reviews",
-        |model, _| open_section(model, "0"),
-    ),
+    Binding::lead("go-proposals", "", "", "Show the proposals", |model, _| {
+        open_tab(model, View::Proposals)
+    }),
     Binding::lead("go-explain", "", "", "Show the last explanation", |model, _| {
         go(model, View::Explain)
     }),
@@ -344,7 +340,7 @@ pub static EVERYWHERE: &[Binding] = &[
         },
     )
     .when(|model| {
-        model.last_commit.as_ref().map(|_| ()).ok_or("no change to undo; press 9 for the audit log")
+        model.last_commit.as_ref().map(|_| ()).ok_or("no change to undo; press 7 for the audit log")
     }),
     Binding::lead("last-view", "-", "", "Switch to the previous screen", |model, _| {
         go(model, model.last_view.unwrap_or_default())

@@ -6,7 +6,7 @@ use ratatui::buffer::Buffer;
 use super::effect::{Effect, Effects};
 use super::model::{Model, WAIT_CANCEL_MS};
 use super::query::{self, QueryKey};
-use super::screen::{Focus, View, go, open_tab, travel};
+use super::screen::{Focus, Section, View, go, open_tab, travel};
 use super::screens::matrices;
 use super::screens::records::listed_in;
 use super::update::on_response;
@@ -56,6 +56,12 @@ fn scroll_lines(model: &Model) -> (usize, (usize, usize)) {
     (canvas.scroll_end, canvas.scroll_chosen)
 }
 
+/// The tabs of a section. An unlisted view has one while it is open.
+pub fn tabs_of(model: &Model, section: &Section) -> Vec<View> {
+    let unlisted = section.unlisted.iter().filter(|view| **view == model.view);
+    section.views.iter().chain(unlisted).copied().collect()
+}
+
 /// Tab: moves along the tabs that are in focus. These are the tabs of an open record, or else the
 /// views of the section. A view outside the sections has only its own panes or columns.
 pub fn next_tab(model: &mut Model, forward: bool) {
@@ -67,7 +73,7 @@ pub fn next_tab(model: &mut Model, forward: bool) {
             *pane = 1 + (*pane - 1 + if forward { 1 } else { last - 1 }) % last;
         }
         Some(section) => {
-            let views = section.views;
+            let views = tabs_of(model, section);
             let at = views.iter().position(|other| *other == view).unwrap_or(0);
             let next = (at + if forward { 1 } else { views.len() - 1 }) % views.len();
             open_tab(model, views.get(next).copied().unwrap_or(view));

@@ -18,32 +18,47 @@ use crate::api::CallError;
 pub struct Section {
     pub digit: &'static str,
     pub name: &'static str,
+    /// The views that have a tab.
     pub views: &'static [View],
+    /// The views that open from the palette or from a row. They have a tab only while they are open.
+    pub unlisted: &'static [View],
 }
 
-/// Declares the enum `View`: each section with its views and their screens, then the views that
-/// belong to no section.
+/// Declares the enum `View`: each section with its tabs and, in brackets, its unlisted views. The
+/// views that belong to no section come last.
 macro_rules! views {
-    ($($digit:literal $name:literal: $($(#[$default:ident])? $view:ident => $screen:expr),+;)+ none: $($other:ident => $of:expr),+;) => {
+    (
+        $(
+            $digit:literal $name:literal: $($(#[$default:ident])? $view:ident => $screen:path,)+
+            [$($unlisted:ident => $unlisted_screen:path,)*]
+        )+
+        none: $($other:ident => $other_screen:path,)+
+    ) => {
         /// The name of a screen.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
         pub enum View {
-            $($($(#[$default])? $view,)+)+
+            $($($(#[$default])? $view,)+ $($unlisted,)*)+
             $($other,)+
         }
 
         impl View {
-            pub const ALL: &'static [Self] = &[$($(Self::$view,)+)+ $(Self::$other,)+];
+            pub const ALL: &'static [Self] =
+                &[$($(Self::$view,)+ $(Self::$unlisted,)*)+ $(Self::$other,)+];
 
-            pub const SECTIONS: &'static [Section] = &[
-                $(Section { digit: $digit, name: $name, views: &[$(Self::$view,)+] },)+
-            ];
+            pub const SECTIONS: &'static [Section] = &[$(
+                Section {
+                    digit: $digit,
+                    name: $name,
+                    views: &[$(Self::$view,)+],
+                    unlisted: &[$(Self::$unlisted,)*],
+                },
+            )+];
 
             /// The screen of this view.
             pub fn screen(self) -> &'static Screen {
                 match self {
-                    $($(Self::$view => &$screen,)+)+
-                    $(Self::$other => &$of,)+
+                    $($(Self::$view => &$screen,)+ $(Self::$unlisted => &$unlisted_screen,)*)+
+                    $(Self::$other => &$other_screen,)+
                 }
             }
         }
@@ -51,39 +66,83 @@ macro_rules! views {
 }
 
 views! {
-    "1" "Home": #[default] Home => home::SCREEN;
-    "2" "Groups":
-        Groups => access_groups::SCREEN, Tree => tree::SCREEN, Resources => catalogue::RESOURCES;
-    "3" "Stores":
-        Allocate => allocate::SCREEN, Stores => stores::SCREEN, Tills => places::TILLS,
-        Zones => places::ZONES, Concepts => places::CONCEPTS;
-    "4" "Users":
-        Users => users::USERS, UserGroups => users::GROUPS, Applications => users::APPLICATIONS,
-        Credentials => credentials::SCREEN, Directories => directories::SCREEN;
-    "5" "Sets":
-        Sets => bundles::SETS, Controls => bundles::CONTROLS, Roles => bundles::ROLES,
-        Scopes => catalogue::SCOPES, Entities => catalogue::ENTITIES,
-        Exclusions => exclusions::SCREEN;
-    "6" "Matrix":
-        GroupMatrix => matrices::GROUPS, SetMatrix => matrices::SETS, UserMatrix => matrices::USERS,
-        ControlMatrix => matrices::CONTROLS, RoleMatrix => matrices::ROLES,
-        LimitMatrix => limits::SCREEN, ZoneMatrix => zone_groups::SCREEN;
-    "7" "Checks":
-        Denies => denies::SCREEN, Explain => explain::SCREEN, WhoCan => who_can::SCREEN,
-        Answers => answers::ANSWERS, Lint => lint::SCREEN;
-    "8" "Cluster": Cluster => cluster::SCREEN, Orgs => orgs::SCREEN,
-        Followers => followers::SCREEN;
-    "9" "Audit": Audit => audit::SCREEN;
-    "0" "Tasks": Proposals => proposals::SCREEN, Jobs => answers::JOBS,
-        Schedules => schedules::SCREEN, Reviews => reviews::SCREEN;
-    none: Grants => grants::SCREEN, Endpoints => endpoints::SCREEN, Pending => pending::SCREEN,
-        Rights => rights::SCREEN, Review => reviews::rights::SCREEN, Import => import::SCREEN;
+    "1" "Home":
+        #[default] Home => home::SCREEN,
+        []
+    "2" "Stores":
+        Allocate => allocate::SCREEN,
+        Tree => tree::SCREEN,
+        Followers => followers::SCREEN,
+        [
+            Stores => stores::SCREEN,
+            Tills => places::TILLS,
+            Zones => places::ZONES,
+            Concepts => places::CONCEPTS,
+        ]
+    "3" "People":
+        Users => users::USERS,
+        UserGroups => users::GROUPS,
+        Applications => users::APPLICATIONS,
+        [
+            Credentials => credentials::SCREEN,
+            Directories => directories::SCREEN,
+        ]
+    "4" "Access":
+        Groups => access_groups::SCREEN,
+        Sets => bundles::SETS,
+        Controls => bundles::CONTROLS,
+        Roles => bundles::ROLES,
+        [
+            Resources => catalogue::RESOURCES,
+            Scopes => catalogue::SCOPES,
+            Entities => catalogue::ENTITIES,
+            Exclusions => exclusions::SCREEN,
+        ]
+    "5" "Matrix":
+        GroupMatrix => matrices::GROUPS,
+        LimitMatrix => limits::SCREEN,
+        SetMatrix => matrices::SETS,
+        UserMatrix => matrices::USERS,
+        [
+            ControlMatrix => matrices::CONTROLS,
+            RoleMatrix => matrices::ROLES,
+            ZoneMatrix => zone_groups::SCREEN,
+        ]
+    "6" "Checks":
+        Denies => denies::SCREEN,
+        Explain => explain::SCREEN,
+        WhoCan => who_can::SCREEN,
+        [
+            Answers => answers::ANSWERS,
+            Lint => lint::SCREEN,
+        ]
+    "7" "Changes":
+        Audit => audit::SCREEN,
+        Proposals => proposals::SCREEN,
+        Schedules => schedules::SCREEN,
+        Reviews => reviews::SCREEN,
+        [
+            Jobs => answers::JOBS,
+        ]
+    "8" "Cluster":
+        Cluster => cluster::SCREEN,
+        Orgs => orgs::SCREEN,
+        []
+    none:
+        Grants => grants::SCREEN,
+        Endpoints => endpoints::SCREEN,
+        Pending => pending::SCREEN,
+        Rights => rights::SCREEN,
+        Review => reviews::rights::SCREEN,
+        Import => import::SCREEN,
 }
 
 impl View {
-    /// The section that has this view as a tab.
+    /// The section that this view belongs to.
     pub fn section(self) -> Option<&'static Section> {
-        Self::SECTIONS.iter().find(|section| section.views.contains(&self))
+        Self::SECTIONS
+            .iter()
+            .find(|section| section.views.contains(&self) || section.unlisted.contains(&self))
     }
 
     /// The view's name, as the header shows it.
@@ -246,14 +305,6 @@ pub fn travel(model: &mut Model, to: usize) {
         model.requests.resume();
     }
     model.view = view;
-}
-
-/// Opens the first view of a section, with the focus on its list.
-pub fn open_section(model: &mut Model, digit: &str) {
-    let section = View::SECTIONS.iter().find(|section| section.digit == digit);
-    if let Some(view) = section.and_then(|section| section.views.first()) {
-        open_tab(model, *view);
-    }
 }
 
 /// Shows a view of a section, with the focus on its list. It opens no dialog, so that Tab can move

@@ -19,7 +19,7 @@ struct Step {
 
 const STEPS: &[Step] = &[
     Step {
-        text: "Home summarises the organisation. Press 6 for the permission matrices.",
+        text: "Home summarises the organisation. Press 5 for the permission matrices.",
         is_done: |model| model.view == View::GroupMatrix,
     },
     Step {
@@ -36,11 +36,11 @@ const STEPS: &[Step] = &[
         is_done: |model| model.stage.edits.is_empty(),
     },
     Step {
-        text: "Press 9 for the audit log. It lists every change, and z undoes most of them.",
+        text: "Press 7 for the audit log. It lists every change, and z undoes most of them.",
         is_done: |model| model.view == View::Audit,
     },
     Step {
-        text: "Press 3 for the stores. Mark some with space (/ filters them), then press a and \
+        text: "Press 2 for the stores. Mark some with space (/ filters them), then press a and \
                choose an access group.",
         is_done: |model| !model.stage.edits.is_empty(),
     },
@@ -54,7 +54,7 @@ const STEPS: &[Step] = &[
         is_done: |model| explain::reply(model).is_some(),
     },
     Step {
-        text: "Press 4 for the users. Open one with enter, and press tab for their rights.",
+        text: "Press 3 for the users. Open one with enter, and press tab for their rights.",
         is_done: |model| model.view == View::Users && records::pane(model) > 1,
     },
     Step {
@@ -92,15 +92,15 @@ mod tests {
         let mut driver = Driver::settled();
         driver.model.tour = Some(0);
         let steps = [
-            "6",
+            "5",
             "$ down space",
             "p",
             "enter y",
-            "9",
-            "3 space a p o p enter",
+            "7",
+            "2 space a p o p enter",
             "p d",
             "x",
-            "4 enter tab",
+            "3 enter tab",
             "?",
         ];
         for (at, keys) in steps.into_iter().enumerate() {

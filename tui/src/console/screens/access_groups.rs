@@ -102,7 +102,7 @@ pub static SCREEN: Screen = Screen {
                 own(figure("tills", 5, 3), |_, item| value(item, "tills").into()),
                 own(text("status", 9, 9, 4), status),
             ],
-            empty: ("No stores use this group", "Press 3 to allocate it."),
+            empty: ("No stores use this group", "Press 2 to allocate it."),
         },
         TILLS,
         GRANTS,
@@ -393,7 +393,7 @@ pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
         let more = if group.wildcard {
             "this group grants all current and future resources"
         } else {
-            "press 2, then n to create a custom group"
+            "press 4, then n to create a custom group"
         };
         notes.push((format!("{why}; {more}"), theme.dim));
     }

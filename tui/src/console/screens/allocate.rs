@@ -72,7 +72,7 @@ pub static SCREEN: Screen = Screen {
             }),
             own(text("", 13, 13, 2), default_word),
         ],
-        empty: ("No active groups", "Press 2, then n to create one."),
+        empty: ("No active groups", "Press 4, then n to create one."),
     }],
     awaits: marks::awaits,
     queries,

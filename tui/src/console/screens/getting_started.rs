@@ -76,7 +76,7 @@ pub fn next_steps(model: &Model) -> Vec<String> {
     // Several stores are imported only into an org with a default group (AG-26).
     let first = || {
         format!(
-            "set a default group: press 2 and {}, then {} on a group",
+            "set a default group: press 4 and {}, then {} on a group",
             model.keymap.key(Some(View::Groups), "toggle-built-in"),
             model.keymap.key(Some(View::Groups), "set-default")
         )

@@ -363,7 +363,7 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             model.receipt = Some(receipt);
             let text = match (changed, proposed) {
                 (false, _) => format!("nothing to change: {title}"),
-                (true, true) => format!("awaiting approval: {title}; press 0 to see it"),
+                (true, true) => format!("awaiting approval: {title}; see Changes › Proposals"),
                 (true, false) if due.is_some() => format!(
                     "schedule {revision} is due {}",
                     due.map(|due| due.describe(Tick(model.wall_ms))).unwrap_or_default()

@@ -107,13 +107,13 @@ fn the_same_keys_and_buttons_answer_a_gain_and_a_loss() {
 #[test]
 fn staging_stays_on_the_screen_and_applying_or_discarding_returns_to_it() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 /").type_text("tess").press("enter d");
+    driver.press("3 /").type_text("tess").press("enter d");
     assert_eq!(driver.model.view, View::Users);
     driver.press("p");
     assert_eq!(title(&driver), "Delete user Tess Lowe");
     driver.press("d");
     assert_eq!(driver.model.view, View::Users);
-    driver.press("A A 3 A p enter y");
+    driver.press("A A 2 A p enter y");
     assert_eq!((driver.model.view, driver.sent.len()), (View::Allocate, 1));
     assert_shows(&driver, &["press z to undo"]);
 }
@@ -141,7 +141,7 @@ fn the_confirmation_repeats_a_warning_with_its_fix_even_on_a_small_screen() {
 fn the_preview_of_twelve_stores_fits_a_small_screen_and_can_be_expanded() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
-    driver.press("3");
+    driver.press("2");
     for _ in 0..12 {
         driver.press("space");
         if driver
@@ -200,7 +200,7 @@ fn set_cell(resource: &str, levels: Levels) -> Command {
 fn with_points_staged() -> Driver {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("self")
         .press("enter enter /")
         .type_text("points")
@@ -243,7 +243,7 @@ fn a_colleagues_edit_of_another_cell_is_mentioned_and_kept() {
 #[test]
 fn an_allocation_conflicts_with_a_colleagues() {
     let mut driver = Driver::settled();
-    driver.press("3 a").type_text("pop-up").press("enter");
+    driver.press("2 a").type_text("pop-up").press("enter");
     driver.world.given(Command::Allocate {
         org: org(),
         stores: vec![id("east-1")],
@@ -258,7 +258,7 @@ fn an_allocation_conflicts_with_a_colleagues() {
 #[test]
 fn ones_own_earlier_change_is_no_conflict() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 /").type_text("mia").press("enter");
+    driver.press("3 /").type_text("mia").press("enter");
     for name in ["Mia One", "Mia Two"] {
         driver.press("e").type_text(name).press("enter enter enter enter");
     }
@@ -270,7 +270,7 @@ fn ones_own_earlier_change_is_no_conflict() {
 #[test]
 fn rotating_a_key_needs_an_explicit_choice_about_the_old_keys() {
     let mut driver = with_key();
-    driver.press("4 tab tab K enter enter");
+    driver.press("3 tab tab K enter enter");
     assert_shows(&driver, &["Old keys is required", "Revoke now", "keep them valid for 2 hours"]);
     assert!(driver.model.stage.edits.is_empty());
     driver.press("down enter enter enter");
@@ -323,11 +323,11 @@ fn zone_admin() -> crate::testing::Fake {
 #[test]
 fn a_zone_admin_is_not_offered_what_would_be_refused() {
     let mut driver = Driver::over(zone_admin());
-    driver.press("3 a");
+    driver.press("2 a");
     assert!(driver.model.overlay.is_none() && driver.model.stage.edits.is_empty());
     assert!(!driver.screen().contains("a Allocate"), "{}", driver.screen());
 
-    driver.press("4 /").type_text("tess").press("enter");
+    driver.press("3 /").type_text("tess").press("enter");
     assert_shows(&driver, &["n Create", "a Assign set"]);
     assert!(!driver.screen().contains("e Edit"), "{}", driver.screen());
     driver.press("a");
@@ -347,7 +347,7 @@ fn a_zone_admin_is_not_offered_what_would_be_refused() {
     assert!(title(&driver).to_lowercase().starts_with("suspend"), "{}", driver.screen());
 
     let mut driver = Driver::over(zone_admin());
-    driver.press("4 /").type_text("nell").press("enter a");
+    driver.press("3 /").type_text("nell").press("enter a");
     assert_shows(&driver, &["only an owner may manage admins"]);
 }
 
@@ -363,7 +363,7 @@ fn everything_is_offered_if_the_nodes_do_not_report_abilities() {
             other => driver.carry_out(other),
         }
     }
-    driver.press("3 a");
+    driver.press("2 a");
     assert!(matches!(driver.model.overlay, Some(Overlay::Picker(_))), "{}", driver.screen());
 }
 

@@ -131,7 +131,7 @@ fn every_tab_of_every_record_loads_at_every_size() {
 #[test]
 fn a_key_typed_ahead_waits_for_the_record_that_opens() {
     let mut driver = at(world(), View::Stores, "");
-    driver.press("3 down down");
+    driver.press("2 down down");
     let store = driver.model.item().expect("a store").key();
     driver.send(Msg::Input(event_of("enter")));
     driver.send(Msg::Input(event_of("y")));
@@ -229,7 +229,7 @@ fn a_standard_user_starts_on_their_own_rights() {
     assert_eq!(driver.model.view, View::Rights);
     assert_shows(&driver, "Your rights, Mia Hart");
     assert_shows(&driver, "MemberCare Authorise");
-    driver.press("4 Q");
+    driver.press("3 Q");
     assert_shows(&driver, "Your rights, Mia Hart");
 }
 

@@ -20,7 +20,7 @@ use crate::console::keys::Keymap;
 use crate::console::model::Model;
 use crate::console::query::{QueryKey, Ticket};
 use crate::console::runtime::{request, text_of};
-use crate::console::screen::View;
+use crate::console::screen::{View, open_tab};
 use crate::console::screens::view;
 use crate::console::theme::{Background, Theme, ThemeName};
 use crate::console::update::update;
@@ -114,12 +114,25 @@ impl Driver {
         self.send(Msg::Input(Event::Resize(columns, rows)));
     }
 
-    /// Presses keys, apart by blanks, as the table writes them.
+    /// Presses keys, separated by spaces, by their names in the keymap. `:matrix-roles` stands for
+    /// typing "matrix roles" into the palette and pressing Enter.
     pub fn press(&mut self, keys: &str) -> &mut Self {
         for key in keys.split_whitespace() {
-            self.send(Msg::Input(event_of(key)));
-            self.settle();
+            if let Some(text) = key.strip_prefix(':').filter(|text| !text.is_empty()) {
+                self.press(":").type_text(&text.replace('-', " ")).press("enter");
+            } else {
+                self.send(Msg::Input(event_of(key)));
+                self.settle();
+            }
         }
+        self
+    }
+
+    /// Shows a view without navigating to it.
+    pub fn open(&mut self, view: View) -> &mut Self {
+        open_tab(&mut self.model, view);
+        self.size(self.model.size.0, self.model.size.1);
+        self.settle();
         self
     }
 

@@ -93,7 +93,7 @@ fn explain_does_not_say_nobody_where_it_is_not_told_who() {
 #[test]
 fn a_list_that_is_empty_to_somebody_may_not_be_so_to_others() {
     let mut driver = admin_of("zone:dales");
-    driver.press("2 tab tab").seconds(1);
+    driver.press(":resources").seconds(1);
     assert!(driver.screen().contains("No items are visible to you"), "{}", driver.screen());
 }
 
@@ -101,7 +101,7 @@ fn a_list_that_is_empty_to_somebody_may_not_be_so_to_others() {
 fn another_org_than_ones_own_is_named() {
     let mut driver = admin_of("zone:dales");
     driver.model.enter(id("quay"));
-    driver.seconds(1).press("3").seconds(1);
+    driver.seconds(1).press("2").seconds(1);
     assert!(
         driver.screen().contains("You belong to organisation `harbour`, not `quay`"),
         "{}",
@@ -119,7 +119,7 @@ fn an_admin_is_shown_only_the_health_of_the_nodes() {
 #[test]
 fn an_admin_without_roles_is_not_offered_to_assign_one() {
     let mut driver = admin_of("zone:dales");
-    let screen = driver.press("4 I").screen();
+    let screen = driver.press("3 I").screen();
     assert!(screen.contains("you have no permission"), "{screen}");
 }
 
@@ -127,7 +127,7 @@ fn an_admin_without_roles_is_not_offered_to_assign_one() {
 fn a_screen_without_access_offers_none_of_its_actions() {
     let mut driver = admin_of("zone:dales");
     driver.model.enter(id("quay"));
-    for section in ["3", "4", "6", "7"] {
+    for section in ["2", "3", "5", "6"] {
         let screen = driver.seconds(1).press(section).screen();
         let bar = screen.lines().last().expect("a key bar");
         let offers = |label: &&str| bar.contains(*label);

@@ -86,7 +86,7 @@ fn what_people_lose_is_counted_and_starts_on_cancel() {
         users: Vec::new(),
     });
     driver.world.given(members(Verb::Add));
-    driver.press("9 z p enter");
+    driver.press("7 z p enter");
     assert!(driver.screen().contains("✗ 1 user loses access"), "{}", driver.screen());
     assert_eq!(risk(&driver), Some(Risk::Loss), "{}", driver.screen());
 }
@@ -94,7 +94,7 @@ fn what_people_lose_is_counted_and_starts_on_cancel() {
 /// A credential is created, and its token comes while Pending is left.
 fn with_token() -> Driver {
     let mut driver = Driver::settled();
-    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter p enter y");
+    driver.press(":credentials n").type_text("edge-1").press("enter enter enter p enter y");
     assert!(driver.screen().contains("bw_"), "{}", driver.screen());
     driver
 }
@@ -145,7 +145,7 @@ fn no_undo_is_promised_for_the_undo_of_a_new_user() {
         ..UserRow::new("ines".parse().expect("an id"))
     });
     driver.world.given(Command::PutUsers { org, mode: PutMode::Import, rows });
-    driver.press("9 z");
+    driver.press("7 z");
     apply(&mut driver);
     assert!(driver.sent.len() == 1 && driver.model.stage.edits.is_empty(), "{}", driver.screen());
     assert!(
@@ -166,7 +166,7 @@ fn an_undo_is_not_promised_but_tried_if_the_preview_left_changes_out() {
         group: Some("Pop-up".into()),
         observe: false,
     });
-    driver.press("9 z");
+    driver.press("7 z");
     apply(&mut driver);
     assert!(driver.sent.len() == 1 && driver.model.stage.edits.is_empty(), "{}", driver.screen());
     assert!(!driver.screen().contains("to undo"), "{}", driver.screen());
@@ -178,7 +178,7 @@ fn an_undo_is_not_promised_but_tried_if_the_preview_left_changes_out() {
 fn quitting_over_a_token_while_more_is_staged_shows_it_again() {
     let mut driver = Driver::settled();
     driver
-        .press("3 A 4 tab tab tab n")
+        .press("2 A :credentials n")
         .type_text("edge-1")
         .press("enter enter enter p enter y esc ctrl-c");
     assert!(driver.screen().contains("Quit?"), "{}", driver.screen());
@@ -196,7 +196,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
     // It may have come into force.
     let mut driver = Driver::settled();
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
-    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter p enter y");
+    driver.press(":credentials n").type_text("edge-1").press("enter enter enter p enter y");
     assert!(
         told(&driver).contains(" is unknown: ") && told(&driver).contains("edge-1: bw_"),
         "{}",
@@ -207,7 +207,7 @@ fn a_new_token_is_printed_if_the_console_ends_before_it_was_closed() {
 #[test]
 fn a_credential_for_everything_is_confirmed_with_a_warning() {
     let mut driver = Driver::settled();
-    driver.press("4 tab tab tab N").type_text("night").press("enter enter enter p enter");
+    driver.press(":credentials N").type_text("night").press("enter enter enter p enter");
     assert_eq!(risk(&driver), Some(Risk::Plain), "{}", driver.screen());
     assert!(driver.screen().contains("full access to every organisation"), "{}", driver.screen());
 }
@@ -216,7 +216,7 @@ fn a_credential_for_everything_is_confirmed_with_a_warning() {
 fn a_staged_name_stays_when_the_description_is_edited() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("pop")
         .press("enter e")
         .type_text("Stalls")
@@ -233,7 +233,7 @@ fn a_staged_name_stays_when_the_description_is_edited() {
 fn a_form_submitted_as_it_is_keeps_what_is_staged() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("pop")
         .press("enter e")
         .type_text("Stalls")
@@ -249,7 +249,7 @@ fn the_form_of_a_refused_edit_opens_with_what_was_typed() {
         _ => panic!("a form: {}", driver.screen()),
     };
     driver
-        .press("4 n")
+        .press("3 n")
         .type_text("ines")
         .press("enter")
         .type_text("Ines Vale")
@@ -262,9 +262,9 @@ fn the_form_of_a_refused_edit_opens_with_what_was_typed() {
         "{}",
         driver.screen()
     );
-    driver.press("d 4 n");
+    driver.press("d 3 n");
     assert_eq!(texts(&driver), ["ines", "Ines Vale"]);
-    driver.type_text("vale").press("enter enter enter enter enter p enter y 4 n");
+    driver.type_text("vale").press("enter enter enter enter enter p enter y 3 n");
     assert_eq!(texts(&driver), ["", ""], "it is in force: {}", driver.screen());
     // A form about another user is another form.
     driver
@@ -272,7 +272,7 @@ fn the_form_of_a_refused_edit_opens_with_what_was_typed() {
         .type_text(" Marlow")
         .press("tab tab tab")
         .type_text("zone:nowhere")
-        .press("enter p 4 down e");
+        .press("enter p 3 down e");
     assert!(!texts(&driver)[0].ends_with("Marlow Marlow"), "{}", driver.screen());
     driver.press("esc up e");
     assert!(texts(&driver)[0].ends_with("Marlow Marlow"), "{}", driver.screen());
@@ -285,13 +285,13 @@ fn a_form_that_was_left_opens_again_with_what_was_typed() {
         Some(Overlay::Form(form)) => form.text(0).to_owned(),
         _ => panic!("a form: {}", driver.screen()),
     };
-    driver.press("4 n").type_text("nell").press("esc n");
+    driver.press("3 n").type_text("nell").press("esc n");
     assert_eq!(first(&driver), "nell");
-    driver.press("enter").type_text("Nell Dale").press("enter enter enter enter p d 4 n");
+    driver.press("enter").type_text("Nell Dale").press("enter enter enter enter p d 3 n");
     assert_eq!(first(&driver), "nell", "it was discarded");
     driver.press("enter enter enter enter enter");
     apply(&mut driver);
-    driver.press("4 n");
+    driver.press("3 n");
     assert_eq!(first(&driver), "", "it is in force");
     driver
         .press("esc 8 n")
@@ -313,7 +313,7 @@ fn a_form_that_was_left_opens_again_with_what_was_typed() {
 #[test]
 fn a_corrected_edit_takes_the_place_of_the_refused_one() {
     let mut driver = Driver::settled();
-    driver.press("4 n").type_text("ines").press("enter enter enter enter enter p");
+    driver.press("3 n").type_text("ines").press("enter enter enter enter enter p");
     assert!(
         matches!(
             driver.model.stage.edits.first().map(|staged| &staged.phase),
@@ -322,7 +322,7 @@ fn a_corrected_edit_takes_the_place_of_the_refused_one() {
         "{}",
         driver.screen()
     );
-    driver.press("4 n").type_text("vale").press("enter enter enter enter enter p");
+    driver.press("3 n").type_text("vale").press("enter enter enter enter enter p");
     let phases: Vec<&Phase> = driver.model.stage.edits.iter().map(|staged| &staged.phase).collect();
     assert!(matches!(phases.as_slice(), [Phase::Previewed(_)]), "{}", driver.screen());
 }
@@ -346,7 +346,7 @@ fn where_the_org_wants_approval_the_same_key_proposes() {
         approval_required: Some(true),
     });
     driver.model.flags = vec!["--dev".to_owned()];
-    driver.press("2 end enter down b p");
+    driver.press("4 end enter down b p");
     let screen = driver.screen();
     assert!(screen.contains("Propose: Set "), "{screen}");
     driver.press("enter y");
@@ -366,7 +366,7 @@ fn where_the_org_wants_approval_the_same_key_proposes() {
 fn scrolling_past_the_end_needs_no_scrolling_back() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
-    driver.press("3 * C p");
+    driver.press("2 * C p");
     let top = driver.screen();
     driver.press("end");
     let end = driver.screen();
@@ -400,7 +400,7 @@ fn esc_stops_waiting_at_home_and_nothing_is_asked_again_by_itself() {
 #[test]
 fn esc_only_stops_waiting_and_leaves_filter_and_view_alone() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter");
+    driver.press("4 /").type_text("self").press("enter");
     driver.send(Msg::Input(event_of("R")));
     driver.drop_reads(GROUPS);
     driver.settle();
@@ -428,7 +428,7 @@ fn a_zone_and_a_store_in_it_are_suspended_each_by_itself() {
 #[test]
 fn esc_and_a_letter_in_one_go_do_neither() {
     let mut driver = Driver::settled();
-    driver.press("3 A p");
+    driver.press("2 A p");
     let alt = |c| Msg::Input(Event::Key(KeyEvent::new(KeyCode::Char(c), KeyModifiers::ALT)));
     driver.send(alt('d'));
     assert_eq!(driver.model.stage.edits.len(), 1, "nothing was discarded");
@@ -441,7 +441,7 @@ fn esc_and_a_letter_in_one_go_do_neither() {
 #[test]
 fn esc_and_enter_in_one_go_apply_nothing() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter tab");
+    driver.press("4 end enter down b p enter tab");
     driver.send(Msg::Input(Event::Key(KeyEvent::new(KeyCode::Enter, KeyModifiers::ALT))));
     driver.settle();
     assert!(driver.sent.is_empty(), "{}", driver.screen());
@@ -450,11 +450,11 @@ fn esc_and_enter_in_one_go_apply_nothing() {
 #[test]
 fn an_arrow_with_alt_that_comes_as_three_keys_stages_nothing() {
     let mut driver = Driver::settled();
-    driver.press("3 esc [ A");
+    driver.press("2 esc [ A");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
-    driver.press("3 esc").wait(2).press("[").wait(2).press("A");
+    driver.press("2 esc").wait(2).press("[").wait(2).press("A");
     assert!(driver.model.stage.edits.is_empty(), "each in a turn of its own: {}", driver.screen());
-    driver.press("3 esc").seconds(1).press("[ A");
+    driver.press("2 esc").seconds(1).press("[ A");
     assert_eq!(
         driver.model.stage.edits.len(),
         1,
@@ -466,11 +466,11 @@ fn an_arrow_with_alt_that_comes_as_three_keys_stages_nothing() {
 #[test]
 fn a_key_right_after_esc_that_comes_as_several_stages_nothing() {
     // F1, Shift and an arrow, and F1 on the console of Linux.
-    for keys in ["1 esc O A", "2 end esc [ 1 ; 2 A", "3 ? esc [ [ A"] {
+    for keys in ["1 esc O A", "4 end esc [ 1 ; 2 A", "2 ? esc [ [ A"] {
         let mut driver = Driver::settled();
         driver.press(keys);
         assert!(driver.model.stage.edits.is_empty(), "{keys}: {}", driver.screen());
-        driver.press("1 3 A");
+        driver.press("1 2 A");
         assert_eq!(
             driver.model.stage.edits.len(),
             1,
@@ -493,7 +493,7 @@ fn times_are_told_by_the_clock_of_the_cluster() {
     let mut driver = Driver::settled();
     // This machine's is an hour behind.
     driver.cluster_clock = Some(Tick(WALL_MS + 3_600_000));
-    driver.press("R").seconds(1).press("9");
+    driver.press("R").seconds(1).press("7");
     assert!(driver.screen().contains("61 min ago"), "{}", driver.screen());
 }
 
@@ -509,7 +509,7 @@ fn a_picker_scrolls_only_at_its_edges() {
             grants: Vec::new(),
         });
     }
-    driver.press("3 a pgdn pgdn");
+    driver.press("2 a pgdn pgdn");
     let first_row = |driver: &Driver| {
         driver.screen().lines().find(|line| line.contains("Group ")).map(str::to_owned)
     };
@@ -521,7 +521,7 @@ fn a_picker_scrolls_only_at_its_edges() {
 #[test]
 fn an_entry_shows_what_came_with_its_page_until_the_rest_comes() {
     let mut driver = Driver::settled();
-    driver.press("9");
+    driver.press("7");
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".into())));
     let next = &audit::rows(&driver.model)[1];
     assert!(next.changes_total > 3);
@@ -549,7 +549,7 @@ fn the_audit_is_refreshed_where_there_is_no_org() {
     let mut driver = Driver::new(bare(), false);
     driver.model.org = None;
     driver.settle();
-    driver.press("9").seconds(1);
+    driver.press("7").seconds(1);
     driver.world.given(Command::CreateOrg {
         org: "acme".parse().expect("a code"),
         name: "Acme".parse().expect("a name"),
@@ -569,7 +569,7 @@ fn the_audit_is_refreshed_where_there_is_no_org() {
 fn a_faulty_filter_shows_nothing_and_marks_nothing() {
     let mut driver = Driver::settled();
     driver
-        .press("3 /")
+        .press("2 /")
         .type_text("north-4")
         .press("enter /")
         .type_text("zone:north")
@@ -592,7 +592,7 @@ fn a_faulty_filter_shows_nothing_and_marks_nothing() {
     assert!(driver.screen().contains("missing value after `colour:`"), "{}", driver.screen());
     driver.press("esc");
     assert!(!driver.model.rows(STORES).is_empty(), "{}", driver.screen());
-    for view in ["7", "9", "2"] {
+    for view in ["6", "7", "4"] {
         driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
         driver.press(view).press("/").type_text("status:nonsense colour:red").press("enter");
         let shown = denies::rows(&driver.model).len()
@@ -610,7 +610,7 @@ fn a_faulty_filter_shows_nothing_and_marks_nothing() {
 fn a_column_without_its_value_marks_nothing() {
     for rest in ["", " west"] {
         let mut driver = Driver::settled();
-        driver.press("3 /").type_text("zone:");
+        driver.press("2 /").type_text("zone:");
         assert!(!driver.model.rows(STORES).is_empty(), "its value is still to be typed");
         driver.type_text(rest).press("enter *");
         assert!(
@@ -626,7 +626,7 @@ fn a_column_without_its_value_marks_nothing() {
 fn the_matrix_is_of_the_group_in_force_at_the_store() {
     for keys in ["g", "enter g"] {
         let mut driver = Driver::settled();
-        driver.press("3 /").type_text("group:=self-checkout").press("enter").press(keys);
+        driver.press("2 /").type_text("group:=self-checkout").press("enter").press(keys);
         assert_eq!(driver.sheet(), Some("self-checkout".to_owned()), "{}", driver.screen());
         driver.press("2 tab down right down down right down g");
         assert_eq!(driver.sheet(), Some("POS".to_owned()), "of a till: {}", driver.screen());
@@ -636,7 +636,7 @@ fn the_matrix_is_of_the_group_in_force_at_the_store() {
 #[test]
 fn esc_leads_from_pending_to_where_one_came_from() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p esc");
+    driver.press("4 end enter down b p esc");
     assert_eq!(driver.model.view, View::Grants);
     driver.press("esc esc");
     assert_eq!(driver.model.view, View::Home);
@@ -662,7 +662,7 @@ fn the_palette_finds_users_and_no_user_in_cluster() {
 #[test]
 fn the_cursor_is_on_the_row_that_was_looked_for_and_stays_there() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter /").type_text("point").press("enter");
+    driver.press("4 end enter /").type_text("point").press("enter");
     let here = |driver: &Driver| driver.model.row(RESOURCES).map(|row| row.key());
     assert_eq!(here(&driver).as_deref(), Some("Points"), "{}", driver.screen());
     driver.press("esc");
@@ -673,7 +673,7 @@ fn the_cursor_is_on_the_row_that_was_looked_for_and_stays_there() {
 #[test]
 fn a_wrong_word_keeps_the_question() {
     let mut driver = Driver::settled();
-    driver.press("2 end = p enter").type_text("no").press("enter");
+    driver.press("4 end = p enter").type_text("no").press("enter");
     assert!(
         driver.screen().contains("exactly to confirm") && risk(&driver).is_some(),
         "{}",
@@ -684,8 +684,8 @@ fn a_wrong_word_keeps_the_question() {
 #[test]
 fn a_view_opened_again_asks_at_once() {
     let mut driver = Driver::settled();
-    driver.press("3 1").seconds(60);
-    let effects = update(&mut driver.model, Msg::Input(event_of("3")));
+    driver.press("2 1").seconds(60);
+    let effects = update(&mut driver.model, Msg::Input(event_of("2")));
     let asks =
         |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == STORES);
     assert!(effects.iter().any(asks));
@@ -695,55 +695,55 @@ fn a_view_opened_again_asks_at_once() {
 fn the_same_on_the_command_line_is_a_command_line() {
     let ways = [
         "1",
-        "2",
+        "4",
         "2 tab",
-        "2 tab tab",
-        "2 tab tab tab",
-        "3",
-        "2 end enter",
-        "2 end enter enter",
+        ":resources",
+        "4",
+        "2",
+        "4 end enter",
+        "4 end enter enter",
         "2 tab",
         "2 tab down",
         "2 tab down right down down",
+        "5",
         "6",
-        "7",
         "8",
-        "9",
-        "0",
-        "0 tab",
-        "2 tab tab",
+        "7",
+        "7 tab",
+        ":jobs",
+        ":resources",
+        "2",
+        ":tills",
+        ":zones",
+        "3",
+        "3 tab",
         "3 tab",
         "3 tab tab",
-        "3 tab tab tab",
-        "4",
+        ":credentials",
         "4 tab",
-        "4 tab",
+        "4 tab enter",
         "4 tab tab",
-        "4 tab tab tab",
-        "5",
-        "5 enter",
-        "5 tab",
-        "5 tab enter",
-        "5 tab tab",
-        "5 tab tab tab",
-        "3 A p",
-        "3 a enter p",
-        "2 end = p",
-        "2 end enter down b p",
-        "2 C p",
-        "2 end A p",
-        "9 z p",
+        "4 tab tab enter",
+        "4 backtab",
+        ":scopes",
+        "2 A p",
+        "2 a enter p",
+        "4 end = p",
+        "4 end enter down b p",
+        "4 C p",
+        "4 end A p",
+        "7 z p",
     ];
     let filters = [
-        ("2", "status:inactive till"),
-        ("3", "zone:north group:=pos status:act market street"),
-        ("3", "group:inherited -odd"),
-        ("3", "concept:outlet group:pos"),
-        ("9", "actor:ops object:store:north-4 since:2h"),
-        ("7", "till:north-4 redeem"),
-        ("4 tab tab tab", "edge"),
-        ("4", "kind:admin mia"),
-        ("2 end enter enter", "coupons"),
+        ("4", "status:inactive till"),
+        ("2", "zone:north group:=pos status:act market street"),
+        ("2", "group:inherited -odd"),
+        ("2", "concept:outlet group:pos"),
+        ("7", "actor:ops object:store:north-4 since:2h"),
+        ("6", "till:north-4 redeem"),
+        (":credentials", "edge"),
+        ("3", "kind:admin mia"),
+        ("4 end enter enter", "coupons"),
     ];
     let check = |driver: &Driver, way: &str| {
         if let Some(line) = words(&driver.model) {
@@ -758,7 +758,7 @@ fn the_same_on_the_command_line_is_a_command_line() {
         let mut driver = Driver::settled();
         driver.press(way);
         check(&driver, way);
-        assert!(words(&driver.model).is_some() || way == "6", "{way}");
+        assert!(words(&driver.model).is_some() || way == "5", "{way}");
     }
     for (way, filter) in filters {
         let mut driver = Driver::settled();
@@ -776,7 +776,7 @@ fn the_same_on_the_command_line_is_a_command_line() {
 fn a_copied_command_line_leads_to_the_same_cluster_and_works_here_too() {
     let mut driver = Driver::settled();
     driver.model.flags = ["--profile", "shop-test"].map(str::to_owned).to_vec();
-    driver.press("2 ? y esc");
+    driver.press("4 ? y esc");
     let line = driver.copied.pop().expect("a command line");
     assert!(
         line.starts_with(&format!("bailiwick --profile shop-test --org {ORG} access-group list")),
@@ -818,7 +818,7 @@ fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
     let screen = driver.screen();
     assert!(screen.contains("tess") && screen.contains("Ines, 0191 555 0100"), "{screen}");
     assert!(!screen.contains("Create an organisation"), "{screen}");
-    for view in ["2", "3", "4", "5"] {
+    for view in ["4", "2", "3", "4 tab"] {
         driver.press(view);
         let screen = driver.screen();
         assert!(

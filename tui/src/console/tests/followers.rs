@@ -18,7 +18,7 @@ fn a_silent_follower_is_on_home_until_it_is_revoked() {
     world.given(create(&id(ORG), [new]).into_command());
     let mut driver = Driver::over(world);
     assert_shows(&driver, &["followers: 1 silent"], &[]);
-    driver.press("8 backtab");
+    driver.press("2 backtab");
     assert_shows(&driver, &["dover-pc", "store dover", "never"], &[]);
     driver.press("d");
     apply(&mut driver);

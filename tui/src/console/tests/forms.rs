@@ -97,7 +97,7 @@ fn every_form_shows_the_command_line_of_its_typed_arguments() {
 #[test]
 fn an_invalid_line_keeps_the_form_open_and_is_named() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 n").type_text("zoe").press("enter enter enter enter");
+    driver.press("3 n").type_text("zoe").press("enter enter enter enter");
     driver.type_text("x").press("enter");
     let Some(Overlay::Form(form)) = &driver.model.overlay else { panic!("{}", driver.screen()) };
     let error = form.error.as_deref().unwrap_or_default();
@@ -108,7 +108,7 @@ fn an_invalid_line_keeps_the_form_open_and_is_named() {
 #[test]
 fn a_record_named_like_a_subcommand_is_not_taken_for_one() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 n").type_text("import").press("enter enter enter enter enter");
+    driver.press("3 n").type_text("import").press("enter enter enter enter enter");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
     assert!(driver.model.jobs.words.is_empty(), "{:?}", driver.model.jobs.words);
 }
@@ -116,7 +116,7 @@ fn a_record_named_like_a_subcommand_is_not_taken_for_one() {
 /// The form that assigns Store desk to Mia, whose places are in the focused field.
 fn assigning() -> Driver {
     let mut driver = Driver::over(staffed());
-    driver.press("4 /").type_text("mia").press("enter a").type_text("store desk").press("enter");
+    driver.press("3 /").type_text("mia").press("enter a").type_text("store desk").press("enter");
     driver
 }
 
@@ -199,7 +199,7 @@ fn a_mistake_is_explained_while_typing_and_its_field_gets_the_focus() {
 #[test]
 fn a_picker_finds_an_abbreviation() {
     let mut driver = Driver::over(staffed());
-    driver.press("3 a").type_text("slfchk").press("enter");
+    driver.press("2 a").type_text("slfchk").press("enter");
     assert_eq!(title(&driver), "Allocate Self-checkout to 1 store");
 }
 
@@ -210,6 +210,6 @@ fn tab_completes_a_path() {
     std::fs::write(root.path().join("imports/stores.csv"), "code\n").expect("a file");
     let root = root.path().display();
     let mut driver = Driver::settled();
-    driver.press("0 tab i enter").type_text(&format!("{root}/im")).press("tab tab");
+    driver.press(":jobs i enter").type_text(&format!("{root}/im")).press("tab tab");
     assert_eq!(focused_text(&driver), format!("{root}/imports/stores.csv"));
 }

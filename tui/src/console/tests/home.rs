@@ -195,7 +195,7 @@ fn job_a_node_is_down() {
         assert!(!driver.screen().contains(warning), "{}", driver.screen());
         driver.world.dead.set(vec![3]);
         assert_shows(driver.seconds(2), &[warning]);
-        driver.press("4 /").type_text("kit").press("enter t enter enter");
+        driver.press("3 /").type_text("kit").press("enter t enter enter");
         super::reports::apply(&mut driver);
         assert!(driver.world.org(ORG).users["kit"].more().sets.is_empty(), "{}", driver.screen());
     }

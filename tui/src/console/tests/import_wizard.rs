@@ -29,7 +29,7 @@ fn write(driver: &Driver, rows: &str) -> PathBuf {
 /// Types the path of a store file into the wizard's form.
 fn name_file(driver: &mut Driver, rows: &str) {
     let file = write(driver, rows);
-    driver.press("3 i").type_text(&file.display().to_string());
+    driver.press("2 i").type_text(&file.display().to_string());
 }
 
 fn open(driver: &mut Driver, rows: &str) {
@@ -74,7 +74,7 @@ fn job_open_thirty_stores_with_their_groups_and_tills() {
 #[test]
 fn a_zone_admin_is_not_offered_an_import_of_stores() {
     let mut driver = admin_of("zone:north");
-    driver.press("3 i");
+    driver.press("2 i");
     assert!(driver.model.overlay.is_none(), "{}", driver.screen());
 }
 
@@ -120,7 +120,7 @@ fn a_file_that_has_changed_since_its_preview_is_not_imported() {
 fn a_missing_file_is_reported_and_another_can_be_named() {
     let mut driver = upgraded();
     let file = write(&driver, ONE_STORE).display().to_string();
-    driver.press("3 i").type_text(&format!("{file}x")).press("enter enter");
+    driver.press("2 i").type_text(&format!("{file}x")).press("enter enter");
     assert_shows(&driver, &["The file cannot be imported", "Press e"], &[]);
     driver.press("e ctrl-u").type_text(&file).press("enter enter");
     assert_shows(&driver, &["No errors in 1 row"], &[]);
@@ -140,7 +140,7 @@ fn the_form_takes_defaults() {
 fn the_form_takes_the_sheet_of_a_workbook() {
     let mut driver = upgraded();
     let workbook = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/stores.xlsx");
-    driver.press("3 i").type_text(workbook).press("backtab").type_text("Open");
+    driver.press("2 i").type_text(workbook).press("backtab").type_text("Open");
     driver.press("enter right right enter y");
     assert!(has_store(&driver, "0071"), "{}", driver.screen());
 }
@@ -149,7 +149,7 @@ fn the_form_takes_the_sheet_of_a_workbook() {
 fn an_import_that_takes_access_starts_on_cancel() {
     let mut driver = upgraded();
     let file = write(&driver, "store,access_group\neast-1,Pop-up\n");
-    driver.press("0 tab i").type_text("allocations").press("enter");
+    driver.press(":jobs i").type_text("allocations").press("enter");
     driver.type_text(&file.display().to_string()).press("enter enter right right enter");
     let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else {
         panic!("{}", driver.screen())

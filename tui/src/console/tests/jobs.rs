@@ -18,7 +18,7 @@ fn name_file(driver: &mut Driver, rows: &str) -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("stores.csv");
     std::fs::write(&file, rows).expect("written");
-    driver.press("0 tab");
+    driver.press(":jobs");
     assert_eq!(driver.model.view, View::Jobs);
     driver.press("! ctrl-u").type_text(&format!("import stores {}", file.display()));
     folder
@@ -117,12 +117,12 @@ fn the_file_before_cannot_be_imported_while_another_is_tried() {
 #[test]
 fn a_long_trial_goes_on_beside_other_work() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter y");
+    driver.press("4 end enter down b p enter y");
     let (_file, trial) = begin_trial(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("1 z");
     apply(&mut driver);
     driver.size(119, 30);
-    driver.wait(1_500).press("esc 4 n");
+    driver.wait(1_500).press("esc 3 n");
     assert!(matches!(driver.model.overlay, Some(Overlay::Form(_))), "{}", driver.screen());
     assert!(
         driver.model.asked.contains_key(&answers::TRIAL),
@@ -135,7 +135,7 @@ fn a_long_trial_goes_on_beside_other_work() {
         "{}",
         driver.screen()
     );
-    driver.press("esc 0 tab");
+    driver.press("esc :jobs");
     assert!(driver.screen().contains("press enter to import"), "{}", driver.screen());
 }
 
@@ -157,7 +157,7 @@ fn an_export_replaces_no_file() {
     let file = folder.path().join("stores.csv");
     std::fs::write(&file, "mine").expect("written");
     let path = file.to_str().expect("a path");
-    driver.press("0 tab X enter").type_text(path).press("enter");
+    driver.press(":jobs X enter").type_text(path).press("enter");
     assert!(
         matches!(driver.model.overlay, Some(Overlay::Form(_)))
             && driver.screen().contains("already"),
@@ -188,7 +188,7 @@ fn an_import_that_takes_access_starts_on_cancel() {
 #[test]
 fn the_change_before_an_import_is_not_undone_in_its_place() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter y");
+    driver.press("4 end enter down b p enter y");
     let _file = try_file(&mut driver, "code,name,zone\npier-1,Pier One,north\n");
     driver.press("enter y z");
     assert!(
@@ -196,7 +196,7 @@ fn the_change_before_an_import_is_not_undone_in_its_place() {
         "{}",
         driver.screen()
     );
-    assert!(driver.screen().contains("press 9 for the audit log"), "{}", driver.screen());
+    assert!(driver.screen().contains("press 7 for the audit log"), "{}", driver.screen());
 }
 
 #[test]

@@ -76,7 +76,7 @@ fn a_denial_by_a_condition_is_explained_by_its_recorded_test() {
         revision: Some(revision),
         ..Denial::default()
     });
-    driver.press("7");
+    driver.press("6");
     assert_shows(&driver, &["(condition_failed)"], &["scope_missing"]);
     driver.press("x");
     assert_shows(&driver, &["failed the test `creator != subject`"], &["is missing"]);
@@ -85,7 +85,7 @@ fn a_denial_by_a_condition_is_explained_by_its_recorded_test() {
 #[test]
 fn an_exclusion_is_created_and_deleted() {
     let mut driver = shop();
-    driver.press("5 backtab n").type_text("tills").press("enter enter");
+    driver.press(":exclusions n").type_text("tills").press("enter enter");
     driver.type_text("cashiers,managers").press("enter enter p");
     assert_shows(&driver, &["already violated"], &[]);
     driver.press("esc");

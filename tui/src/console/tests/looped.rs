@@ -105,8 +105,8 @@ async fn the_first_frame_is_painted_before_anybody_answers() {
 async fn a_change_goes_through_the_loop() {
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
-        press(&keys, "2 end enter down b p enter y").await;
-        press(&keys, "D 2 y q").await;
+        press(&keys, "4 end enter down b p enter y").await;
+        press(&keys, "D 4 y q").await;
     })
     .await;
     assert_eq!(world.arrived.borrow().len(), 1);
@@ -124,7 +124,7 @@ async fn a_key_that_overtakes_a_resize_acts_on_the_screen_that_is_shown() {
     let ran = console(Arc::new(retailer()), |keys, _signals| async move {
         // The terminal has grown again, and only the earlier size has been reported.
         keys.unbounded_send(Input::Resize(40, 10)).expect("a running console");
-        press(&keys, "3").await;
+        press(&keys, "2").await;
     })
     .await;
     assert_eq!(ran.model.view, View::Allocate, "{}", ran.screen);
@@ -139,7 +139,8 @@ async fn an_import_goes_through_the_loop() {
         file.to_str().expect("a path").chars().flat_map(|letter| [letter, ' ']).collect();
     let world = Arc::new(retailer());
     let ran = console(world.clone(), |keys, _signals| async move {
-        press(&keys, &format!("0 tab i enter {path} enter enter right right enter y")).await;
+        press(&keys, &format!(": j o b s enter i enter {path} enter enter right right enter y"))
+            .await;
         drop(keys);
     })
     .await;
@@ -158,7 +159,7 @@ async fn an_idle_console_draws_once_a_second_and_a_burst_in_a_few_frames() {
     // One a second, and one for each status that comes every five.
     assert!((15..=40).contains(&ran.host.frames), "{} frames in 20 s", ran.host.frames);
     let ran = console(Arc::new(retailer()), |keys, _signals| async move {
-        press(&keys, "3").await;
+        press(&keys, "2").await;
         for _ in 0..1_000 {
             let _sent = keys.unbounded_send(event_of("down"));
         }
@@ -190,7 +191,7 @@ async fn signals_end_it_or_give_the_terminal_back() {
     let ran = console(Arc::new(retailer()), |keys, signals| async move {
         let _sent = signals.unbounded_send(SUSPEND);
         tokio::time::sleep(Duration::from_millis(100)).await;
-        press(&keys, "ctrl-z 3 A").await;
+        press(&keys, "ctrl-z 2 A").await;
         let _sent = signals.unbounded_send(SignalKind::terminate());
         // The keys stay open: the signal alone ends it.
         tokio::time::sleep(Duration::from_millis(100)).await;

@@ -25,16 +25,16 @@ const WINDOW: QueryKey = QueryKey::Data(View::GroupMatrix, 0);
 
 /// The keys that open each matrix.
 const MATRICES: [&str; 10] = [
-    "6",
-    "6 T",
-    "6 tab",
-    "6 tab tab",
-    "6 tab tab T",
-    "6 tab tab tab",
-    "6 tab tab tab T",
-    "6 backtab backtab backtab",
-    "6 backtab backtab backtab T",
-    "6 backtab backtab backtab T T",
+    "5",
+    "5 T",
+    "5 tab tab",
+    "5 backtab",
+    "5 backtab T",
+    ":matrix-controls",
+    ":matrix-controls T",
+    ":matrix-roles",
+    ":matrix-roles T",
+    ":matrix-roles T T",
 ];
 
 fn opened(world: Fake, keys: &str) -> Driver {
@@ -135,7 +135,7 @@ fn every_matrix_is_drawn_and_explained_at_every_size() {
     let world = staffed();
     for keys in MATRICES {
         let mut driver = opened(world.copy(), keys);
-        if keys == "6 tab" {
+        if keys == "5 tab tab" {
             // Enter would unfold a module instead of explaining it.
             driver.press("Z");
         }
@@ -154,7 +154,7 @@ fn every_matrix_is_drawn_and_explained_at_every_size() {
 fn groups_are_shown_against_resources() {
     let world = retailer();
     narrow_coupon(&world);
-    let mut driver = opened(world, "6");
+    let mut driver = opened(world, "5");
     driver.size(80, 24);
     driver.press("$");
     insta::assert_snapshot!("matrix-groups", driver.screen());
@@ -167,7 +167,7 @@ fn groups_are_shown_against_resources() {
 
 #[test]
 fn the_switches_hide_equal_and_empty_rows_until_esc() {
-    let mut driver = opened(retailer(), "6 |");
+    let mut driver = opened(retailer(), "5 |");
     driver.type_text("Click,Self").press("enter O");
     assert_shows(&driver, "Customer 3 │");
     assert_hides(&driver, "Points");
@@ -182,7 +182,7 @@ fn the_switches_hide_equal_and_empty_rows_until_esc() {
 
 #[test]
 fn folding_keeps_the_cursor_on_its_row() {
-    let mut driver = opened(retailer(), "6 down .");
+    let mut driver = opened(retailer(), "5 down .");
     assert_shows(&driver, "/v2/customers/{id}");
     driver.press("down .");
     assert_hides(&driver, "▾");
@@ -196,7 +196,7 @@ fn folding_keeps_the_cursor_on_its_row() {
 
 #[test]
 fn a_large_matrix_is_loaded_in_windows_and_says_what_is_off_screen() {
-    let mut driver = opened(large(), "6");
+    let mut driver = opened(large(), "5");
     assert_shows(&driver, "more →");
     assert_shows(&driver, "↓ ");
     driver.send(Msg::Input(event_of("down")));
@@ -221,7 +221,7 @@ fn a_large_matrix_is_loaded_in_windows_and_says_what_is_off_screen() {
 
 #[test]
 fn cells_of_another_variant_are_marked_and_cannot_be_edited() {
-    let mut driver = opened(retailer(), "6");
+    let mut driver = opened(retailer(), "5");
     select(&mut driver, "Pop-up", "=Coupon").send(Msg::Input(event_of("T")));
     let held = driver.hold(WINDOW);
     assert_hides(&driver, "updating");
@@ -236,7 +236,7 @@ fn cells_of_another_variant_are_marked_and_cannot_be_edited() {
 
 #[test]
 fn cells_that_could_not_be_refreshed_say_so() {
-    let mut driver = opened(retailer(), "6");
+    let mut driver = opened(retailer(), "5");
     driver.cut();
     driver.seconds(6);
     assert_shows(&driver, "▲ these cells may be out of date");
@@ -249,7 +249,7 @@ fn cells_that_could_not_be_refreshed_say_so() {
 fn a_click_selects_a_cell_and_a_second_one_explains_it() {
     let world = retailer();
     narrow_coupon(&world);
-    let mut driver = opened(world, "6");
+    let mut driver = opened(world, "5");
     click(&mut driver, "RW◦");
     assert_shows(&driver, "Self-checkout × Coupon");
     click(&mut driver, "RW◦");
@@ -269,7 +269,7 @@ fn the_explanation_says_what_where_until_when_and_through_what() {
         sets: vec![Assign { bounds, ..Assign::new("store-desk").at(vec![id("store:north-4")]) }],
         permissions: Vec::new(),
     });
-    let mut driver = opened(world, "6 tab tab % T");
+    let mut driver = opened(world, "5 backtab % T");
     select(&mut driver, "tess", "Customer Profile").press("down enter");
     for fact in [
         "Access View, Edit",
@@ -287,14 +287,14 @@ fn the_explanation_of_a_group_cell_has_its_last_use() {
     let world = retailer();
     let used = "Read on Customer (Data) in group `POS`".to_owned();
     world.used.borrow_mut().push((used, Tick(WALL_MS - 180_000)));
-    let mut driver = opened(world, "6");
+    let mut driver = opened(world, "5");
     select(&mut driver, "=POS", "=Customer").press("enter");
     assert_shows(&driver, "Last used 3 min ago");
 }
 
 #[test]
 fn a_matrix_is_limited_to_a_place() {
-    let mut driver = opened(staffed(), "6 tab tab");
+    let mut driver = opened(staffed(), "5 backtab");
     assert_shows(&driver, "Mia Hart");
     driver.press("f").type_text("south").press("enter");
     assert_shows(&driver, "at South and London");
@@ -305,7 +305,7 @@ fn a_matrix_is_limited_to_a_place() {
 
 #[test]
 fn a_matrix_is_limited_to_a_store_by_its_code() {
-    let mut driver = opened(staffed(), "6 f");
+    let mut driver = opened(staffed(), "5 f");
     driver.type_text("nowhere").press("enter");
     assert_shows(&driver, "no store, zone or concept has the code");
     driver.press("esc f").type_text("north-4").press("enter");
@@ -314,14 +314,14 @@ fn a_matrix_is_limited_to_a_store_by_its_code() {
 
 #[test]
 fn a_set_that_a_user_lacks_is_not_assigned() {
-    let driver = opened(staffed(), "6 tab tab down");
+    let driver = opened(staffed(), "5 backtab down");
     assert_shows(&driver, "Not assigned");
     assert_hides(&driver, "No access");
 }
 
 #[test]
 fn the_modules_of_sets_are_folded_until_a_filter_asks_for_rows() {
-    let mut driver = opened(staffed(), "6 tab");
+    let mut driver = opened(staffed(), "5 tab tab");
     assert_shows(&driver, "▸ Member Care");
     assert_hides(&driver, "▾");
     driver.press(". /").type_text("Customer Profile").press("enter");
@@ -334,7 +334,7 @@ fn differences_from_an_earlier_revision_are_marked() {
     let before = world.revision();
     edit_group(&world, "pop-up", grant("Points", Levels::R));
     edit_group(&world, "pop-up", grant("Transaction", Levels::empty()));
-    let mut driver = opened(world, "6 @ enter c");
+    let mut driver = opened(world, "5 @ enter c");
     assert_shows(&driver, "[-·· ]");
     assert_shows(&driver, "Before Write");
     assert_hides(&driver, "Points");
@@ -350,7 +350,7 @@ fn cells_of_two_groups_are_one_change_with_one_undo() {
     let world = retailer();
     let narrow = narrow_coupon(&world);
     let before = world.revision();
-    let mut driver = opened(world, "6 |");
+    let mut driver = opened(world, "5 |");
     driver.type_text("Pop-up,Self").press("enter r right w down b");
     assert_shows(&driver, "± 3 cells staged");
     assert_shows(&driver, "±R· ±·W◦");
@@ -365,7 +365,7 @@ fn cells_of_two_groups_are_one_change_with_one_undo() {
     assert_eq!(cells(&driver.world), [Levels::R, Levels::W, Levels::all()]);
     let group = driver.world.org(ORG).groups["self-checkout"].clone();
     assert_eq!(group.cell(&id("Coupon"), Class::Data).expect("a cell").narrow, narrow);
-    driver.press("6");
+    driver.press("5");
     assert_hides(&driver, "±");
 
     driver.press("z").seconds(1);
@@ -375,13 +375,13 @@ fn cells_of_two_groups_are_one_change_with_one_undo() {
 
 #[test]
 fn cells_are_unstaged_singly_or_with_their_pending_change() {
-    let mut driver = opened(retailer(), "6 |");
+    let mut driver = opened(retailer(), "5 |");
     driver.type_text("Pop-up,Self").press("enter v down right w");
     assert_shows(&driver, "± 4 cells staged");
     driver.press("u up b");
     assert_eq!(titles(&driver), ["Change 2 grants of Pop-up"]);
     assert!(matches!(driver.model.stage.edits[0].command, Command::EditGroup { .. }));
-    driver.press("p d 6");
+    driver.press("p d 5");
     assert_hides(&driver, "±");
     driver.press("d U");
     assert!(titles(&driver).is_empty());
@@ -389,7 +389,7 @@ fn cells_are_unstaged_singly_or_with_their_pending_change() {
 
 #[test]
 fn built_in_and_derived_cells_say_why_they_cannot_be_edited() {
-    let mut driver = opened(staffed(), "6 space");
+    let mut driver = opened(staffed(), "5 space");
     assert_shows(&driver, "change: built-in groups are read-only");
     driver.press("$ down . down space");
     assert_shows(&driver, "change: endpoints follow from their resource");
@@ -400,7 +400,7 @@ fn built_in_and_derived_cells_say_why_they_cannot_be_edited() {
 
 #[test]
 fn a_colleagues_change_to_another_cell_is_kept() {
-    let mut driver = opened(retailer(), "6 |");
+    let mut driver = opened(retailer(), "5 |");
     driver.type_text("Pop-up,Self").press("enter r right w");
     edit_group(&driver.world, "pop-up", grant("Points", Levels::W));
     driver.press("p").seconds(2);
@@ -413,7 +413,7 @@ fn a_colleagues_change_to_another_cell_is_kept() {
 #[test]
 fn a_colleagues_change_to_a_staged_cell_is_named_even_when_frozen() {
     for keys in ["r", "F r"] {
-        let mut driver = opened(retailer(), "6");
+        let mut driver = opened(retailer(), "5");
         select(&mut driver, "Pop-up", "=Coupon").press(keys);
         edit_group(&driver.world, "pop-up", grant("Coupon", Levels::W));
         let revision = driver.world.revision();
@@ -427,14 +427,14 @@ fn a_colleagues_change_to_a_staged_cell_is_named_even_when_frozen() {
             "{}",
             driver.screen()
         );
-        driver.press("6");
+        driver.press("5");
         assert_shows(&driver, "[▲R· ]");
     }
 }
 
 #[test]
 fn actions_of_a_set_are_edited_singly_and_merged_with_a_colleagues() {
-    let mut driver = opened(staffed(), "6 tab");
+    let mut driver = opened(staffed(), "5 tab tab");
     select(&mut driver, "Store desk", "Customer Profile").press("down e right right space");
     assert_shows(&driver, "[· Edit]");
     assert_eq!(titles(&driver), ["Set Customer Profile to View in Store desk"]);
@@ -454,11 +454,11 @@ fn actions_of_a_set_are_edited_singly_and_merged_with_a_colleagues() {
 
 #[test]
 fn cells_in_flight_cannot_be_edited() {
-    let mut driver = opened(retailer(), "6");
+    let mut driver = opened(retailer(), "5");
     select(&mut driver, "Pop-up", "=Coupon").press("r");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     apply(&mut driver);
-    driver.press("6 w");
+    driver.press("5 w");
     assert_shows(&driver, "in flight");
     assert_eq!(titles(&driver), ["Set Coupon (Data) to Read in Pop-up"]);
 }
@@ -466,21 +466,21 @@ fn cells_in_flight_cannot_be_edited() {
 /// A direct grant of each kind: the keys to its matrix, its column and row, the keys that edit it,
 /// and the title of the edit.
 const EDITS: [[&str; 5]; 9] = [
-    ["6", "Pop-up", "=Points", "space", "Set Points (Data) to Read in Pop-up"],
+    ["5", "Pop-up", "=Points", "space", "Set Points (Data) to Read in Pop-up"],
     [
-        "6 tab",
+        "5 tab tab",
         "Store desk",
         "Customer Profile",
         "down d",
         "Remove Customer Profile from Store desk",
     ],
-    ["6 tab tab", "Store desk", "mia", "space", "Take Store desk away from Mia Hart"],
-    ["6 tab tab", "Store desk", "tess", "space", "Give Tess Lowe Store desk at store:north-4"],
-    ["6 tab tab tab", "=orders", "=notes.mine", "down space", "Add notes.mine to Orders"],
-    ["6 tab tab tab T", "pickers", "=orders", "space", "Take Orders away from Pickers"],
-    ["6 tab tab tab T", "pickers", "=ORDERS_EDITOR", "space", "Give Pickers "],
-    ["6 backtab backtab backtab", "=sites", "ccadmin", "down down space", "Add "],
-    ["6 backtab backtab backtab T T", "=erp", "=sites", "space", " Sites"],
+    ["5 backtab", "Store desk", "mia", "space", "Take Store desk away from Mia Hart"],
+    ["5 backtab", "Store desk", "tess", "space", "Give Tess Lowe Store desk at store:north-4"],
+    [":matrix-controls", "=orders", "=notes.mine", "down space", "Add notes.mine to Orders"],
+    [":matrix-controls T", "pickers", "=orders", "space", "Take Orders away from Pickers"],
+    [":matrix-controls T", "pickers", "=ORDERS_EDITOR", "space", "Give Pickers "],
+    [":matrix-roles", "=sites", "ccadmin", "down down space", "Add "],
+    [":matrix-roles T T", "=erp", "=sites", "space", " Sites"],
 ];
 
 /// The objects that the edits change, without their timestamps.
@@ -521,7 +521,7 @@ fn one_change_across_all_matrices_equals_the_specific_commands() {
         separate = driver.world;
 
         // The second edit of a variant finds it selected already.
-        let keys = if row == "=ORDERS_EDITOR" { "6 tab tab tab" } else { keys };
+        let keys = if row == "=ORDERS_EDITOR" { ":matrix-controls" } else { keys };
         select(together.press(keys), column, row).press(edit);
     }
     assert_eq!(titles(&together).len(), 1);
@@ -535,7 +535,7 @@ fn one_change_across_all_matrices_equals_the_specific_commands() {
 
 #[test]
 fn a_set_is_given_at_the_place_of_the_matrix_but_not_taken_away_there() {
-    let mut driver = opened(staffed(), "6 tab tab % f");
+    let mut driver = opened(staffed(), "5 backtab % f");
     driver.type_text("north").press("enter");
     select(&mut driver, "mia,ravi", "Store desk").press("space");
     assert_shows(&driver, "remove the limit to a place first");
@@ -560,7 +560,7 @@ fn only_an_owner_stages_several_objects_as_one_change() {
             kind: CredentialKind::User { org: id(ORG), user: id(user) },
             secret: Secret::TokenHash([42; 32]),
         });
-        let mut driver = opened(world.acting_as(id("editor")), "6 tab tab %");
+        let mut driver = opened(world.acting_as(id("editor")), "5 backtab %");
         select(&mut driver, "mia,tess", "Store desk").press("space right space");
         assert_eq!(titles(&driver).len(), changes, "{}", driver.screen());
         for _ in 0..changes {
@@ -576,7 +576,7 @@ fn only_an_owner_stages_several_objects_as_one_change() {
 fn the_matrix_is_saved_as_shown() {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("matrix.csv");
-    let mut driver = opened(retailer(), "6 |");
+    let mut driver = opened(retailer(), "5 |");
     driver.type_text("Click,Self").press("enter c X");
     driver.type_text(file.to_str().expect("UTF-8")).press("enter");
     let saved = std::fs::read_to_string(&file).unwrap_or_else(|_| panic!("{}", driver.screen()));
@@ -601,7 +601,7 @@ fn a_matrix_is_compared_with_a_time() {
     let world = retailer().later(50_000);
     let before = world.revision();
     edit_group(&world, "pop-up", grant("Points", Levels::R));
-    let mut driver = opened(world, "6 @");
+    let mut driver = opened(world, "5 @");
     driver.type_text("30s").press("enter c");
     assert_shows(&driver, &format!("compared with r{before}"));
     assert_shows(&driver, "[+R· ]");
@@ -619,7 +619,7 @@ fn an_admin_is_not_offered_cells_that_would_be_refused() {
         kind: CredentialKind::User { org: id(ORG), user: id("ravi") },
         secret: Secret::TokenHash([42; 32]),
     });
-    let mut driver = opened(world.acting_as(id("editor")), "6 tab tab %");
+    let mut driver = opened(world.acting_as(id("editor")), "5 backtab %");
     select(&mut driver, "ravi,tess", "Data Import").press("space");
     assert_shows(&driver, "only owners can change admins and owners");
     driver.press("right space");
@@ -629,7 +629,7 @@ fn an_admin_is_not_offered_cells_that_would_be_refused() {
 
 #[test]
 fn keys_for_the_preview_wait_until_it_has_all_staged_cells() {
-    let mut driver = opened(retailer(), "6 |");
+    let mut driver = opened(retailer(), "5 |");
     driver.type_text("Pop-up,Self").press("enter down r right");
     for key in ["w", "p", "enter"] {
         driver.send(Msg::Input(event_of(key)));
@@ -640,7 +640,7 @@ fn keys_for_the_preview_wait_until_it_has_all_staged_cells() {
 
 #[test]
 fn users_run_down_the_screen_until_the_matrix_is_transposed() {
-    let mut driver = opened(staffed(), "6 tab tab B down");
+    let mut driver = opened(staffed(), "5 backtab B down");
     assert_shows(&driver, "row 2 of 4 · column 1 of 18");
     driver.press("%");
     assert_shows(&driver, "row 1 of 18 · column 2 of 4");

@@ -33,7 +33,7 @@ fn owner_and_zone_admin() -> [Driver; 2] {
 }
 
 fn find(driver: &mut Driver, filter: &str) {
-    driver.press("4 / ctrl-u").type_text(filter).press("enter");
+    driver.press("3 / ctrl-u").type_text(filter).press("enter");
 }
 
 /// A user's permission sets, as `SET@PLACE`.
@@ -75,7 +75,7 @@ fn a_set_that_an_edit_leaves_behind_is_announced_marked_and_linted() {
     assert_eq!(driver.model.view, View::Lint);
     assert_shows(&driver, &["tess", "store-desk"], &["set_inactive"]);
 
-    driver.press("4 m enter").type_text("east-1").press("enter");
+    driver.press("3 m enter").type_text("east-1").press("enter");
     apply(&mut driver);
     assert_eq!(sets(&driver, "tess"), ["store-desk@store:east-1"]);
 }
@@ -103,7 +103,7 @@ fn job_the_holders_of_a_set_move_to_its_wider_clone() {
         .type_text("permission-set create Returns --clone-of store-desk")
         .press("enter");
     apply(&mut driver);
-    driver.press("5 /").type_text("store desk").press("enter right tab");
+    driver.press("4 tab /").type_text("store desk").press("enter right tab");
     assert_shows(&driver, &["Holders", "Mia Hart", "Tess Lowe"], &["Ravi"]);
     let before = driver.world.revision();
     driver.press("m").type_text("returns").seconds(1).press("enter");
@@ -150,7 +150,7 @@ fn marked_users_are_changed_together() {
 fn job_a_refused_till_gets_only_the_endpoint_that_it_called() {
     let mut driver = Driver::over(shop());
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 3);
-    driver.press("7 x");
+    driver.press("6 x");
     let fixes = ["▸ create group `Self-checkout with Points`", "also grants 5 other endpoints"];
     assert_shows(&driver, &fixes, &[]);
     driver.press("a");
@@ -164,7 +164,7 @@ fn job_a_refused_till_gets_only_the_endpoint_that_it_called() {
 #[test]
 fn the_palette_finds_the_words_of_the_key_bar() {
     let mut driver = Driver::over(shop());
-    driver.press("4 :").type_text("clone");
+    driver.press("3 :").type_text("clone");
     assert_shows(&driver, &["same rights"], &["No matches"]);
 }
 
@@ -172,7 +172,7 @@ fn the_palette_finds_the_words_of_the_key_bar() {
 fn job_a_zone_admin_proposes_the_fix_for_a_refused_till() {
     let mut driver = Driver::over(as_nora(shop()));
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 3);
-    driver.press("7 x");
+    driver.press("6 x");
     assert_shows(&driver, &["▸ propose to create group `Self-checkout with Points`"], &[]);
     driver.press("a");
     apply(&mut driver);
@@ -181,7 +181,7 @@ fn job_a_zone_admin_proposes_the_fix_for_a_refused_till() {
 
     let operator = shop().state.borrow().credentials.keys().next().cloned().expect("an operator");
     let mut owner = Driver::over(driver.world.acting_as(operator).later(60_000));
-    owner.press("0 a p");
+    owner.press("7 tab a p");
     assert_shows(
         &owner,
         &["Approve the proposal to create access group", "Nora Vale (nora) may not"],

@@ -34,7 +34,7 @@ fn a_group_like_another_is_made_as_its_sheet_shows() {
     let mut driver = Driver::settled();
     narrowed(&mut driver);
     driver
-        .press("2 N")
+        .press("4 N")
         .type_text("Night")
         .press("enter enter /")
         .type_text("coupon")
@@ -44,7 +44,7 @@ fn a_group_like_another_is_made_as_its_sheet_shows() {
         "it reaches what the sheet said"
     );
     // No group but a built-in one grants what is still to come.
-    driver.press("2 esc home N");
+    driver.press("4 esc home N");
     assert!(
         driver.model.overlay.is_none() && driver.screen().contains("grants all resources"),
         "{}",
@@ -56,7 +56,7 @@ fn a_group_like_another_is_made_as_its_sheet_shows() {
 fn a_new_group_that_is_named_again_shows_what_it_grants() {
     let mut driver = Driver::settled();
     driver
-        .press("2 end N")
+        .press("4 end N")
         .type_text("Night")
         .press("enter enter esc n")
         .type_text("night")
@@ -72,7 +72,7 @@ fn a_new_group_that_is_named_again_shows_what_it_grants() {
 #[test]
 fn the_sheet_of_a_discarded_group_is_closed() {
     let mut driver = Driver::settled();
-    driver.press("2 n").type_text("Ghost").press("enter enter b p d");
+    driver.press("4 n").type_text("Ghost").press("enter enter b p d");
     assert_eq!(
         (driver.model.view, &driver.model.grants.open),
         (View::Groups, &None),
@@ -84,7 +84,7 @@ fn the_sheet_of_a_discarded_group_is_closed() {
 /// Begins to describe Pop-up, while somebody else changes it.
 fn described_while(change: Command) -> Driver {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("status:active").press("enter home");
+    driver.press("4 /").type_text("status:active").press("enter home");
     let at =
         driver.model.rows(GROUPS).iter().position(|row| row.key() == "pop-up").expect("the group");
     for _ in 0..at {
@@ -186,7 +186,7 @@ fn a_tick_leaves_alone_what_others_have_ticked_since() {
 #[test]
 fn all_that_the_filter_let_through_is_marked_whatever_it_says_by_then() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("zone:north").press("enter");
+    driver.press("2 /").type_text("zone:north").press("enter");
     quickly(&mut driver, "* a esc");
     assert!(driver.model.overlay.is_none(), "nothing is allocated before the marks are there");
     driver.settle();
@@ -196,7 +196,7 @@ fn all_that_the_filter_let_through_is_marked_whatever_it_says_by_then() {
 #[test]
 fn a_group_is_given_to_the_store_that_it_was_picked_for() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("group:=self-checkout").press("enter a");
+    driver.press("2 /").type_text("group:=self-checkout").press("enter a");
     let store = driver.model.row(STORES).expect("a store").key();
     // Somebody else gives it another group, so that it leaves the list.
     let store: StoreCode = store.parse().expect("a code");
@@ -221,11 +221,11 @@ fn a_group_is_given_to_the_store_that_it_was_picked_for() {
 #[test]
 fn a_late_answer_takes_nobody_from_what_they_type() {
     let mut driver = Driver::over(staffed());
-    driver.press("4");
+    driver.press("3");
     answers::what_can(&mut driver.model);
     driver.wait(0);
     let late = driver.hold(answers::ANSWER);
-    driver.press("3 /").type_text("zone:east");
+    driver.press("2 /").type_text("zone:east");
     driver.waiting.extend(late);
     driver.settle();
     assert!(
@@ -245,11 +245,11 @@ fn a_late_answer_takes_nobody_from_what_they_type() {
 #[test]
 fn a_second_question_takes_the_place_of_the_first() {
     let mut driver = Driver::over(staffed());
-    driver.press("4");
+    driver.press("3");
     answers::what_can(&mut driver.model);
     driver.wait(0);
     let first = driver.hold(answers::ANSWER);
-    driver.press("4 down");
+    driver.press("3 down");
     let second = driver.model.item().expect("a user").key();
     answers::what_can(&mut driver.model);
     driver.wait(0).settle();
@@ -261,7 +261,7 @@ fn a_second_question_takes_the_place_of_the_first() {
 #[test]
 fn why_a_question_has_no_answer_stands_in_its_place() {
     let mut driver = Driver::settled();
-    driver.press("4");
+    driver.press("3");
     driver.world.down.set(Some(CallError::new("invalid", "the node won't")));
     driver.press("W").seconds(20);
     assert!(driver.screen().contains("invalid: the node won't"), "{}", driver.screen());
@@ -271,9 +271,9 @@ fn why_a_question_has_no_answer_stands_in_its_place() {
 fn no_verdict_stands_under_another_question() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
-    driver.press("7 x");
+    driver.press("6 x");
     assert!(driver.screen().contains("DENY"), "{}", driver.screen());
-    driver.press("3 /").type_text("east-1").press("enter");
+    driver.press("2 /").type_text("east-1").press("enter");
     quickly(&mut driver, "x");
     assert!(!driver.screen().contains("DENY"), "{}", driver.screen());
     quickly(&mut driver, "a");
@@ -285,7 +285,7 @@ fn no_verdict_stands_under_another_question() {
 #[test]
 fn the_cursor_stays_on_its_edit_when_another_is_made() {
     let mut driver = Driver::settled();
-    driver.press("3 A down A down A p up up enter");
+    driver.press("2 A down A down A p up up enter");
     quickly(&mut driver, "y down");
     driver.settle();
     let second = driver.model.stage.edits.first().expect("two are left").title();
@@ -320,7 +320,7 @@ fn the_cursor_stays_on_its_store_when_another_comes_before_it() {
 #[test]
 fn the_cursor_goes_to_the_next_row_when_its_own_leaves_the_list() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("status:active").press("enter down down");
+    driver.press("2 /").type_text("status:active").press("enter down down");
     let suspended = |driver: &mut Driver| {
         let store = driver.model.item().expect("a store").key();
         let target = ObjectId::Store(ORG.parse().expect("a code"), store.parse().expect("a code"));
@@ -343,7 +343,7 @@ fn the_cursor_goes_to_the_next_row_when_its_own_leaves_the_list() {
 #[test]
 fn the_group_in_force_at_a_till_is_found_by_its_store() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter");
+    driver.press("4 end enter");
     assert_eq!(driver.sheet().as_deref(), Some("self-checkout"));
     open(&mut driver, View::Tills);
     driver.press("g");
@@ -445,7 +445,7 @@ fn nothing_needs_a_look_only_when_all_was_answered() {
 #[test]
 fn a_tab_that_was_left_before_its_answer_came_has_it_later() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 tab");
+    driver.press("3 tab");
     quickly(&mut driver, "tab tab");
     driver.settle();
     driver.press("backtab").seconds(30);
@@ -455,7 +455,7 @@ fn a_tab_that_was_left_before_its_answer_came_has_it_later() {
 #[test]
 fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
     let (mut driver, managers) = (Driver::settled(), QueryKey::Data(View::Stores, 4));
-    driver.press("3 tab enter tab tab tab").wait(6_000);
+    driver.press("2 enter tab tab tab").wait(6_000);
     while let Some(effect) = driver.waiting.pop_front() {
         match effect {
             Effect::Read { ticket, read, .. } if ticket.key == managers => {
@@ -483,7 +483,7 @@ fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
 #[test]
 fn another_sheet_is_not_out_of_date_because_of_the_one_before() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter");
+    driver.press("4 end enter");
     driver.world.down.set(Some(CallError::NoNode("no node answered".to_owned())));
     driver.press("B");
     assert!(driver.screen().contains("▲ refresh failed"), "{}", driver.screen());
@@ -509,7 +509,7 @@ fn the_audit_goes_back_as_far_as_its_filter_says() {
         .rev()
         .skip(2)
         .for_each(|row| row.at = Tick(row.at.0 - 3 * 86_400_000));
-    driver.press("9 /").type_text("since:2h").press("enter");
+    driver.press("7 /").type_text("since:2h").press("enter");
     assert_eq!(audit::rows(&driver.model).len(), 2);
     driver.press("esc /").type_text("since:9d").press("enter");
     assert!(audit::rows(&driver.model).len() > 2);
@@ -518,7 +518,7 @@ fn the_audit_goes_back_as_far_as_its_filter_says() {
 #[test]
 fn the_audit_shows_and_undoes_nothing_outside_its_filter() {
     let mut driver = Driver::settled();
-    driver.press("9 /");
+    driver.press("7 /");
     let typed: String = "object:store:north-8".chars().flat_map(|letter| [letter, ' ']).collect();
     quickly(&mut driver, &typed);
     assert!(
@@ -534,7 +534,7 @@ fn the_audit_shows_and_undoes_nothing_outside_its_filter() {
     );
     driver.settle();
     let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
-    driver.press("9");
+    driver.press("7");
     let newest =
         audit::rows(&driver.model).first().map(|entry| format!("Undo r{}:", entry.revision));
     assert!(
@@ -560,7 +560,7 @@ fn a_key_behind_the_filter_of_the_audit_waits_for_its_entries() {
     suspend("north-8");
     let wanted = driver.world.revision();
     suspend("north-4");
-    driver.press("9 /");
+    driver.press("7 /");
     quickly(&mut driver, "o b j e c t : s t o r e : n o r t h - 8 enter z");
     driver.settle();
     let title = driver.model.stage.edits.first().map(|staged| staged.title()).unwrap_or_default();
@@ -570,9 +570,9 @@ fn a_key_behind_the_filter_of_the_audit_waits_for_its_entries() {
 #[test]
 fn keys_typed_ahead_of_an_audit_that_does_not_come_reach_nothing_else() {
     let mut driver = Driver::settled();
-    driver.press("3 A");
+    driver.press("2 A");
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".to_owned())));
-    quickly(&mut driver, "9 z p enter");
+    quickly(&mut driver, "7 z p enter");
     driver.settle();
     assert!(
         driver.model.view == View::Audit
@@ -585,7 +585,7 @@ fn keys_typed_ahead_of_an_audit_that_does_not_come_reach_nothing_else() {
 #[test]
 fn keys_behind_an_undo_wait_for_what_it_stages() {
     let mut driver = Driver::settled();
-    driver.press("3 A 9");
+    driver.press("2 A 7");
     quickly(&mut driver, "z p enter");
     driver.settle();
     let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else {
@@ -599,7 +599,7 @@ fn keys_behind_the_filter_of_denies_wait_for_its_rows_and_for_the_explanation() 
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
-    driver.press("7 /");
+    driver.press("6 /");
     quickly(&mut driver, "n o r t h enter x a");
     driver.settle();
     assert_eq!(driver.model.explain.question().subject, "till:north-4/t1");
@@ -610,9 +610,9 @@ fn keys_behind_the_filter_of_denies_wait_for_its_rows_and_for_the_explanation() 
 fn a_key_behind_the_opening_of_a_sheet_waits_for_its_bundle() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("pop")
-        .press("enter enter 3 tab /")
+        .press("enter enter 2 /")
         .type_text("group:=self-checkout")
         .press("enter");
     quickly(&mut driver, "g r");
@@ -672,12 +672,12 @@ fn staged_edits_wait_for_one_that_is_to_come_and_for_no_export() {
     let mut driver = Driver::settled();
     let folder = tempfile::tempdir().expect("a folder");
     driver
-        .press("3 A p !")
+        .press("2 A p !")
         .type_text(&format!("export stores {}", folder.path().join("all.csv").display()));
     quickly(&mut driver, "enter d");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
     driver.settle();
-    driver.press("3 A p !").type_text("suspend store north-8");
+    driver.press("2 A p !").type_text("suspend store north-8");
     quickly(&mut driver, "enter d");
     assert_eq!(driver.model.stage.edits.len(), 1, "the key may be for the other one");
     driver.wait(1_500);
@@ -712,7 +712,7 @@ fn find_nothing(driver: &mut Driver) -> u64 {
 #[test]
 fn what_the_audit_does_not_find_for_long_is_looked_for_only_by_enter() {
     let mut driver = Driver::settled();
-    driver.press("9 /");
+    driver.press("7 /");
     quickly(&mut driver, "n o w h e r e enter");
     assert!((2..100).contains(&find_nothing(&mut driver)));
     assert!(driver.screen().contains("Press enter to continue"), "{}", driver.screen());
@@ -733,7 +733,7 @@ fn the_audit_ends_where_its_filter_says() {
         .rev()
         .skip(2)
         .for_each(|row| row.at = Tick(row.at.0 - 3 * 86_400_000));
-    driver.press("9");
+    driver.press("7");
     let all = audit::rows(&driver.model).len();
     driver.press("/").type_text("until:2d").press("enter");
     assert_eq!(audit::rows(&driver.model).len(), all - 2, "{}", driver.screen());
@@ -745,7 +745,7 @@ fn the_audit_has_all_that_is_older_than_its_filter_says() {
     driver.seconds(30);
     // That is 75 seconds ago.
     driver.world.rows.borrow_mut().iter_mut().for_each(|row| row.at = Tick(WALL_MS - 45_000));
-    driver.press("9");
+    driver.press("7");
     let all = audit::rows(&driver.model).len();
     driver.press("/").type_text("until:1m").press("enter");
     assert!(all > 0 && audit::rows(&driver.model).len() == all, "{}", driver.screen());
@@ -755,7 +755,7 @@ fn the_audit_has_all_that_is_older_than_its_filter_says() {
 fn a_till_says_that_its_store_is_closed() {
     let mut driver = Driver::settled();
     driver.world.given(Command::Suspend { target: ObjectId::Zone(id(ORG), id("north")) });
-    driver.press("3 tab tab /").type_text("status:inactive north-4/t1").press("enter");
+    driver.press(":tills /").type_text("status:inactive north-4/t1").press("enter");
     assert!(
         driver.screen().lines().any(|line| line.contains("north-4/t1 ") && line.contains("closed")),
         "{}",
@@ -789,7 +789,7 @@ fn home_names_the_zone_that_is_suspended_and_none_below() {
 #[test]
 fn a_range_whose_start_has_left_the_list_sets_nothing() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter home v /").type_text("points").press("enter r");
+    driver.press("4 end enter home v /").type_text("points").press("enter r");
     assert!(
         driver.model.stage.edits.is_empty()
             && driver.screen().contains("the start of the range is no longer listed"),
@@ -801,7 +801,7 @@ fn a_range_whose_start_has_left_the_list_sets_nothing() {
 #[test]
 fn the_entry_that_is_read_stays_however_many_come() {
     let mut driver = Driver::settled();
-    driver.press("9 down down");
+    driver.press("7 down down");
     let read = |driver: &Driver| {
         audit::rows(&driver.model)
             .get(driver.model.cursor(View::Audit).at)
@@ -823,7 +823,7 @@ fn the_entry_that_is_read_stays_however_many_come() {
 fn older_entries_are_read_without_the_newest_again() {
     let mut driver = Driver::settled();
     busy(&driver, 150);
-    driver.press("9");
+    driver.press("7");
     quickly(&mut driver, "end");
     let reads = reads(&mut driver);
     let pages: Vec<bool> = reads
@@ -838,7 +838,7 @@ fn older_entries_are_read_without_the_newest_again() {
 #[test]
 fn what_an_entry_has_changed_is_read_once_and_cut() {
     let mut driver = Driver::settled();
-    driver.press("9");
+    driver.press("7");
     let tills = audit::rows(&driver.model)
         .iter()
         .position(|entry| entry.command == "till create")
@@ -888,7 +888,7 @@ fn more_edits_than_a_node_previews_at_once_are_previewed_one_by_one() {
 #[test]
 fn a_list_that_takes_long_is_asked_for_less_often() {
     let mut driver = Driver::settled();
-    driver.press("4");
+    driver.press("3");
     let asks = |driver: &Driver| {
         driver.waiting.iter().any(|effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == QueryKey::Rows(View::Users, 0)))
     };

@@ -289,7 +289,7 @@ proptest! {
         let keys = all_keys();
         let place = |wanted: &str| keys.iter().position(|key| *key == wanted).expect("a key");
         let mut all = Vec::new();
-        for key in ["2", "end", "enter", "down", if loss { "n" } else { "b" }, "p", "enter"] {
+        for key in ["4", "end", "enter", "down", if loss { "n" } else { "b" }, "p", "enter"] {
             all.push(Step::Key(place(key)));
             all.extend((0..12).map(|_| Step::Carry(0)));
         }

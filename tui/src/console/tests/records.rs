@@ -200,13 +200,13 @@ fn who_may_see_little_is_told_so() {
 #[test]
 fn another_org_is_entered_when_nothing_is_staged() {
     let mut driver = Driver::over(staffed());
-    driver.press("3 space").seconds(1);
+    driver.press("2 space").seconds(1);
     driver.press("A 8 tab end =");
     assert!(driver.screen().contains("discard the pending changes first"), "{}", driver.screen());
     assert_eq!(driver.model.org.as_ref().map(OrgCode::as_str), Some(ORG));
-    driver.press("p d 3 space 8 tab end =").seconds(2);
+    driver.press("p d 2 space 8 tab end =").seconds(2);
     assert_eq!(driver.model.org.as_ref().map(OrgCode::as_str), Some("quay"));
-    driver.press("3").seconds(1);
+    driver.press("2").seconds(1);
     let screen = driver.screen();
     assert!(screen.contains("Quay Books") && !screen.contains("north-4"), "{screen}");
 }
@@ -214,14 +214,14 @@ fn another_org_is_entered_when_nothing_is_staged() {
 #[test]
 fn case_openclaw_104824_answers_that_come_after_another_org_was_entered_are_dropped() {
     let mut driver = Driver::over(staffed());
-    driver.send(Msg::Input(event_of("3")));
+    driver.send(Msg::Input(event_of("2")));
     let late = std::mem::take(&mut driver.waiting);
     assert!(
         late.iter().any(|effect| matches!(effect, Effect::Read { read: Read::List(..), .. })),
         "{late:?}"
     );
     driver.model.enter(id("quay"));
-    driver.press("3");
+    driver.press("2");
     driver.waiting.extend(late);
     driver.settle();
     let screen = driver.screen();
@@ -324,7 +324,7 @@ fn a_proposal_says_who_would_gain_or_lose_what() {
     // The proposer, and an owner who may approve.
     for world in [world.copy(), world.copy().acting_as(id("ines-1"))] {
         let mut driver = Driver::over(world);
-        let list = driver.press("0").screen();
+        let list = driver.press("7 tab").screen();
         assert!(list.contains("allocate Pop-up to Cardiff Church Street"), "{list}");
         let preview = driver.press("enter").screen();
         assert!(

@@ -61,7 +61,7 @@ pub fn cell(
 #[test]
 fn what_was_committed_here_is_undone_by_z_and_z_again_takes_that_back() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter / ").type_text("points").press("enter b p enter y");
+    driver.press("4 end enter /").type_text("points").press("enter b p enter y");
     assert_eq!(
         cell(&driver, "self-checkout", "Points").map(|cell| cell.levels),
         Some(Levels::all())
@@ -107,7 +107,7 @@ fn a_change_of_another_organisation_is_undone_by_z_too() {
 #[test]
 fn the_audit_shows_before_and_after_and_undoes_what_others_did() {
     let mut driver = Driver::settled();
-    driver.press("9");
+    driver.press("7");
     driver.world.given(rename("pop-up", "for the summer fair"));
     driver.wake();
     driver.seconds(2);
@@ -166,7 +166,7 @@ fn home_lists_the_orgs_changes_however_many_other_orgs_have_made_since() {
 fn enter_opens_the_details_of_an_entry() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
-    driver.press("9 enter");
+    driver.press("7 enter");
     assert!(driver.screen().contains("group: none → Admin"), "{}", driver.screen());
     driver.press("end");
     assert!(driver.screen().contains("request  "), "{}", driver.screen());
@@ -180,7 +180,7 @@ fn the_undo_of_a_default_wants_the_org_typed() {
         group: Some("Admin".into()),
         observe: false,
     });
-    driver.press("9 z p enter");
+    driver.press("7 z p enter");
     let Some(Overlay::Confirm(confirm)) = &driver.model.overlay else { panic!("a confirmation") };
     assert_eq!(confirm.risk, Risk::Typed(ORG.to_owned()));
 }
@@ -190,7 +190,7 @@ fn the_audit_is_filtered_by_actor_object_time_and_text() {
     let mut driver = Driver::settled();
     driver.world.given(rename("pop-up", "for the summer fair"));
     let all = {
-        driver.press("9");
+        driver.press("7");
         audit::rows(&driver.model).len()
     };
     driver.press("/").type_text("object:access-group:pop-up").press("enter");
@@ -211,7 +211,7 @@ fn the_audit_is_filtered_by_actor_object_time_and_text() {
 fn a_compacted_entry_is_said_to_be_so() {
     let mut driver = Driver::settled();
     let floor = driver.world.revision();
-    driver.press("9");
+    driver.press("7");
     driver.world.floor.set(Revision(floor.0 + 1));
     driver.press("z");
     let screen = driver.screen();
@@ -234,7 +234,7 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
-    driver.press("7");
+    driver.press("6");
     assert!(
         driver.screen().contains("/v2/points/7/redeem") && driver.screen().contains("41"),
         "{}",
@@ -257,7 +257,7 @@ fn a_deny_is_explained_and_its_remedy_staged_previewed_and_committed() {
         driver.screen()
     );
     apply(&mut driver);
-    driver.press("7 tab e enter enter enter");
+    driver.press("6 tab e enter enter enter");
     let reply = explain::reply(&driver.model).expect("an answer");
     assert_eq!(reply.reply.decision, "permit");
 }
@@ -267,7 +267,7 @@ fn on_a_small_screen_the_chosen_remedy_is_in_view() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.size(60, 15);
-    driver.press("7 x");
+    driver.press("6 x");
     assert!(driver.screen().contains("more lines (pgdn to scroll)"), "{}", driver.screen());
     driver.press("j");
     assert!(driver.screen().contains("▸ set Points Data"), "{}", driver.screen());
@@ -281,7 +281,7 @@ fn a_remedy_is_seen_before_it_is_staged() {
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.size(60, 15);
     for key in ["a", "enter"] {
-        driver.press("7 x pgdn pgdn").press(key);
+        driver.press("6 x pgdn pgdn").press(key);
         assert!(
             driver.model.stage.edits.is_empty() && driver.screen().contains("▸ allocate group"),
             "{}",
@@ -301,7 +301,7 @@ fn a_remedy_is_seen_before_it_is_staged() {
 fn questions_are_about_the_call_on_the_screen() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
-    for place in ["7", "7 x"] {
+    for place in ["6", "6 x"] {
         driver.press(place).press("W");
         assert!(
             driver.screen().contains("Who can POST /v2/points/7/redeem"),
@@ -318,7 +318,7 @@ fn questions_are_about_the_call_on_the_screen() {
         driver.press("esc");
     }
     driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
-    driver.press("7 /").type_text("nothing").press("enter x");
+    driver.press("6 /").type_text("nothing").press("enter x");
     assert_eq!(driver.model.explain.question().resource, "/v2/nothing");
 }
 
@@ -327,25 +327,25 @@ fn silent_nodes_are_named_in_the_denies() {
     let mut driver = Driver::settled();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.world.dead.set(vec![3]);
-    driver.press("7");
+    driver.press("6");
     assert!(driver.screen().contains("no response from node 3"), "{}", driver.screen());
 }
 
 #[test]
 fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("group:=self-checkout").press("enter space space o p");
+    driver.press("2 /").type_text("group:=self-checkout").press("enter space space o p");
     assert!(driver.screen().contains("observing"), "{}", driver.screen());
     apply(&mut driver);
     let sent = driver.sent.first().expect("it was sent");
     assert!(
         matches!(decode_command(&sent.command), Ok(Command::Allocate { observe: true, stores, .. }) if stores.len() == 2)
     );
-    driver.press("3");
+    driver.press("2");
     assert!(driver.screen().contains("observing"), "{}", driver.screen());
     let store = driver.model.rows(STORES).first().map(|row| row.key()).expect("a store");
     driver.world.call_endpoint(ORG, &format!("{store}/t1"), "POST", "/v2/customers", 3);
-    driver.press("7 enter");
+    driver.press("6 enter");
     let screen = driver.screen();
     assert!(
         screen.contains("permitted in observe mode")
@@ -353,7 +353,7 @@ fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
         "{screen}"
     );
     // Again, and it enforces.
-    driver.press("3 home o p");
+    driver.press("2 home o p");
     apply(&mut driver);
     let sent = driver.sent.last().expect("it was sent");
     assert!(matches!(decode_command(&sent.command), Ok(Command::Allocate { observe: false, .. })));
@@ -362,17 +362,17 @@ fn ag_33_a_store_observes_and_what_would_be_denied_is_marked() {
 #[test]
 fn ag_33_the_default_observes() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("pos").press("enter o p enter y");
+    driver.press("4 /").type_text("pos").press("enter o p enter y");
     let org = driver.world.org(ORG);
     assert!(org.org.default_observe && org.org.default_group.is_some());
-    driver.press("2");
+    driver.press("4");
     assert!(driver.screen().contains("★ observe"), "{}", driver.screen());
 }
 
 #[test]
 fn stores_that_inherit_say_where_observing_is_set() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("group:inherited").press("enter o");
+    driver.press("2 /").type_text("group:inherited").press("enter o");
     assert!(driver.model.stage.edits.is_empty());
     assert!(
         driver.screen().contains("observe mode needs an explicit group"),
@@ -385,7 +385,7 @@ fn stores_that_inherit_say_where_observing_is_set() {
 fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("self")
         .press("enter enter /")
         .type_text("coupon")
@@ -429,7 +429,7 @@ fn ag_6_a_cell_is_narrowed_to_marked_endpoints_keeps_it_and_is_widened_again() {
 fn ag_6_a_cell_that_grants_nothing_cannot_be_narrowed() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("self")
         .press("enter enter /")
         .type_text("otp")
@@ -442,7 +442,7 @@ fn ag_6_a_cell_that_grants_nothing_cannot_be_narrowed() {
 fn ag_6_endpoints_are_left_out_one_after_the_other() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("self")
         .press("enter enter /")
         .type_text("customer")
@@ -467,7 +467,7 @@ fn ag_6_endpoints_are_left_out_one_after_the_other() {
 fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("self")
         .press("enter e tab")
         .type_text(" Mine.")
@@ -507,7 +507,7 @@ fn a_conflict_shows_mine_theirs_and_the_base_and_is_rebased() {
 #[test]
 fn what_others_alone_have_changed_is_not_marked_as_changed_by_both() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter");
     let screen = driver.screen();
@@ -517,7 +517,7 @@ fn what_others_alone_have_changed_is_not_marked_as_changed_by_both() {
 #[test]
 fn after_a_conflict_a_silent_node_is_no_refusal() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.world.down.set(Some(CallError::NoNode("no node answered in time".to_owned())));
     driver.press("enter");
@@ -532,7 +532,7 @@ fn after_a_conflict_a_silent_node_is_no_refusal() {
 #[test]
 fn mine_is_dropped_after_a_conflict() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     driver.world.given(rename("self-checkout", "Theirs."));
     driver.press("enter d");
     assert!(driver.model.stage.edits.is_empty());
@@ -541,7 +541,7 @@ fn mine_is_dropped_after_a_conflict() {
 #[test]
 fn ag_27_a_group_that_stores_have_shows_them_and_leads_to_allocate() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter A p");
+    driver.press("4 /").type_text("self").press("enter A p");
     let screen = driver.screen();
     assert!(
         screen.contains("group_allocated") && screen.contains("west-") | screen.contains("north-"),
@@ -564,7 +564,7 @@ fn ag_27_a_group_that_stores_have_shows_them_and_leads_to_allocate() {
             .map(|group| group.active)
     };
     assert_eq!(active(&driver), Some(false), "{}", driver.screen());
-    driver.press("2 A p");
+    driver.press("4 A p");
     apply(&mut driver);
     assert_eq!(active(&driver), Some(true), "{}", driver.screen());
 }
@@ -572,7 +572,7 @@ fn ag_27_a_group_that_stores_have_shows_them_and_leads_to_allocate() {
 #[test]
 fn ag_12_a_built_in_cannot_be_deactivated_and_says_so() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("pos").press("enter A");
+    driver.press("4 /").type_text("pos").press("enter A");
     assert!(driver.model.stage.edits.is_empty());
     assert!(
         driver.screen().contains("built-in groups cannot be deactivated"),
@@ -587,7 +587,7 @@ fn ag_32_the_stores_of_a_group_are_written_to_a_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("stores.csv");
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("self")
         .press("enter X")
         .type_text(&path.display().to_string())
@@ -654,7 +654,7 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_its_stores_are_closed() {
 fn a_token_is_shown_once_copied_and_in_no_dump() {
     let mut driver = Driver::settled();
     driver
-        .press("4 tab tab tab n")
+        .press(":credentials n")
         .type_text("edge-1")
         .press("enter")
         .type_text("Edge gateway")
@@ -672,16 +672,16 @@ fn a_token_is_shown_once_copied_and_in_no_dump() {
     driver.press("y esc esc");
     assert!(driver.copied.iter().any(|text| text.starts_with("bw_")));
     assert!(!driver.screen().contains("bw_") && driver.model.secrets.is_empty());
-    driver.press("4 tab tab tab");
+    driver.press(":credentials");
     assert!(driver.screen().contains("gateway"), "{}", driver.screen());
 }
 
 #[test]
 fn a_credential_is_revoked_by_typing_its_id() {
     let mut driver = Driver::settled();
-    driver.press("4 tab tab tab n").type_text("edge-1").press("enter enter enter");
+    driver.press(":credentials n").type_text("edge-1").press("enter enter enter");
     apply(&mut driver);
-    driver.press("esc esc 1 4 tab tab tab /");
+    driver.press("esc esc 1 :credentials /");
     driver.type_text("edge-1").press("enter d p enter").type_text("edge-1").press("enter");
     assert!(
         driver
@@ -694,7 +694,7 @@ fn a_credential_is_revoked_by_typing_its_id() {
         "{}",
         driver.screen()
     );
-    driver.press("1 4 tab tab tab");
+    driver.press("1 :credentials");
     assert!(driver.screen().contains("revoked"), "{}", driver.screen());
 }
 
@@ -717,7 +717,7 @@ fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
         kind,
         secret: Secret::TokenHash([7; 32]),
     });
-    driver.press("4 tab tab tab /").type_text("stolen").press("enter d p");
+    driver.press(":credentials /").type_text("stolen").press("enter d p");
     let words = (driver.model.view.screen().command_line)(&driver.model).expect("a command line");
     assert_eq!(words, ["preview", "credential", "revoke", "stolen"], "{}", driver.screen());
     driver.press("enter").type_text("stolen").press("enter");
@@ -737,9 +737,9 @@ fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
 #[test]
 fn a_key_whose_time_is_over_has_ended() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 tab tab K").type_text("2h").press("tab").type_text("1d").press("enter");
+    driver.press("3 tab tab K").type_text("2h").press("tab").type_text("1d").press("enter");
     apply(&mut driver);
-    driver.press("esc esc 4 tab tab tab");
+    driver.press("esc esc :credentials");
     assert!(!driver.screen().contains(" expired"), "{}", driver.screen());
     driver.now_ms += 90_000_000;
     driver.seconds(1);
@@ -805,7 +805,7 @@ fn members_change_only_after_what_they_do_is_shown_and_the_id_typed() {
 #[test]
 fn a_change_of_members_with_an_unknown_outcome_is_told_as_such() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter y 8 down down d").type_text("3");
+    driver.press("4 end enter down b p enter y 8 down down d").type_text("3");
     driver
         .world
         .faults
@@ -818,7 +818,7 @@ fn a_change_of_members_with_an_unknown_outcome_is_told_as_such() {
             && !screen.contains("stopped"),
         "{screen}"
     );
-    driver.press("0 tab");
+    driver.press(":jobs");
     assert!(
         driver.screen().contains("outcome unknown: the leader went away"),
         "{}",
@@ -851,16 +851,16 @@ fn a_change_of_members_is_told_where_there_is_no_org() {
     let mut driver = Driver::new(bare(), false);
     driver.model.org = None;
     driver.settle();
-    driver.seconds(3).press("0 tab");
+    driver.seconds(3).press(":jobs");
     assert!(driver.screen().contains("This cluster has no organisation"), "{}", driver.screen());
-    driver.press("8 down down d").type_text("3").press("enter 0 tab");
+    driver.press("8 down down d").type_text("3").press("enter :jobs");
     assert!(driver.screen().contains("members: voters 1, 2"), "{}", driver.screen());
 }
 
 #[test]
 fn whoever_removes_something_is_told_that_its_id_is_gone_for_good() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 /").type_text("tess").press("enter d p enter");
+    driver.press("3 /").type_text("tess").press("enter d p enter");
     assert!(driver.screen().contains("The ID cannot be reused"), "{}", driver.screen());
 }
 
@@ -901,7 +901,7 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
     driver.press("1");
     let screen = driver.screen();
     let steps = [
-        "set a default group: press 2 and B, then ",
+        "set a default group: press 4 and B, then ",
         "`bailiwick import zones FILE`",
         "add stores: `bailiwick import stores FILE`",
         "`bailiwick import tills FILE`",
@@ -927,13 +927,13 @@ fn an_org_that_is_not_there_says_so_and_can_be_created() {
 #[test]
 fn all_that_is_staged_is_previewed_together_and_asked_about_as_if_it_were_done() {
     let mut driver = Driver::settled();
-    driver.press("3 a").type_text("pop-up").press("enter p T");
+    driver.press("2 a").type_text("pop-up").press("enter p T");
     let store = driver.world.org(ORG).stores.keys().next().expect("a store").to_string();
     let screen = driver.screen();
     assert!(screen.contains("Points (Data)") && !screen.contains("Combined impact"), "{screen}");
     // The sheet alone touches nobody: no store has the group.
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("pop-up")
         .press("enter enter /")
         .type_text("points")

@@ -57,12 +57,12 @@ fn apply(driver: &mut Driver) {
 fn a_zone_admin_runs_a_review_at_80_columns() {
     let mut driver = zone_admin();
     driver.size(80, 24);
-    driver.press("0 backtab").seconds(1).press("n").type_text("q4");
+    driver.press("7 backtab").seconds(1).press("n").type_text("q4");
     driver.press("enter enter enter enter");
     apply(&mut driver);
     driver.press("1").seconds(2);
     assert_shows(&driver, &["review q4 is open"]);
-    driver.press("0 backtab").seconds(2);
+    driver.press("7 backtab").seconds(2);
     assert_shows(&driver, &["Progress by place", "zone:north"]);
     driver.press("enter").seconds(1);
     assert_shows(&driver, &["0 of 2 decided", "set Care", "none in", "undecided"]);
@@ -73,11 +73,11 @@ fn a_zone_admin_runs_a_review_at_80_columns() {
     apply(&mut driver);
     let sets = |driver: &Driver, user: &str| driver.world.org(ORG).users[user].more().sets.len();
     assert_eq!([sets(&driver, "kit"), sets(&driver, "lee")], [0, 1], "{}", driver.screen());
-    driver.press("0 backtab").seconds(1).press("enter").seconds(1).press("Y enter");
+    driver.press("7 backtab").seconds(1).press("enter").seconds(1).press("Y enter");
     apply(&mut driver);
-    driver.press("0 backtab").seconds(1).press("enter").seconds(1).press("C");
+    driver.press("7 backtab").seconds(1).press("enter").seconds(1).press("C");
     apply(&mut driver);
-    driver.press("0 backtab").seconds(1).press("enter").seconds(1);
+    driver.press("7 backtab").seconds(1).press("enter").seconds(1);
     assert_shows(&driver, &["closed", "2 of 2 decided", "✗ revoked", "✓ confirmed"]);
     driver.press("t");
     assert_shows(&driver, &["the review is closed"]);

@@ -20,7 +20,7 @@ fn a_staged_change_is_scheduled_listed_and_cancelled() {
     let mut driver = Driver::over(world);
     driver.size(160, 40);
     let stores = driver.world.org(ORG).stores.clone();
-    driver.press("3").seconds(1).press("space space A p").seconds(1);
+    driver.press("2").seconds(1).press("space space A p").seconds(1);
     driver.press("@").type_text("2020-01-01 10:00").press("enter enter");
     assert_shows(&driver, &["has passed"]);
     driver.press("esc @").type_text("31 December 24:00").press("enter");

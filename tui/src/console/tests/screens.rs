@@ -26,28 +26,28 @@ const WAYS: [Way; 12] = [
     Way {
         name: "groups",
         go: |d| {
-            d.press("2 down down");
+            d.press("4 down down");
         },
         slots: &[GROUPS],
     },
     Way {
         name: "allocate",
         go: |d| {
-            d.press("3 space space down space");
+            d.press("2 space space down space");
         },
         slots: &[STORES, TARGETS],
     },
     Way {
         name: "matrix",
         go: |d| {
-            d.press("2 end enter down w right b");
+            d.press("4 end enter down w right b");
         },
         slots: &[SHEET, RESOURCES],
     },
     Way {
         name: "endpoints",
         go: |d| {
-            d.press("2 end enter enter");
+            d.press("4 end enter enter");
         },
         slots: &[ENDPOINTS],
     },
@@ -61,7 +61,7 @@ const WAYS: [Way; 12] = [
     Way {
         name: "pending",
         go: |d| {
-            d.press("2 end enter down b p");
+            d.press("4 end enter down b p");
         },
         slots: &[QueryKey::Data(View::Pending, 0)],
     },
@@ -76,21 +76,21 @@ const WAYS: [Way; 12] = [
         name: "denies",
         go: |d| {
             calls(d);
-            d.press("7 down");
+            d.press("6 down");
         },
         slots: &[QueryKey::Data(View::Denies, 0)],
     },
     Way {
         name: "audit",
         go: |d| {
-            d.press("9 down");
+            d.press("7 down");
         },
         slots: &[QueryKey::Data(View::Audit, 0)],
     },
     Way {
         name: "credentials",
         go: |d| {
-            d.press("4 tab tab tab");
+            d.press(":credentials");
         },
         slots: &[QueryKey::Rows(View::Credentials, 0)],
     },
@@ -133,7 +133,7 @@ pub fn narrowed(driver: &mut Driver) {
         cells: vec![cell],
         widen: Vec::new(),
     });
-    driver.press("2 /").type_text("self").press("enter enter");
+    driver.press("4 /").type_text("self").press("enter enter");
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn with_data_at_four_sizes() {
 
 #[test]
 fn empty() {
-    for name in ["2", "3", "g", "8", "p", "6", "4", "5", "7", "9", "0", "0 tab"] {
+    for name in ["4", "2", "g", "8", "p", "5", "3", "4 tab", "6", "7", "7 tab", ":jobs"] {
         let world = bare();
         world.given(bailiwick_policy::command::Command::CreateOrg {
             org: super::world::ORG.parse().expect("a code"),
@@ -169,7 +169,7 @@ fn empty() {
         driver.send(crate::console::effect::Msg::Health(health));
         driver.settle();
         driver.press(name);
-        insta::assert_snapshot!(format!("empty-{}", name.replace(' ', "")), driver.screen());
+        insta::assert_snapshot!(format!("empty-{}", name.replace([' ', ':'], "")), driver.screen());
     }
 }
 
@@ -182,15 +182,15 @@ fn loading() {
         let mut driver = Driver::settled();
         driver.size(80, 24);
         let keys: &[&str] = match way.name {
-            "tree" => &["2", "2"],
-            "denies" => &["7"],
-            "audit" => &["9"],
-            "credentials" => &["4", "4", "4", "4"],
+            "tree" => &["2", "tab"],
+            "denies" => &["6"],
+            "audit" => &["7"],
+            "credentials" => &[":", "c", "r", "e", "d", "enter"],
             "narrowed" => continue,
-            "groups" => &["2"],
-            "allocate" => &["3"],
-            "matrix" => &["2", "enter"],
-            "endpoints" => &["2", "enter", "enter"],
+            "groups" => &["4"],
+            "allocate" => &["2"],
+            "matrix" => &["4", "enter"],
+            "endpoints" => &["4", "enter", "enter"],
             "cluster" => &["8"],
             _ => &[],
         };
@@ -236,15 +236,15 @@ fn failed() {
             .down
             .set(Some(CallError::new("internal", "the node cannot read its database")));
         let keys = match way.name {
-            "groups" => "2",
-            "allocate" => "3",
+            "groups" => "4",
+            "allocate" => "2",
             "matrix" => "g",
-            "endpoints" => "2",
+            "endpoints" => "4",
             "cluster" => "8",
             "tree" => "2 tab",
-            "denies" => "7",
-            "audit" => "9",
-            "credentials" => "4 tab tab tab",
+            "denies" => "6",
+            "audit" => "7",
+            "credentials" => ":credentials",
             "narrowed" => continue,
             _ => "R",
         };
@@ -256,16 +256,16 @@ fn failed() {
 #[test]
 fn overlays() {
     let shots: [(&str, &str); 10] = [
-        ("help", "3 ?"),
+        ("help", "2 ?"),
         ("palette", ":"),
-        ("new-group", "2 n"),
-        ("pick-zone", "3 f"),
-        ("pick-target", "3 space a"),
-        ("confirm-plain", "2 end enter down b p enter"),
-        ("confirm-loss", "2 end enter down n p enter"),
-        ("confirm-typed", "2 end = p enter"),
-        ("confirm-quit", "2 end = q"),
-        ("explain", "6"),
+        ("new-group", "4 n"),
+        ("pick-zone", "2 f"),
+        ("pick-target", "2 space a"),
+        ("confirm-plain", "4 end enter down b p enter"),
+        ("confirm-loss", "4 end enter down n p enter"),
+        ("confirm-typed", "4 end = p enter"),
+        ("confirm-quit", "4 end = q"),
+        ("explain", "x"),
     ];
     for (name, keys) in shots {
         let mut driver = Driver::settled();
@@ -279,7 +279,7 @@ fn overlays() {
     insta::assert_snapshot!("overlay-palette-found", driver.screen());
     let mut driver = Driver::settled();
     driver
-        .press("6")
+        .press("x")
         .type_text("till:north-4/t1")
         .press("enter")
         .type_text("post")
@@ -328,11 +328,11 @@ fn a_filter_in_force_is_always_seen() {
     let mut driver = Driver::settled();
     driver.size(60, 15);
     driver
-        .press("2 end enter e")
+        .press("4 end enter e")
         .type_text("Weekend stalls at the harbour and at the summer fair")
         .press("enter enter p enter y");
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("weekend")
         .press("enter enter /")
         .type_text("coupon")
@@ -346,7 +346,7 @@ fn states() {
     type Shot = (&'static str, fn(&mut Driver));
     let shots: [Shot; 10] = [
         ("conflict", |d| {
-            d.press("2 /")
+            d.press("4 /")
                 .type_text("self")
                 .press("enter e tab")
                 .type_text(" Mine.")
@@ -356,30 +356,30 @@ fn states() {
         }),
         ("remedies", |d| {
             calls(d);
-            d.press("7 x");
+            d.press("6 x");
         }),
         ("undo", |d| {
             narrowed_elsewhere(d);
-            d.press("9 z");
+            d.press("7 z");
         }),
         ("group-allocated", |d| {
-            d.press("2 /").type_text("self").press("enter A p");
+            d.press("4 /").type_text("self").press("enter A p");
         }),
         ("members", |d| {
             d.press("8 down down d");
         }),
         ("new-credential", |d| {
-            d.press("4 tab tab tab n");
+            d.press(":credentials n");
         }),
         ("endpoints-marked", |d| {
             narrowed(d);
             d.press("/").type_text("coupon").press("enter enter space space");
         }),
         ("store", |d| {
-            d.press("3 enter");
+            d.press("2 enter");
         }),
         ("store-managers", |d| {
-            d.press("3 enter tab tab tab");
+            d.press("2 enter tab tab tab");
         }),
         ("tree-groups", |d| {
             d.press("2 tab m down down right");
@@ -416,7 +416,7 @@ fn narrowed_elsewhere(driver: &mut Driver) {
 #[test]
 fn too_small_keeps_the_selection() {
     let mut driver = Driver::settled();
-    driver.press("3 space space");
+    driver.press("2 space space");
     driver.size(50, 10);
     insta::assert_snapshot!("too-small", driver.screen());
     driver.press("space");

@@ -54,7 +54,7 @@ fn every_section_is_named_at_80_columns() {
     driver.size(80, 24);
     let screen = driver.screen();
     for section in View::SECTIONS {
-        assert!(screen.contains(&format!("{}{}", section.digit, section.name)), "{screen}");
+        assert!(screen.contains(&format!("{} {}", section.digit, section.name)), "{screen}");
     }
 }
 
@@ -62,7 +62,7 @@ fn every_section_is_named_at_80_columns() {
 fn the_key_bar_keeps_filter_help_and_quit_and_omits_what_is_unavailable() {
     let mut driver = Driver::settled();
     driver.size(80, 24);
-    driver.press("3");
+    driver.press("2");
     let bar = key_bar(&driver);
     assert!(["/ Filter", "? Help", "q Quit"].iter().all(|hint| bar.contains(hint)), "{bar}");
     assert!(!bar.contains("Pending") && !bar.contains('('), "{bar}");
@@ -75,7 +75,7 @@ fn help_wraps_its_lines() {
     for size in [(60, 15), (80, 24), (160, 45)] {
         let mut driver = Driver::settled();
         driver.size(size.0, size.1);
-        driver.press("4 ?");
+        driver.press("3 ?");
         for _ in 0..12 {
             let screen = driver.screen();
             assert!(!screen.contains("… │") && !screen.contains("…│"), "{screen}");
@@ -89,7 +89,7 @@ fn a_message_does_not_follow_to_another_screen() {
     let mut driver = Driver::settled();
     driver.model.notify(Tone::Good, "all is well");
     assert!(driver.press("down").screen().contains("all is well"));
-    assert!(!driver.press("4").screen().contains("all is well"));
+    assert!(!driver.press("3").screen().contains("all is well"));
 }
 
 #[test]
@@ -118,21 +118,21 @@ fn the_palette_finds_objects_of_every_kind() {
 #[test]
 fn the_mouse_switches_sections_and_tabs() {
     let mut driver = Driver::settled();
-    click(&mut driver, "3 Stores");
+    click(&mut driver, "2 Stores");
     assert_eq!(driver.model.view, View::Allocate);
-    click(&mut driver, "Tills");
-    assert_eq!(driver.model.view, View::Tills);
+    click(&mut driver, "Places");
+    assert_eq!(driver.model.view, View::Tree);
     click(&mut driver, "? Help");
     assert!(matches!(driver.model.overlay, Some(Overlay::Help { .. })));
-    click(&mut driver, "4 Users");
-    assert_eq!(driver.model.view, View::Tills, "a dialog takes all clicks");
+    click(&mut driver, "3 People");
+    assert_eq!(driver.model.view, View::Tree, "a dialog takes all clicks");
 }
 
 #[test]
 fn the_mouse_selects_scrolls_and_opens_rows() {
     let mut driver = Driver::settled();
     let selected = |driver: &Driver| driver.model.row(STORES).map(|store| store.key());
-    driver.press("3");
+    driver.press("2");
     click(&mut driver, "east-17 ");
     assert_eq!(selected(&driver).as_deref(), Some("east-17"));
     mouse(&mut driver, MouseEventKind::ScrollUp, (10, 10));

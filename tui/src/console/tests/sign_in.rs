@@ -22,7 +22,7 @@ fn the_console_ends_with_a_valid_code_and_a_profile() {
 #[test]
 fn pending_changes_are_not_lost_to_a_sign_in() {
     let mut driver = console(retailer(), (100, 30));
-    driver.press("3 tab A ctrl-o");
+    driver.press("2 A ctrl-o");
     assert_shows(&driver, &["apply or discard the pending changes first"]);
     assert!(driver.model.overlay.is_none());
 }

@@ -53,7 +53,7 @@ fn frames_over_many_stores() {
     let mut driver = Driver::new(world, false);
     driver.size(200, 50);
     driver.settle();
-    driver.press("3");
+    driver.press("2");
     let mut terminal = Terminal::new(TestBackend::new(200, 50)).expect("a screen in memory");
     let (mut draws, mut keys, mut hanging) = (Vec::new(), Vec::new(), Vec::new());
     for key in [

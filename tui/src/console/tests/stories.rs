@@ -36,7 +36,7 @@ fn levels(driver: &Driver, id: &str, of: &str, class: Class) -> Levels {
 #[test]
 fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter");
+    driver.press("4 /").type_text("self").press("enter");
     assert_eq!(driver.model.rows(GROUPS).len(), 1);
     driver.press("enter");
     assert_eq!(
@@ -65,7 +65,7 @@ fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
 #[test]
 fn ag_16_ten_marked_stores_of_one_zone_are_one_change() {
     let mut driver = Driver::settled();
-    driver.press("3 f").type_text("north").press("enter");
+    driver.press("2 f").type_text("north").press("enter");
     assert_eq!(driver.model.filter_text(View::Allocate), "zone:north");
     assert!(driver.model.rows(STORES).iter().all(|row| row.key().starts_with("north-")));
     for _ in 0..10 {
@@ -88,7 +88,7 @@ fn ag_16_ten_marked_stores_of_one_zone_are_one_change() {
 #[test]
 fn what_is_sent_is_what_was_previewed() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p");
+    driver.press("4 end enter down b p");
     let staged = driver.model.stage.edits.first().expect("staged").clone();
     let Phase::Previewed(previewed) = staged.phase else { panic!("{:?}", staged.phase) };
     driver.press("enter y");
@@ -100,7 +100,7 @@ fn what_is_sent_is_what_was_previewed() {
 #[test]
 fn an_edit_after_the_preview_is_previewed_again_before_it_can_be_sent() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p");
+    driver.press("4 end enter down b p");
     driver.press("- down w");
     assert!(matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Staged)));
     driver.press("p enter");
@@ -111,7 +111,7 @@ fn an_edit_after_the_preview_is_previewed_again_before_it_can_be_sent() {
 fn enter_before_the_preview_is_there_confirms_once_it_is() {
     for (then, confirms) in [("", true), ("down", false)] {
         let mut driver = Driver::settled();
-        driver.press("2 end enter down b");
+        driver.press("4 end enter down b");
         ["p", "enter", then]
             .iter()
             .filter(|key| !key.is_empty())
@@ -130,7 +130,7 @@ fn enter_before_the_preview_is_there_confirms_once_it_is() {
 fn a_loss_starts_on_cancel() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("self")
         .press("enter enter /")
         .type_text("coupon")
@@ -144,7 +144,7 @@ fn a_loss_starts_on_cancel() {
 #[test]
 fn ag_21_a_new_default_wants_the_code_of_the_org_typed() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("self").press("enter = p enter");
+    driver.press("4 /").type_text("self").press("enter = p enter");
     driver.type_text("harb").press("enter");
     assert!(driver.sent.is_empty(), "half a code is none");
     driver.press("enter").type_text(ORG).press("enter");
@@ -156,7 +156,7 @@ fn ag_21_a_new_default_wants_the_code_of_the_org_typed() {
 #[test]
 fn ag_11_a_built_in_shows_why_it_cannot_be_edited() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("pos").press("enter enter w");
+    driver.press("4 /").type_text("pos").press("enter enter w");
     assert!(driver.model.stage.edits.is_empty());
     assert!(driver.screen().contains("built-in groups are read-only"), "{}", driver.screen());
 }
@@ -164,7 +164,7 @@ fn ag_11_a_built_in_shows_why_it_cannot_be_edited() {
 #[test]
 fn nothing_is_sent_from_a_read_only_console() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     // Even a confirmation that was open already stops at the boundary.
     driver.model.read_only = true;
     driver.press("enter");
@@ -176,7 +176,7 @@ fn nothing_is_sent_from_a_read_only_console() {
 #[test]
 fn a_conflict_keeps_the_edit() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     let other = Command::EditGroup {
         widen: Vec::new(),
         org: ORG.parse().expect("a code"),
@@ -200,7 +200,7 @@ fn a_conflict_keeps_the_edit() {
 #[test]
 fn an_unknown_outcome_is_asked_for_until_it_is_known() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let staged = driver.model.stage.edits.first().expect("it isn't forgotten").clone();
@@ -231,7 +231,7 @@ fn an_unknown_outcome_is_asked_for_until_it_is_known() {
 #[test]
 fn an_unknown_outcome_can_be_sent_again_under_its_own_id() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     let id = driver
@@ -250,7 +250,7 @@ fn an_unknown_outcome_can_be_sent_again_under_its_own_id() {
 #[test]
 fn stale_answers_are_dropped() {
     let mut driver = Driver::settled();
-    driver.press("2 /");
+    driver.press("4 /");
     let mut asked = Vec::new();
     for key in ["s", "e"] {
         let effects = update(&mut driver.model, Msg::Input(event_of(key)));
@@ -276,7 +276,7 @@ fn stale_answers_are_dropped() {
 #[test]
 fn keys_typed_ahead_of_a_list_wait_for_it() {
     let mut driver = Driver::settled();
-    driver.press("3");
+    driver.press("2");
     // The filter's answer is still on its way when the first mark is typed: it must not hit a row
     // of the old list.
     for key in ["/", "z", "o", "n", "e", ":", "w", "e", "s", "t", "enter", "space", "space", "a"] {
@@ -300,7 +300,7 @@ fn keys_typed_ahead_of_a_list_wait_for_it() {
 #[test]
 fn keys_typed_ahead_of_marks_wait_for_them() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("zone:west").press("enter");
+    driver.press("2 /").type_text("zone:west").press("enter");
     for key in ["*", "a"] {
         driver.send(Msg::Input(event_of(key)));
     }
@@ -316,7 +316,7 @@ fn keys_typed_ahead_of_marks_wait_for_them() {
 #[test]
 fn keys_typed_ahead_of_the_audit_wait_for_it() {
     let mut driver = Driver::settled();
-    for key in ["9", "down"] {
+    for key in ["7", "down"] {
         driver.send(Msg::Input(event_of(key)));
     }
     assert_eq!((driver.model.cursor(View::Audit).at, driver.model.typeahead.len()), (0, 1));
@@ -327,7 +327,7 @@ fn keys_typed_ahead_of_the_audit_wait_for_it() {
 #[test]
 fn enter_typed_ahead_in_a_picker_chooses_what_was_typed() {
     let mut driver = Driver::settled();
-    driver.press("3 a");
+    driver.press("2 a");
     for key in ["i", "n", "s", "t", "o", "enter", "p"] {
         driver.send(Msg::Input(event_of(key)));
     }
@@ -336,7 +336,7 @@ fn enter_typed_ahead_in_a_picker_chooses_what_was_typed() {
     assert_eq!(driver.model.view, View::Pending, "what was typed behind it came behind it");
     assert!(driver.screen().contains("Allocate Instore to 1 store"), "{}", driver.screen());
     // Esc gives up waiting, and nothing is chosen later.
-    driver.press("3 a");
+    driver.press("2 a");
     for key in ["p", "o", "s", "enter", "esc"] {
         driver.send(Msg::Input(event_of(key)));
     }
@@ -347,7 +347,7 @@ fn enter_typed_ahead_in_a_picker_chooses_what_was_typed() {
 #[test]
 fn a_paste_waits_behind_the_keys_typed_before_it() {
     let mut driver = Driver::settled();
-    ["3", "a"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
+    ["2", "a"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
     driver.send(Msg::Input(Event::Paste("self-checkout".into())));
     driver.send(Msg::Input(event_of("enter")));
     driver.settle();
@@ -358,7 +358,7 @@ fn a_paste_waits_behind_the_keys_typed_before_it() {
 #[test]
 fn marks_hidden_by_a_filter_are_counted() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("zone:east").press("enter space space");
+    driver.press("2 /").type_text("zone:east").press("enter space space");
     driver.press("esc /").type_text("zone:west").press("enter space");
     assert_eq!((driver.model.marks(View::Allocate).len(), marks_hidden(&driver.model)), (3, 2));
     assert!(driver.screen().contains("2 hidden by the filter"), "{}", driver.screen());
@@ -369,7 +369,7 @@ fn marks_hidden_by_a_filter_are_counted() {
 #[test]
 fn stores_are_filtered_by_the_name_of_a_group_too() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("group:Self-checkout").press("enter space");
+    driver.press("2 /").type_text("group:Self-checkout").press("enter space");
     assert_eq!(
         (driver.model.rows(STORES).len(), marks_hidden(&driver.model)),
         (11, 0),
@@ -387,7 +387,7 @@ fn only_active_groups_are_offered_and_a_staged_one_is_shown_by_its_name() {
     });
     let mut driver = Driver::over(world);
     driver.size(200, 50);
-    driver.press("3 a");
+    driver.press("2 a");
     let offered: Vec<String> =
         driver.model.rows(QueryKey::Picker).iter().map(|row| row.key()).collect();
     assert!(offered.len() == 5 && !offered.contains(&"pop-up".to_owned()), "{offered:?}");
@@ -400,7 +400,7 @@ fn only_active_groups_are_offered_and_a_staged_one_is_shown_by_its_name() {
 #[test]
 fn a_range_marks_both_ends_and_what_lies_between() {
     let mut driver = Driver::settled();
-    driver.press("3 down down space up up v down down down up esc");
+    driver.press("2 down down space up up v down down down up esc");
     assert_eq!(
         driver.model.marks(View::Allocate).len(),
         1,
@@ -415,7 +415,7 @@ fn a_range_marks_both_ends_and_what_lies_between() {
 #[test]
 fn rows_columns_and_ranges_of_the_matrix_are_filled() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter | w");
+    driver.press("4 end enter | w");
     let staged = |driver: &Driver| {
         let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
         cells.map_or(0, |cells| cells.cells.len())
@@ -431,7 +431,7 @@ fn rows_columns_and_ranges_of_the_matrix_are_filled() {
 fn a_selected_row_or_column_is_that_of_the_cursor() {
     let edited = |keys: &str| -> Vec<(String, u8)> {
         let mut driver = Driver::settled();
-        driver.press("2 end enter").press(keys);
+        driver.press("4 end enter").press(keys);
         let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
         cells.into_iter().flat_map(|cells| cells.cells.keys().cloned()).collect()
     };
@@ -443,7 +443,7 @@ fn a_selected_row_or_column_is_that_of_the_cursor() {
 #[test]
 fn setting_a_cell_back_unstages_it() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down w");
+    driver.press("4 end enter down w");
     assert_eq!(driver.model.stage.edits.len(), 1);
     driver.press("u");
     assert!(driver.model.stage.edits.is_empty());
@@ -452,7 +452,7 @@ fn setting_a_cell_back_unstages_it() {
 #[test]
 fn failover_is_seen_and_nothing_typed_is_lost() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b").press("2 n").type_text("Night shift");
+    driver.press("4 end enter down b").press("4 n").type_text("Night shift");
     driver.cut();
     driver.settle();
     assert!(driver.screen().contains("not connected"), "{}", driver.screen());
@@ -475,7 +475,7 @@ fn failover_is_seen_and_nothing_typed_is_lost() {
 #[test]
 fn esc_stops_waiting_after_a_second() {
     let mut driver = Driver::settled();
-    driver.send(Msg::Input(event_of("2")));
+    driver.send(Msg::Input(event_of("4")));
     driver.drop_reads(GROUPS);
     driver.settle();
     driver.wait(1_500);
@@ -491,7 +491,7 @@ fn esc_stops_waiting_after_a_second() {
 #[test]
 fn somebody_elses_change_is_seen_and_freeze_holds_it_off() {
     let mut driver = Driver::settled();
-    driver.press("2").seconds(2);
+    driver.press("4").seconds(2);
     let rename = |name: &str| Command::EditGroup {
         widen: Vec::new(),
         org: ORG.parse().expect("a code"),
@@ -521,7 +521,7 @@ fn somebody_elses_change_is_seen_and_freeze_holds_it_off() {
 #[test]
 fn a_resource_is_found_by_its_endpoint_and_shows_it() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter /").type_text("redeem").press("enter");
+    driver.press("4 end enter /").type_text("redeem").press("enter");
     let found: Vec<String> = driver.model.rows(RESOURCES).iter().map(|row| row.key()).collect();
     assert_eq!(found, ["Coupon", "Points"]);
     driver.press("enter");
@@ -531,14 +531,14 @@ fn a_resource_is_found_by_its_endpoint_and_shows_it() {
 #[test]
 fn ag_10_a_resource_that_the_catalogue_lacks_is_shown_inert() {
     let mut driver = Driver::settled();
-    driver.press("2 /").type_text("pos").press("enter enter");
+    driver.press("4 /").type_text("pos").press("enter enter");
     assert!(driver.screen().contains("no effect (not in the catalogue)"), "{}", driver.screen());
 }
 
 #[test]
 fn suspending_a_store_is_staged_and_taken_back_by_the_same_key() {
     let mut driver = Driver::settled();
-    driver.press("3 A");
+    driver.press("2 A");
     assert_eq!(driver.model.stage.edits.len(), 1);
     driver.press("A");
     assert!(driver.model.stage.edits.is_empty());
@@ -548,7 +548,7 @@ fn suspending_a_store_is_staged_and_taken_back_by_the_same_key() {
 
 #[test]
 fn what_is_to_be_suspended_says_so_in_its_row() {
-    for view in ["3 tab", "3 tab tab", "4"] {
+    for view in ["2", ":tills", "3"] {
         let mut driver = Driver::settled();
         driver.press(view).press("A");
         let screen = driver.screen();
@@ -562,7 +562,7 @@ fn what_is_to_be_suspended_says_so_in_its_row() {
 #[test]
 fn a_store_that_is_to_be_moved_says_so_in_its_row() {
     let mut driver = Driver::settled();
-    driver.press("3 m").type_text("west").press("enter");
+    driver.press("2 m").type_text("west").press("enter");
     let row = |driver: &Driver| {
         driver.screen().lines().find(|line| line.contains("± east-1 ")).map(str::to_owned)
     };
@@ -575,7 +575,7 @@ fn a_store_that_is_to_be_moved_says_so_in_its_row() {
 fn marked_stores_are_suspended_or_moved_as_one_change() {
     let mut driver = Driver::settled();
     let sent = |driver: &Driver| driver.sent.last().map(|sent| decode_command(&sent.command));
-    driver.press("3 space space up A");
+    driver.press("2 space space up A");
     assert!(driver.model.marks(View::Allocate).is_empty(), "{}", driver.screen());
     driver.press("A");
     assert_eq!(
@@ -591,7 +591,7 @@ fn marked_stores_are_suspended_or_moved_as_one_change() {
         "{:?}",
         sent(&driver)
     );
-    driver.press("3 home space space m").type_text("west").press("enter p");
+    driver.press("2 home space space m").type_text("west").press("enter p");
     apply(&mut driver);
     assert!(
         matches!(sent(&driver), Some(Ok(Command::PutStores { rows, .. })) if rows.len() == 2),
@@ -612,9 +612,9 @@ fn marked_stores_are_suspended_or_moved_as_one_change() {
 #[test]
 fn pending_starts_on_what_was_staged_or_extended_last() {
     let mut driver = Driver::settled();
-    driver.press("3 a").type_text("pop-up").press("enter A p");
+    driver.press("2 a").type_text("pop-up").press("enter A p");
     assert_eq!(driver.model.cursor(View::Pending).at, 1, "{}", driver.screen());
-    driver.press("3 down a").type_text("pop-up").press("enter p");
+    driver.press("2 down a").type_text("pop-up").press("enter p");
     assert_eq!(
         (driver.model.stage.edits.len(), driver.model.cursor(View::Pending).at),
         (2, 0),
@@ -626,7 +626,7 @@ fn pending_starts_on_what_was_staged_or_extended_last() {
 #[test]
 fn esc_leads_from_the_groups_of_allocate_to_its_stores() {
     let mut driver = Driver::settled();
-    driver.press("3 tab esc");
+    driver.press("2 esc");
     assert_eq!(
         (driver.model.view, driver.model.panes.get(&View::Allocate)),
         (View::Allocate, Some(&0)),
@@ -638,7 +638,7 @@ fn esc_leads_from_the_groups_of_allocate_to_its_stores() {
 #[test]
 fn quitting_asks_while_anything_is_staged() {
     let mut driver = Driver::settled();
-    driver.press("3 A q");
+    driver.press("2 A q");
     assert!(!driver.model.quit);
     driver.press("enter");
     assert!(!driver.model.quit, "Cancel has the focus");
@@ -670,7 +670,7 @@ fn with_stores(count: u32) -> Fake {
 #[test]
 fn a_long_list_is_a_window() {
     let mut driver = Driver::over(with_stores(1_900));
-    driver.press("3");
+    driver.press("2");
     for _ in 0..60 {
         driver.press("pgdn");
         let list = driver.model.lists.get(&STORES).expect("the stores");
@@ -724,7 +724,7 @@ fn a_range_whose_start_is_out_of_reach_does_nothing() {
     let world = with_stores(1_900);
     for key in ["space", "a", "C", "o", "A", "m"] {
         let mut driver = Driver::over(world.copy());
-        driver.press("3 space v end").press(key);
+        driver.press("2 space v end").press(key);
         assert!(driver.screen().contains("the range is too long"), "{key}: {}", driver.screen());
         assert!(
             driver.model.stage.edits.is_empty()
@@ -746,7 +746,7 @@ fn a_range_whose_start_is_out_of_reach_does_nothing() {
 #[test]
 fn a_key_behind_a_jump_waits_for_the_rows_there() {
     let mut driver = Driver::over(with_stores(1_900));
-    driver.press("3");
+    driver.press("2");
     ["end", "space"].iter().for_each(|key| driver.send(Msg::Input(event_of(key))));
     assert!(driver.model.marks(View::Allocate).is_empty(), "the last row isn't there yet");
     driver.settle();
@@ -777,7 +777,7 @@ fn pasted_control_characters_are_blanks_and_a_paste_goes_nowhere_without_a_line(
     let mut driver = Driver::settled();
     driver.send(Msg::Input(Event::Paste("q".into())));
     assert!(!driver.model.quit);
-    driver.press("2 /");
+    driver.press("4 /");
     driver.send(Msg::Input(Event::Paste("self\u{1b}[31m\n".into())));
     assert_eq!(driver.model.filter_text(View::Groups), "self [31m");
     driver.send(Msg::Input(Event::Paste("north-12 ".repeat(500))));
@@ -851,10 +851,10 @@ fn a_group_made_from_a_log_says_that_it_leaves_calls_out() {
 fn a_refused_receipt_is_dropped_whatever_the_message_says() {
     let keeps_receipt = |code: &str, message: &str| {
         let mut driver = Driver::settled();
-        driver.press("2 end enter down b p enter y");
+        driver.press("4 end enter down b p enter y");
         assert!(driver.model.receipt.is_some());
         driver.world.down.set(Some(crate::api::CallError::new(code, message)));
-        driver.press("4");
+        driver.press("3");
         driver.model.receipt.is_some()
     };
     assert!(!keeps_receipt("bad_request", "a backup was restored"));
@@ -864,9 +864,9 @@ fn a_refused_receipt_is_dropped_whatever_the_message_says() {
 #[test]
 fn what_is_committed_is_read_back_at_its_receipt() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter y");
+    driver.press("4 end enter down b p enter y");
     let receipt = driver.model.receipt.clone().expect("a receipt");
-    let effects = update(&mut driver.model, Msg::Input(event_of("3")));
+    let effects = update(&mut driver.model, Msg::Input(event_of("2")));
     let mut lists = effects.iter().filter_map(|effect| match effect {
         Effect::Read { read: Read::List(_, at), .. } => Some(at),
         _ => None,
@@ -877,7 +877,7 @@ fn what_is_committed_is_read_back_at_its_receipt() {
 #[test]
 fn an_answer_of_another_kind_than_asked_for_is_harmless() {
     let mut driver = Driver::settled();
-    let effects = update(&mut driver.model, Msg::Input(event_of("2")));
+    let effects = update(&mut driver.model, Msg::Input(event_of("4")));
     for effect in effects {
         if let Effect::Read { ticket, .. } = effect {
             driver.send(Msg::Reply { ticket, result: Ok(Response::ListAll(Vec::new(), false)) });
@@ -890,7 +890,7 @@ fn an_answer_of_another_kind_than_asked_for_is_harmless() {
 #[test]
 fn lists_are_in_the_order_in_which_people_count_and_sorted_by_their_columns() {
     let mut driver = Driver::settled();
-    driver.press("3");
+    driver.press("2");
     let keys =
         |driver: &Driver| driver.model.rows(STORES).iter().map(|row| row.key()).collect::<Vec<_>>();
     let plain = keys(&driver);
@@ -914,7 +914,7 @@ fn lists_are_in_the_order_in_which_people_count_and_sorted_by_their_columns() {
 #[test]
 fn a_list_too_long_to_hold_says_how_to_sort_it() {
     let mut driver = Driver::over(with_stores(900));
-    driver.press("3 s");
+    driver.press("2 s");
     assert!(driver.screen().contains("too long to sort; filter it first"), "{}", driver.screen());
     driver.press("/").type_text("zone:east").press("enter s");
     assert!(driver.screen().contains("name↑"), "{}", driver.screen());
@@ -923,7 +923,7 @@ fn a_list_too_long_to_hold_says_how_to_sort_it() {
 #[test]
 fn a_store_has_a_page_of_its_own() {
     let mut driver = Driver::settled();
-    driver.press("3 /").type_text("group:=self-checkout").press("enter enter");
+    driver.press("2 /").type_text("group:=self-checkout").press("enter enter");
     assert_eq!(driver.model.view, View::Stores);
     assert!(
         driver.screen().contains("Access group  Self-checkout")
@@ -940,7 +940,7 @@ fn a_store_has_a_page_of_its_own() {
 #[test]
 fn enter_goes_from_a_group_to_the_tills_of_its_store() {
     let mut driver = Driver::settled();
-    driver.press("2 end right tab enter");
+    driver.press("4 end right tab enter");
     assert!(
         driver.model.view == View::Groups && driver.screen().contains("Self-checkout › north-4"),
         "{}",
@@ -952,7 +952,7 @@ fn enter_goes_from_a_group_to_the_tills_of_its_store() {
 fn a_till_is_made_where_the_tills_of_a_store_are() {
     let mut driver = Driver::settled();
     driver
-        .press("3 enter right tab n")
+        .press("2 enter right tab n")
         .type_text("t9")
         .press("enter")
         .type_text("Back till")

@@ -15,7 +15,7 @@ fn drawn(theme: ThemeName) -> Buffer {
     let mut driver = Driver::settled();
     driver.size(100, 20);
     driver.model.theme = Theme::new(theme, Background::Dark);
-    driver.press("2 end enter down w v down");
+    driver.press("4 end enter down w v down");
     let mut terminal = Terminal::new(TestBackend::new(100, 20)).expect("a screen in memory");
     terminal.draw(|frame| view(&driver.model, frame)).expect("it draws").buffer.clone()
 }

@@ -45,22 +45,22 @@ fn an_edit_of_ticks_names_only_those_that_it_changes() {
         }
     };
     assert_eq!(
-        named("5 tab / o r d e r s enter enter /", "notes.mine", "enter space p"),
+        named("4 tab tab / o r d e r s enter enter /", "notes.mine", "enter space p"),
         (Verb::Add, 1)
     );
-    assert_eq!(named("5 tab e", "Orders and notes", "enter enter p"), (Verb::Add, 0));
-    assert_eq!(named("5 tab enter /", "notes.mine", "enter space p"), (Verb::Remove, 1));
+    assert_eq!(named("4 tab tab e", "Orders and notes", "enter enter p"), (Verb::Add, 0));
+    assert_eq!(named("4 tab tab enter /", "notes.mine", "enter space p"), (Verb::Remove, 1));
 }
 
 #[test]
 fn what_is_staged_is_taken_back_though_others_have_done_it_meanwhile() {
     let mut driver = Driver::settled();
-    driver.press("3 A");
+    driver.press("2 A");
     let store = driver.model.item().expect("a store").key();
     others(&mut driver, Command::Suspend { target: ObjectId::Store(id(ORG), id(&store)) });
     driver.press("A");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
-    driver.press("2 /").type_text("pop").press("enter A");
+    driver.press("4 /").type_text("pop").press("enter A");
     others(&mut driver, Command::DeactivateGroup { org: id(ORG), group: "pop-up".into() });
     driver.press("A");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
@@ -69,7 +69,7 @@ fn what_is_staged_is_taken_back_though_others_have_done_it_meanwhile() {
 #[test]
 fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
     let mut driver = Driver::settled();
-    driver.press("3 space space a").type_text("click").press("enter");
+    driver.press("2 space space a").type_text("click").press("enter");
     others(
         &mut driver,
         Command::Remove { target: ObjectId::Store(id(ORG), id("east-1")), force: true },
@@ -93,7 +93,7 @@ fn an_allocation_goes_on_without_a_store_that_others_have_removed() {
 fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
     for (key, picked) in [("A", ""), ("m", "west")] {
         let mut driver = Driver::settled();
-        driver.press("3 space space").press(key);
+        driver.press("2 space space").press(key);
         if !picked.is_empty() {
             driver.type_text(picked).press("enter");
         }
@@ -124,7 +124,7 @@ fn stores_are_suspended_or_moved_without_one_that_others_have_removed() {
 #[test]
 fn a_list_that_others_have_changed_is_not_written_back() {
     let mut driver = Driver::over(staffed());
-    driver.press("4 /").type_text("mia").press("enter e tab tab tab").type_text("zone:east");
+    driver.press("3 /").type_text("mia").press("enter e tab tab tab").type_text("zone:east");
     let row = UserRow {
         places: Field::To(vec![id("zone:north"), id("zone:west")]),
         ..UserRow::new(id("mia"))
@@ -144,20 +144,20 @@ fn a_list_that_others_have_changed_is_not_written_back() {
 #[test]
 fn after_a_proposal_z_undoes_nothing_older() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p");
+    driver.press("4 end enter down b p");
     apply(&mut driver);
-    driver.press("3 A");
+    driver.press("2 A");
     driver.model.stage.edits[0].propose = true;
     driver.press("p");
     apply(&mut driver);
     driver.press("z");
-    assert!(driver.screen().contains("press 9 for the audit log"), "{}", driver.screen());
+    assert!(driver.screen().contains("press 7 for the audit log"), "{}", driver.screen());
 }
 
 #[test]
 fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     driver.write_fate = Some(SubmitOutcome::Unknown("the connection broke".into()));
     driver.press("enter");
     driver.write_fate = None;
@@ -172,7 +172,7 @@ fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
         job: None,
     };
     let _written = now(driver.world.submit(request));
-    driver.press("3 A p down");
+    driver.press("2 A p down");
     apply(&mut driver);
     let last = driver.model.last_commit.clone();
     driver.waiting.push_back(Effect::AskOutcome { id: sent.id, delay_ms: 0 });
@@ -185,7 +185,7 @@ fn z_undoes_the_last_change_though_the_outcome_of_an_earlier_one_comes_later() {
 fn an_edit_that_others_have_made_already_does_not_vanish_without_a_word() {
     let mut driver = Driver::settled();
     driver
-        .press("2 /")
+        .press("4 /")
         .type_text("self")
         .press("enter enter /")
         .type_text("points")
@@ -207,7 +207,7 @@ fn an_edit_that_others_have_made_already_does_not_vanish_without_a_word() {
 #[test]
 fn a_late_answer_cancels_no_confirmation() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b").wait(6_000);
+    driver.press("4 end enter down b").wait(6_000);
     let is_late =
         |effect: &Effect| matches!(effect, Effect::Read { ticket, .. } if ticket.key == SHEET);
     let (late, rest): (Vec<Effect>, Vec<Effect>) =
@@ -225,7 +225,7 @@ fn a_late_answer_cancels_no_confirmation() {
 #[test]
 fn a_confirmation_that_sends_nothing_says_so() {
     let mut driver = Driver::settled();
-    driver.press("2 end enter down b p enter");
+    driver.press("4 end enter down b p enter");
     driver.model.stage.edits[0].phase = Phase::Staged;
     driver.press("enter");
     assert!(
@@ -240,20 +240,20 @@ fn a_confirmation_that_sends_nothing_says_so() {
 fn a_store_that_is_lent_already_is_said_to_be_so() {
     let mut driver = Driver::settled();
     driver
-        .press("3 enter L")
+        .press("2 enter L")
         .type_text("pop-up")
         .press("enter enter")
         .type_text("a till broke")
         .press("enter");
     apply(&mut driver);
-    driver.press("3 enter L");
+    driver.press("2 enter L");
     assert!(driver.screen().contains("Break-glass is already active"), "{}", driver.screen());
 }
 
 #[test]
 fn an_edit_is_proposed_only_while_the_org_wants_that() {
     let mut driver = Driver::settled();
-    driver.press("3 A");
+    driver.press("2 A");
     driver.model.stage.edits[0].propose = true;
     driver.press("p");
     assert!(driver.screen().contains("Propose: Suspend"), "{}", driver.screen());

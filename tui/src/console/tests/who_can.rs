@@ -181,7 +181,7 @@ fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
     driver.size(80, 24);
     let denied = driver.world.revision();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
-    driver.press("7");
+    driver.press("6");
     assert_shows(&driver, &[&format!("s r{denied} till:north-4/t1")], &[]);
     driver.press("enter");
     assert_shows(&driver, &[&format!("✗ DENY at r{denied}"), "Suggested fixes"], &["Since then"]);
@@ -194,7 +194,7 @@ fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
         observe: false,
     });
     let since = format!("✓ permitted since r{}", driver.world.revision());
-    driver.press("7 enter");
+    driver.press("6 enter");
     let shown = [&format!("✗ DENY at r{denied}"), &since, "allocate store:north-4, by"];
     assert_shows(&driver, &shown, &["Suggested fix"]);
 }
@@ -205,13 +205,13 @@ fn a_zone_admin_sees_their_own_denials_holders_and_audit_entries() {
     world.call_endpoint(ORG, "north-4/t1", "GET", "/v2/nothing", 1);
     world.call_endpoint(ORG, "south-2/t1", "GET", "/v2/nothing", 1);
     let mut driver = Driver::over(as_nora(world));
-    driver.press("7");
+    driver.press("6");
     assert_shows(&driver, &["Denials in your scope", "till:north-4/t1"], &["south-2"]);
     driver.press("W");
     assert_shows(&driver, &["Nobody may do this here"], &["user:"]);
     driver.press("e").type_text("approve goodwill points").press("enter");
     assert_shows(&driver, &["2 subjects in your scope", "user:kit"], &["user:sid", "user:ines"]);
-    driver.press("9 down");
+    driver.press("7 down");
     assert_shows(
         &driver,
         &["created Kit Arden", "allocated Self-checkout"],

@@ -9,7 +9,7 @@ use crate::console::screen::View;
 #[test]
 fn job_stores_that_differ_from_their_zone_return_to_the_default() {
     let mut driver = Driver::settled();
-    driver.press("6 backtab");
+    driver.press(":matrix-zones");
     assert_eq!(driver.model.view, View::ZoneMatrix);
     assert_shows(&driver, &["Zones × Access groups", "POS ★", "▲"], &[]);
     driver.press("down right right");
@@ -18,13 +18,13 @@ fn job_stores_that_differ_from_their_zone_return_to_the_default() {
     assert_eq!(driver.model.view, View::Allocate);
     driver.press("* C");
     apply(&mut driver);
-    driver.press("6 backtab");
+    driver.press(":matrix-zones");
     assert_shows(&driver, &["Zones × Access groups"], &["Self-checkout"]);
 }
 
 #[test]
 fn a_zone_admin_sees_only_their_zones() {
     let mut driver = admin_of("zone:north");
-    driver.press("6 backtab");
+    driver.press(":matrix-zones");
     assert_shows(&driver, &["North of England", "The Dales"], &["Eastern Counties"]);
 }

@@ -138,7 +138,7 @@ fn actions_here(model: &Model) -> Vec<Entry> {
 /// The actions of the other screens.
 fn actions_elsewhere(model: &Model) -> Vec<Entry> {
     let mut entries = Vec::new();
-    let views = View::SECTIONS.iter().flat_map(|section| section.views);
+    let views = View::ALL.iter().filter(|view| view.section().is_some());
     for &view in views.filter(|view| **view != model.view) {
         for (is_own, row, keys) in model.keymap.of_view(view) {
             let is_generic = row.moves || matches!(row.name, "open" | "filter");

@@ -8,6 +8,7 @@ use super::canvas::{Canvas, width};
 use super::dialog::typed;
 use crate::console::model::Model;
 use crate::console::mouse::Target;
+use crate::console::navigation::tabs_of;
 use crate::console::screen::{Section, View};
 
 /// Draws a row of tabs, with the active one in brackets. If they don't fit, the first ones scroll
@@ -80,9 +81,10 @@ pub fn views(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let trail = (model.view.screen().trail)(model);
     let used = match model.view.section() {
         Some(section) if trail.len() <= 1 => {
+            let views = tabs_of(model, section);
             let tabs: Vec<_> =
-                section.views.iter().map(|view| (view.title(), Target::View(*view))).collect();
-            let active = section.views.iter().position(|view| *view == model.view).unwrap_or(0);
+                views.iter().map(|view| (view.title(), Target::View(*view))).collect();
+            let active = views.iter().position(|view| *view == model.view).unwrap_or(0);
             draw(canvas, room, &tabs, active)
         }
         _ => {

@@ -265,7 +265,7 @@ pub fn recent_changes(model: &Model) -> Pane {
     };
     let empty = match summary(model) {
         None => "No changes received yet",
-        Some(_) if model.sees_all() => "No recent changes. Press 9 for the audit log.",
+        Some(_) if model.sees_all() => "No recent changes. Press 7 for the audit log.",
         Some(_) => "No recent changes are visible to you",
     };
     Pane { note: note.to_owned(), ..list(model, "Recent changes", String::new(), lines, empty) }

@@ -102,7 +102,7 @@ pub(super) fn notes(model: &Model, response: &Response, at: usize) -> Vec<TextLi
                 let object =
                     record(model).and_then(id).map(|id| id.to_string()).unwrap_or_default();
                 let note =
-                    format!("For older changes, filter the audit log (9) by object:{object}");
+                    format!("For older changes, filter the audit log (7) by object:{object}");
                 notes.push((note, theme.dim));
             }
             if reply.object.is_none() {
