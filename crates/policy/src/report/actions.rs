@@ -12,6 +12,7 @@ use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use super::entitlements::Held;
+use super::limit::Limit;
 use super::split::places_of_rule;
 use crate::authority::visibility::{Viewer, visible};
 use crate::decide::evaluate::people::named_place;
@@ -145,6 +146,17 @@ impl GroupActions {
     /// The limits of one action, such as `<= 50 +2` or `any`. Empty if the group lacks it.
     pub fn cell(&self, action: &(EntityId, Arc<str>)) -> String {
         Vec::from_iter(self.rows(action).into_iter().map(|it| it.limit.as_str())).join(", ")
+    }
+}
+
+impl ActionRight {
+    /// The conditions as a person would say them.
+    pub fn words(&self) -> Limit {
+        let mut limit = Limit::of_conditions(&self.conditions);
+        if self.own_only {
+            limit.also.insert(0, "only their own".to_owned());
+        }
+        limit
     }
 }
 

@@ -21,6 +21,8 @@ pub mod history;
 pub mod holders;
 pub mod impact;
 pub mod inherited;
+#[doc(hidden)]
+pub mod limit;
 pub mod lint;
 pub mod list;
 mod managers;
