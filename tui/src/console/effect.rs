@@ -21,8 +21,8 @@ use bailiwick_rpc::api::{
     WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use bailiwick_rpc::call::{
-    ActionMatrixReply, ActionMatrixRequest, FollowersReply, FollowersRequest, SummariesRequest,
-    TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
+    ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, FollowersReply,
+    FollowersRequest, SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
 };
 use crossterm::event::Event;
 
@@ -69,6 +69,7 @@ pub enum Read {
     ZoneGroups(ZoneGroupsRequest),
     Followers(FollowersRequest),
     ActionMatrix(ActionMatrixRequest),
+    Actions(ActionsRequest),
     RevisionAt(RevisionAtRequest),
     DecisionHistory(DecisionHistoryRequest),
     Denials(DenialsRequest),
@@ -123,6 +124,7 @@ pub enum Response {
     ZoneGroups(ZoneGroupsReply),
     Followers(FollowersReply),
     ActionMatrix(ActionMatrixReply),
+    Actions(ActionsReply),
     RevisionAt(Box<RevisionAtReply>),
     DecisionHistory(Box<DecisionHistoryReply>),
     Denials(Box<DenialsReply>),

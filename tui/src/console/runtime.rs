@@ -372,6 +372,7 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Followers(request) => api.call(request).await.map(Response::Followers),
         Read::ZoneGroups(request) => api.call(request).await.map(Response::ZoneGroups),
         Read::ActionMatrix(request) => api.call(request).await.map(Response::ActionMatrix),
+        Read::Actions(request) => api.call(request).await.map(Response::Actions),
         Read::AuditEntry(revision) => api
             .call(AuditEntryRequest::new(revision))
             .await

@@ -426,6 +426,17 @@ fn other(noun: &str, name: &str) -> Option<Field> {
             "Such as resource.amount <= 50, or creator != subject. Optional.",
             Kind::Checked(|text| bailiwick_policy::condition::parse_all(text).map(drop)),
         ),
+        ("allow", _) => text("Action", "A type of resource and an action, such as refund/issue."),
+        ("up to", _) => text("Up to", "The highest amount, such as 50 or 49.99."),
+        ("if", _) => text("Only if", "Optional, as in: creator != subject and store is open"),
+        ("only at", _) => {
+            let hint = "Stores, zones or concepts, separated by commas. Empty means everywhere.";
+            field("Only at", hint, Kind::Place).list().extra()
+        }
+        ("except place", _) => {
+            let hint = "Optional: stores, zones or concepts, separated by commas.";
+            field("Except at", hint, Kind::Place).list().extra()
+        }
         ("invitation code", _) => text("Invitation code", "It starts with bw_, and works once."),
         ("new profile", _) => {
             text("New profile", "Saves the credential for `bailiwick --profile NAME`.")
