@@ -500,22 +500,35 @@ fn list_of_org(
             let total = if active.is_none() { total(org.groups.len()) } else { None };
             rows.window(query, limit, keep, |g| group_item(sight, org, g), total)
         }
-        List::Users => {
-            let rows = Rows {
-                walk: |from, back| walk(&org.users, from, back),
-                key: |u: &Arc<User>| u.id.to_string(),
-            };
-            let address =
-                |u: &Arc<User>| u.more().email.as_deref().is_some_and(|email| hit(text, email));
-            let keep = |u: &Arc<User>| {
-                (hit(text, u.id.as_str()) || hit(text, u.name.as_str()) || address(u))
-                    && sight.sees_user(&u.id)
-            };
-            let total = if sight.sees_all() { total(org.users.len()) } else { None };
-            rows.window(query, limit, keep, |user| Item::User { user: user.clone() }, total)
-        }
+        List::Users => Window {
+            total: total(org.users.len()).filter(|_| sight.sees_all()),
+            ..list_users(sight, org, query, limit, |_| true)
+        },
         _listed_before => Window::default(),
     }
+}
+
+/// Lists the visible users who have the query's text and meet a condition.
+fn list_users(
+    sight: &Sight<'_>,
+    org: &OrgState,
+    query: &ListQuery,
+    limit: usize,
+    is_wanted: impl Fn(&User) -> bool,
+) -> Window {
+    let text = search_form(&query.text);
+    let has_text = |user: &User| {
+        hit(&text, user.id.as_str())
+            || hit(&text, user.name.as_str())
+            || user.more().email.as_deref().is_some_and(|email| hit(&text, email))
+    };
+    let keep = |user: &Arc<User>| has_text(user) && is_wanted(user) && sight.sees_user(&user.id);
+
+    let rows = Rows {
+        walk: |from, back| walk(&org.users, from, back),
+        key: |user: &Arc<User>| user.id.to_string(),
+    };
+    rows.window(query, limit, keep, |user| Item::User { user: user.clone() }, None)
 }
 
 fn list_stores(

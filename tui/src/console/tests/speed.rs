@@ -1,6 +1,7 @@
-//! How long a frame takes, and how long from a key to its frame, over as many stores as `STORES`
-//! says, and over matrices of `MATRIX_PERCENT` percent of the target size. No test fails because of
-//! a time: the measurements are printed, and `scripts/bench console` shows them.
+//! How long a frame takes, and how long from a key to its frame, over as many stores and users as
+//! `STORES` and `USERS` say, and over matrices of `MATRIX_PERCENT` percent of the target size. No
+//! test fails because of a time: the measurements are printed, and `scripts/bench console` shows
+//! them.
 
 use std::time::{Duration, Instant};
 
@@ -25,6 +26,11 @@ use crate::testing::Fake;
 /// Stores in one command.
 const BATCH: usize = 2_000;
 
+/// A number from the environment.
+fn setting(name: &str, default: usize) -> usize {
+    std::env::var(name).ok().and_then(|number| number.parse().ok()).unwrap_or(default)
+}
+
 fn p99(times: &mut [Duration]) -> Duration {
     times.sort_unstable();
     times.get(times.len() * 99 / 100).copied().unwrap_or_default()
@@ -32,8 +38,7 @@ fn p99(times: &mut [Duration]) -> Duration {
 
 #[test]
 fn frames_over_many_stores() {
-    let count =
-        std::env::var("STORES").ok().and_then(|count| count.parse().ok()).unwrap_or(3_000usize);
+    let count = setting("STORES", 3_000);
     let world = retailer();
     for from in (0..count).step_by(BATCH) {
         let row = |n: usize| {
@@ -101,13 +106,14 @@ fn frames_over_many_stores() {
 
 /// A number scaled by `MATRIX_PERCENT`.
 fn scaled(number: usize) -> usize {
-    let percent = std::env::var("MATRIX_PERCENT").ok().and_then(|percent| percent.parse().ok());
-    (number * percent.unwrap_or(2usize) / 100).max(1)
+    (number * setting("MATRIX_PERCENT", 2) / 100).max(1)
 }
 
 #[test]
 fn frames_over_users_and_sets() {
-    let (users, sets, world) = (scaled(10_000), scaled(500), retailer());
+    let users = setting("USERS", 200);
+    let sets = scaled(500);
+    let world = retailer();
     for set in 0..sets {
         let grant = ModuleGrant { module: id("Member Care/Customer Profile"), actions: id("VE") };
         world.given(Command::CreateSet {
@@ -121,6 +127,7 @@ fn frames_over_users_and_sets() {
     for from in (0..users).step_by(500) {
         let row = |user: usize| UserRow {
             name: Some(id(&format!("Demo user {user}"))),
+            email: Field::To(format!("demo.user{user}@shop.example").into()),
             places: Field::To(vec![Place::Org]),
             ..UserRow::new(id(&format!("user-{user}")))
         };
@@ -144,6 +151,7 @@ fn frames_over_users_and_sets() {
         });
         world.rows.borrow_mut().clear();
     }
+    measure_search(world.copy(), users);
     measure_matrix(world, View::UserMatrix, &format!("{users} users x {sets} sets"));
 }
 
@@ -173,6 +181,43 @@ fn frames_over_groups_and_resources() {
     measure_matrix(world, View::GroupMatrix, &format!("{groups} groups x {resources} resources"));
 }
 
+/// Types filters into the list of users. The time to the result includes the search, but no network.
+fn measure_search(world: Fake, users: usize) {
+    let mut driver = Driver::over(world);
+    driver.size(200, 50);
+    driver.open(View::Users);
+    let mut terminal = Terminal::new(TestBackend::new(200, 50)).expect("a screen in memory");
+
+    let last_name = format!("Demo user {}", users - 1);
+    let mut draws = Vec::new();
+    let mut keys = Vec::new();
+    let mut results = Vec::new();
+    for filter in ["nobody here", "name:nobody", &last_name] {
+        driver.press("/ ctrl-u");
+        for character in filter.chars() {
+            let started = Instant::now();
+            driver.send(Msg::Input(event_of(&character.to_string())));
+            terminal.draw(|frame| view(&driver.model, frame)).expect("it draws");
+            keys.push(started.elapsed());
+
+            driver.settle();
+            let drawing = Instant::now();
+            terminal.draw(|frame| view(&driver.model, frame)).expect("it draws");
+            draws.push(drawing.elapsed());
+            results.push(started.elapsed());
+        }
+        driver.press("enter");
+    }
+    assert_eq!(driver.model.item().expect("a user").key(), format!("user-{}", users - 1));
+
+    println!(
+        "{users} users  200x50: frame p99 {:?}, key to frame p99 {:?}, key to search result p99 {:?}",
+        p99(&mut draws),
+        p99(&mut keys),
+        p99(&mut results)
+    );
+}
+
 /// Opens a matrix and moves through it. The time to a window includes computing it, but no network.
 fn measure_matrix(world: Fake, view_of_matrix: View, label: &str) {
     let mut driver = Driver::new(world, false);
@@ -193,7 +238,7 @@ fn measure_matrix(world: Fake, view_of_matrix: View, label: &str) {
 
     let (mut draws, mut keys, mut windows) = (Vec::new(), Vec::new(), Vec::new());
     let script = "down right pgdn > pgdn > end $ up left pgup < home ^ O pgdn > O c pgdn c home ^";
-    for key in script.split(' ').cycle().take(scaled(1_200)) {
+    for key in script.split(' ').cycle().take(scaled(460).max(23)) {
         let started = Instant::now();
         driver.send(Msg::Input(event_of(key)));
         draw(&driver);

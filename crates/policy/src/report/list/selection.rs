@@ -1,6 +1,6 @@
 //! Lists of stores, tills and users that a selector narrows.
 
-use super::{Item, List, ListQuery, Window, list, only};
+use super::{Item, List, ListQuery, Window, list, list_users, only};
 use crate::authority::visibility::{Sight, Viewer};
 use crate::limits::PAGE_ROWS_MAX;
 use crate::model::state::State;
@@ -23,8 +23,7 @@ pub fn try_list(
         let selector: UserSelector = text.parse()?;
         let Some(org) = org else { return Ok(Window::default()) };
         let matcher = UserMatcher::new(&sight.state, org, &selector);
-        let matches = |item: &Item| matches!(item, Item::User { user } if matcher.matches(user));
-        return Ok(only(state, viewer, query, limit, inner, matches));
+        return Ok(list_users(&sight, org, query, limit, |user| matcher.matches(user)));
     }
     let selector: Selector = text.parse()?;
     let (Some(org), List::Stores { .. } | List::Tills { .. }) = (org, inner) else {

@@ -1,6 +1,5 @@
 //! Selectors of users, such as `zone:north set:"Store manager" !status:suspended`.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -10,8 +9,8 @@ use super::pattern::Pattern;
 use super::{SelectorError, Term};
 use crate::authority::out_of_reach::inactive_sets;
 use crate::model::codec::encode_selector;
-use crate::model::name::{abbreviate, fold, search_form};
-use crate::model::object::User;
+use crate::model::name::{abbreviate, fold, has_words, search_form};
+use crate::model::object::{User, UserType};
 use crate::model::place::{Place, PlaceLevel};
 use crate::model::state::{OrgState, State};
 use crate::report::list::List;
@@ -26,8 +25,9 @@ pub struct UserSelector {
 
 #[derive(Clone, Debug)]
 enum Condition {
-    /// Text that any of the [`SEARCHED`] fields contains, or the user's type or status.
-    Text(String),
+    /// Text that the user's ID, name, address, places or sets contain, or the user's status. Has
+    /// the user type that the text names, if any.
+    Text(String, Option<UserType>),
     Status(Vec<bool>),
     /// One of the user's places lies in a matching place, of one level or any.
     Within(Option<PlaceLevel>, Vec<Pattern>),
@@ -41,7 +41,6 @@ enum Field {
     Email,
     /// The user's type and audience.
     Kind,
-    Place,
     Set,
     /// A permission set that lies outside the user's own places.
     InactiveSet,
@@ -51,7 +50,6 @@ enum Field {
 
 const KEYS: &str =
     "id, name, email, type, status, place, store, zone, concept, set, group, role or inactive";
-const SEARCHED: [Field; 5] = [Field::Id, Field::Name, Field::Email, Field::Place, Field::Set];
 
 impl UserSelector {
     /// Also requires a status and a user type, if they are given.
@@ -100,7 +98,9 @@ impl Grammar for Condition {
     const ALL: &'static str = "`id:*` to select all users";
 
     fn text(text: String) -> Self {
-        Self::Text(search_form(&text))
+        let text = search_form(&text);
+        let user_type = text.parse::<UserType>().ok().filter(|it| it.to_string() == text);
+        Self::Text(text, user_type)
     }
 
     fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String> {
@@ -161,11 +161,9 @@ impl<'a> UserMatcher<'a> {
 
     fn passes(&self, condition: &Condition, trees: &[Place], user: &User) -> bool {
         match condition {
-            Condition::Text(text) => {
-                let mut values = SEARCHED.iter().flat_map(|field| self.values(*field, user));
-                values.any(|(id, name)| {
-                    search_form(&id).contains(text) || search_form(name).contains(text)
-                }) || *text == user.user_type.to_string()
+            Condition::Text(text, user_type) => {
+                self.has_text(user, text)
+                    || *user_type == Some(user.user_type)
                     || text == if user.active { "active" } else { "suspended" }
             }
             Condition::Status(all) => all.contains(&user.active),
@@ -198,15 +196,27 @@ impl<'a> UserMatcher<'a> {
         }
     }
 
+    /// Copies no values, because a search tests every user after each typed character.
+    fn has_text(&self, user: &User, text: &str) -> bool {
+        let more = user.more();
+        let has = |value: &str| has_words(value, text) && search_form(value).contains(text);
+        let set_has = |id: &str| has(id) || self.name(Field::Set, id).is_some_and(has);
+
+        has(user.id.as_str())
+            || has(user.name.as_str())
+            || more.email.as_deref().is_some_and(has)
+            || more.places.iter().any(|place| has(place.code()))
+            || self.org.sets_of(user).any(|held| set_has(held.grant.set.as_str()))
+    }
+
     /// The values of a field, each with its display name if it has one.
-    fn values(&self, field: Field, user: &User) -> BTreeSet<(String, &'a str)> {
+    fn values(&self, field: Field, user: &User) -> Vec<(String, &'a str)> {
         let (more, clock) = (user.more(), self.state.clock);
         let ids: Vec<String> = match field {
             Field::Id => vec![user.id.to_string()],
             Field::Name => vec![user.name.to_string()],
             Field::Email => more.email.iter().map(ToString::to_string).collect(),
             Field::Kind => vec![user.user_type.to_string(), user.audience().to_string()],
-            Field::Place => more.places.iter().map(|place| place.code().to_owned()).collect(),
             Field::Set => self.org.sets_of(user).map(|it| it.grant.set.to_string()).collect(),
             Field::InactiveSet => {
                 inactive_sets(self.org, user, clock).iter().map(|it| it.0.to_string()).collect()
@@ -235,7 +245,7 @@ impl<'a> UserMatcher<'a> {
                 .map(|it| &it.name)
                 .or_else(|| platform.role(id).map(|it| &it.name)),
             Field::Group => org.user_groups.get(id).map(|it| &it.name),
-            Field::Id | Field::Name | Field::Email | Field::Kind | Field::Place => None,
+            Field::Id | Field::Name | Field::Email | Field::Kind => None,
         };
         name.map(|name| name.as_str())
     }
