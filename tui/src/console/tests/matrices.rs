@@ -135,7 +135,7 @@ fn every_matrix_is_drawn_and_explained_at_every_size() {
     let world = staffed();
     for keys in MATRICES {
         let mut driver = opened(world.copy(), keys);
-        if keys == "5 tab tab" {
+        if keys == "5 backtab T" {
             // Enter would unfold a module instead of explaining it.
             driver.press("Z");
         }
@@ -320,12 +320,37 @@ fn a_set_that_a_user_lacks_is_not_assigned() {
 }
 
 #[test]
-fn the_modules_of_sets_are_folded_until_a_filter_asks_for_rows() {
+fn a_sparse_matrix_hides_empty_rows_until_a_filter_or_the_switch_asks_for_them() {
     let mut driver = opened(staffed(), "5 tab tab");
-    assert_shows(&driver, "▸ Member Care");
-    assert_hides(&driver, "▾");
-    driver.press(". /").type_text("Customer Profile").press("enter");
-    assert_shows(&driver, "▾ Member Care");
+    assert_shows(&driver, "Customer Profile");
+    assert_hides(&driver, "Customer Cards │");
+
+    driver.press("/").type_text("cards").press("enter");
+    assert_shows(&driver, "Customer Cards │");
+
+    // Without a pause, these keys would start an escape sequence.
+    driver.press("esc").seconds(1).press("O");
+    assert_shows(&driver, "Customer Cards │");
+}
+
+#[test]
+fn every_matrix_opens_on_a_grant() {
+    let world = staffed();
+    // By name, the last control has the first scope.
+    world.given(Command::CreateControl {
+        org: id(ORG),
+        name: id("Stock"),
+        description: "".into(),
+        audience: None,
+        scopes: vec![id("availability.availability_read")],
+    });
+
+    for keys in MATRICES {
+        let mut driver = opened(world.copy(), keys);
+        driver.size(80, 24);
+        assert_shows(&driver, "row 1 of ");
+        assert_hides(&driver, "[ · ]");
+    }
 }
 
 #[test]
@@ -393,7 +418,7 @@ fn built_in_and_derived_cells_say_why_they_cannot_be_edited() {
     assert_shows(&driver, "change: built-in groups are read-only");
     driver.press("$ down . down space");
     assert_shows(&driver, "change: endpoints follow from their resource");
-    driver.press("tab tab T end space");
+    driver.press("backtab T end space");
     assert_shows(&driver, "change: effective rights follow from the assigned sets");
     assert!(titles(&driver).is_empty());
 }

@@ -43,11 +43,30 @@ impl Layout {
         let mut layout =
             Self { columns: matching_columns(grid, query), branches: matching_rows(grid, query) };
         layout.hide_unused(grid, query, unused);
-        if query.granted_only || query.differences_only {
-            layout.apply_switches(grid, query);
-        }
         grid.columns().sort(&mut layout.columns);
+        if !query.granted_only && !query.differences_only {
+            return layout;
+        }
+
+        let tallies = layout.apply_switches(grid, query);
+        // Only output for people hides unused objects. The order of all other output is released.
+        let is_for_people = *unused != UnusedBuiltIns::default();
+        if is_for_people && query.granted_only && query.kind.class().is_none() {
+            layout.sort_by_first_grant(&tallies);
+        }
         layout
+    }
+
+    /// Moves the rows that the first columns grant to the top, so that the first screen of a sparse
+    /// matrix is not empty.
+    fn sort_by_first_grant(&mut self, tallies: &[Tally]) {
+        let first_column =
+            |row: usize| tallies.get(row).and_then(|it| it.first_column).unwrap_or(usize::MAX);
+
+        self.branches.sort_by_cached_key(|branch| branch.deciding_rows().map(first_column).min());
+        for branch in &mut self.branches {
+            branch.displayed.sort_by_key(|&row| first_column(row));
+        }
     }
 
     /// Hides unused built-in objects on each axis without a filter. A section stays whole unless
@@ -68,7 +87,8 @@ impl Layout {
         }
     }
 
-    fn apply_switches(&mut self, grid: &Grid<'_>, query: &MatrixQuery) {
+    /// Returns the tally of each row of the grid.
+    fn apply_switches(&mut self, grid: &Grid<'_>, query: &MatrixQuery) -> Vec<Tally> {
         let wanted = grid.want_rows(
             self.branches
                 .iter()
@@ -77,14 +97,14 @@ impl Layout {
         let changes_only = query.differences_only && grid.is_comparison();
         let mut tallies = vec![Tally::default(); grid.rows().len()];
         let mut rows_by_column = Vec::with_capacity(self.columns.len());
-        for &column in &self.columns {
+        for (position, &column) in self.columns.iter().enumerate() {
             cancel::checkpoint();
             let mut rows = Vec::new();
             visit_cells(&grid.grants(column, &wanted), |row, current, earlier| {
                 if (!changes_only || current != earlier)
                     && let Some(tally) = tallies.get_mut(row)
                 {
-                    tally.add(current);
+                    tally.add(position, current);
                     rows.push(row);
                 }
             });
@@ -117,6 +137,7 @@ impl Layout {
             self.columns =
                 columns.filter(|(_, rows)| is_kept(rows)).map(|(&column, _)| column).collect();
         }
+        tallies
     }
 }
 
@@ -125,13 +146,16 @@ impl Layout {
 struct Tally {
     cells: usize,
     first: Option<u64>,
+    /// The position of the first cell's column, in display order.
+    first_column: Option<usize>,
     varies: bool,
 }
 
 impl Tally {
-    fn add(&mut self, fingerprint: Option<u64>) {
+    fn add(&mut self, column: usize, fingerprint: Option<u64>) {
         if self.cells == 0 {
             self.first = fingerprint;
+            self.first_column = Some(column);
         }
         self.varies |= self.first != fingerprint;
         self.cells += 1;

@@ -112,6 +112,9 @@ fn empty(model: &Model, canvas: &mut Canvas<'_>, area: Rect, loaded: &Loaded, is
         ("Loading…".to_owned(), "")
     } else if query.differences_only {
         ("No differences".to_owned(), "Press esc to clear the filters.")
+    } else if query.granted_only {
+        let hint = "Press B for unused built-in objects, or O for empty rows.";
+        ("Nothing is granted here".to_owned(), hint)
     } else if is_filtered {
         (format!("No {axis} match the filters"), "Press esc to clear the filters.")
     } else {
@@ -175,7 +178,7 @@ fn chips(model: &Model) -> Vec<Span<'static>> {
         Earlier::Revision(revision) => (format!("compared with r{revision}"), theme.warn),
         Earlier::Time(time) => (format!("◌ looking up {}", describe::day(model, time)), theme.dim),
     }));
-    if options.granted_only {
+    if pane::is_granted_only(model) {
         texts.push(("granted only".to_owned(), theme.accent));
     }
     if options.differences_only {

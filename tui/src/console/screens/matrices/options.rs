@@ -49,8 +49,8 @@ fn set_column_filter(model: &mut Model, form: &Form, _: &mut Effects) -> Result<
 }
 
 pub fn toggle_granted(model: &mut Model, _: &mut Effects) {
-    let options = &mut current_mut(model).options;
-    options.granted_only = !options.granted_only;
+    let granted_only = !pane::is_granted_only(model);
+    current_mut(model).options.granted_only = Some(granted_only);
 }
 
 pub fn toggle_differences(model: &mut Model, _: &mut Effects) {
@@ -200,7 +200,7 @@ pub fn on_revision(model: &mut Model, view: View, result: Result<Response, CallE
 /// Whether any option hides rows or columns, or adds a comparison.
 pub fn is_restricted(options: &Options) -> bool {
     !options.column_filter.is_empty()
-        || options.granted_only
+        || options.granted_only == Some(true)
         || options.differences_only
         || options.place.is_some()
         || options.stores.is_some()

@@ -47,7 +47,8 @@ pub struct Options {
     pub variant: usize,
     pub column_filter: String,
     pub folding: Folding,
-    pub granted_only: bool,
+    /// `None` until the user chooses: see [`is_granted_only`].
+    pub granted_only: Option<bool>,
     pub differences_only: bool,
     pub place: Option<NamedPlace>,
     /// The selector of the stores whose access groups are shown.
@@ -209,11 +210,19 @@ pub fn kind(model: &Model) -> MatrixKind {
     variant.map(|(_, kind)| *kind).unwrap_or_default()
 }
 
-/// The folding to request. Permission sets grant few of the many sub-modules, so their matrix
-/// starts with the summaries of the modules, unless a filter asks for certain rows.
+/// Whether rows and columns without a grant are hidden. Sets, controls and roles grant few of their
+/// many rows, so that is their default, unless a filter asks for certain rows.
+pub fn is_granted_only(model: &Model) -> bool {
+    let is_sparse = matches!(model.view, View::SetMatrix | View::ControlMatrix | View::RoleMatrix);
+    let by_default = is_sparse && model.filter_text(model.view).is_empty();
+    current(model).options.granted_only.unwrap_or(by_default)
+}
+
+/// The folding to request. Few sub-modules fit beside the users, so their effective rights start
+/// with the summaries of the modules, unless a filter asks for certain ones.
 fn folding(model: &Model, row_filter: &str) -> Folding {
     let mut folding = current(model).options.folding.clone();
-    if kind(model) == MatrixKind::SetsModules && row_filter.is_empty() {
+    if kind(model) == MatrixKind::UsersModules && row_filter.is_empty() {
         folding.all.get_or_insert(true);
     }
     folding
@@ -231,7 +240,7 @@ pub fn window_request(model: &Model) -> MatrixRequest {
         row_filter: row_filter.to_owned(),
         column_filter: column_filter.to_owned(),
         folding: folding(model, row_filter),
-        granted_only: options.granted_only,
+        granted_only: is_granted_only(model),
         differences_only: options.differences_only,
         place: options.place.as_ref().map(|named| named.place.clone()),
         stores: options.stores.clone(),
@@ -341,12 +350,14 @@ pub fn follow_cursor(model: &mut Model) {
 /// Moves the cursor to the start of each axis whose filter has changed.
 fn restart_filtered_axes(model: &mut Model) {
     let rows = model.filter_text(model.view).to_owned();
-    let is_sets = kind(model) == MatrixKind::SetsModules;
+    let is_effective = kind(model) == MatrixKind::UsersModules;
+    let is_transposed = is_transposed(model);
     let pane = current_mut(model);
     let columns = pane.options.column_filter.clone();
     let [old_rows, old_columns] = &pane.filters;
     let (rows_changed, columns_changed) = (rows != *old_rows, columns != *old_columns);
-    if is_sets && rows.is_empty() != old_rows.is_empty() {
+    let modules_changed = if is_transposed { columns_changed } else { rows_changed };
+    if is_effective && modules_changed {
         // The default folding changes with the filter, which would invert the toggled rows.
         pane.options.folding = Folding::default();
     }

@@ -28,6 +28,19 @@ pub fn shorten(name: &str, columns: u16) -> String {
     if name.width() <= columns {
         return name.to_owned();
     }
+
+    // The last part of a privilege tells it apart, as in `endpoint.ccadmin.getExportProcess`.
+    let kept = columns.saturating_sub(1);
+    if let Some((_, last)) = name.rsplit_once('.').filter(|_| name.starts_with("endpoint.")) {
+        return format!("…{}", without_middle(last, kept));
+    }
+    without_middle(name, columns)
+}
+
+fn without_middle(name: &str, columns: usize) -> String {
+    if name.width() <= columns {
+        return name.to_owned();
+    }
     let kept = columns.saturating_sub(1);
     format!("{}…{}", head(name, kept / 2), tail(name, kept - kept / 2))
 }
@@ -110,6 +123,8 @@ mod tests {
         let [north, south] = ["North", "South"].map(|zone| format!("Regional store lead {zone}"));
         assert_eq!(wrap(&north, 8, 2), ["Regional", "…d North"]);
         assert_eq!(wrap(&south, 8, 2), ["Regional", "…d South"]);
-        assert_eq!(shorten("availability.availability_read", 17), "availabi…ity_read");
+        assert_eq!(shorten(&north, 17), "Regional…ad North");
+        assert_eq!(shorten("endpoint.ccadmin.getExportProcess", 26), "…getExportProcess");
+        assert_eq!(shorten("endpoint.ccadmin.abortExportProcess", 12), "…abort…ocess");
     }
 }
