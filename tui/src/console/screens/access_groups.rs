@@ -12,6 +12,7 @@ use bailiwick_policy::stored::Stored;
 
 use super::allocate::group_cells;
 use super::grants::{self, EDIT, NEW, NEW_LIKE, Sheet};
+use super::matrices;
 use super::prelude::*;
 use super::stores::TILLS;
 use crate::cli::args::GroupVerb;
@@ -65,6 +66,7 @@ pub static SCREEN: Screen = Screen {
             cycle_status_filter,
         )
         .rowless(),
+        matrices::OPEN,
         built_ins::TOGGLE,
     ],
     noun: "access-group",

@@ -10,18 +10,21 @@ use bailiwick_policy::platform::PrivilegeKind;
 use bailiwick_policy::stored::Stored;
 
 use super::grants::{EDIT, NEW, NEW_LIKE, OPEN, Sheet, TICKS, staged_id};
+use super::matrices;
 use super::prelude::*;
 use crate::cli::args::{RoleVerb, SetVerb, Transfer, UserGroupVerb};
 use crate::console::built_ins;
 use crate::console::filter::parse_users;
 use crate::parse::id_text;
 
-const BUNDLES: Screen =
-    Screen { keys: &[OPEN, NEW, NEW_LIKE, EDIT, REMOVE, built_ins::TOGGLE], ..RECORDS };
+const BUNDLES: Screen = Screen {
+    keys: &[OPEN, NEW, NEW_LIKE, matrices::OPEN, EDIT, REMOVE, built_ins::TOGGLE],
+    ..RECORDS
+};
 
 /// A screen of bundles that users can hold.
 const HELD_BUNDLES: Screen = Screen {
-    keys: &[OPEN, NEW, NEW_LIKE, TRANSFER, EDIT, REMOVE, built_ins::TOGGLE],
+    keys: &[OPEN, NEW, NEW_LIKE, TRANSFER, matrices::OPEN, EDIT, REMOVE, built_ins::TOGGLE],
     tabs: &[ABOUT, HOLDERS, GRANTS, HISTORY],
     // The keys act on the bundle, also while one of its holders is selected.
     item: record,

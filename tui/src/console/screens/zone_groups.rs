@@ -6,6 +6,7 @@ use bailiwick_rpc::call::ZoneGroupsRequest;
 use ratatui::text::Span;
 
 use super::answers::sheet::padded;
+use super::matrices;
 use super::prelude::*;
 use crate::console::widgets::grid::{
     ColumnHeader, Extent, Geometry, Grid, GridCell, Point, RowHeader, RowKind, Source, Viewport,
@@ -15,18 +16,21 @@ const COUNTS: QueryKey = QueryKey::Data(View::ZoneMatrix, 0);
 
 pub static SCREEN: Screen = Screen {
     title: "Zones",
-    keys: &[Binding::new(
-        "open",
-        "enter",
-        "Stores",
-        "List the cell's stores, to allocate them",
-        |model, _| {
-            if let Some(filter) = selected_filter(model) {
-                show_filtered(model, View::Allocate, &filter);
-            }
-        },
-    )
-    .when(|model| selected_filter(model).map(drop).ok_or("the cell has no stores"))],
+    keys: &[
+        Binding::new(
+            "open",
+            "enter",
+            "Stores",
+            "List the cell's stores, to allocate them",
+            |model, _| {
+                if let Some(filter) = selected_filter(model) {
+                    show_filtered(model, View::Allocate, &filter);
+                }
+            },
+        )
+        .when(|model| selected_filter(model).map(drop).ok_or("no cell selected")),
+        matrices::MORE,
+    ],
     age_query: Some(COUNTS),
     queries: |model| {
         let read = Read::ZoneGroups(ZoneGroupsRequest::new(model.org.clone(), model.at()));
@@ -64,14 +68,15 @@ fn viewport(model: &Model) -> Viewport {
     Viewport { cursor: Point { row: model.cursor(View::ZoneMatrix).at, ..cursor }, first }
 }
 
-/// The filter for the stores of the selected cell, if it has any.
+/// The filter for the stores of the selected cell, or of its zone if the cell has none.
 fn selected_filter(model: &Model) -> Option<String> {
     let (counts, Point { row, column }) = (counts(model)?.counts, viewport(model).cursor);
     let (zone, group) = (counts.zones.get(row)?, counts.groups.get(column)?);
-    zone.stores.get(column).filter(|stores| **stores > 0)?;
+    let has_stores = zone.stores.get(column).is_some_and(|stores| *stores > 0);
+
     let zone = zone.code.as_ref().map_or("!zone:*".to_owned(), |code| format!("zone:{code}"));
     let group = group.id.as_ref().map_or("!group:*".to_owned(), |id| format!("group:{id}"));
-    Some(format!("{zone} {group}"))
+    Some(if has_stores { format!("{zone} {group}") } else { zone })
 }
 
 /// Splits the screen into the title, the grid, the detail line and the legend.

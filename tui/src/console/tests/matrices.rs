@@ -671,3 +671,15 @@ fn users_run_down_the_screen_until_the_matrix_is_transposed() {
     assert_shows(&driver, "row 1 of 18 · column 2 of 4");
     assert_shows(&driver, "Ines Marlow × Store desk");
 }
+
+#[test]
+fn one_key_opens_the_matrices_without_a_tab() {
+    for (keys, matrix) in [
+        ("4 tab tab +", View::ControlMatrix),
+        ("4 backtab +", View::RoleMatrix),
+        ("5 +", View::ControlMatrix),
+        ("5 + + +", View::ZoneMatrix),
+    ] {
+        assert_eq!(opened(staffed(), keys).model.view, matrix, "{keys}");
+    }
+}

@@ -22,9 +22,9 @@ pub fn check_editable(at: Located<'_>) -> Result<(), &'static str> {
     Err(match (at.cell.edit, at.kind) {
         (Editability::Direct, _) => return Ok(()),
         (Editability::BuiltIn, GroupsData | GroupsConfig) => {
-            "built-in groups are read-only; create a custom group in section 2"
+            "built-in groups are read-only; create a custom group under Access"
         }
-        (Editability::BuiltIn, _) => "built-in items are read-only; clone this one in section 5",
+        (Editability::BuiltIn, _) => "built-in items are read-only; clone this one under Access",
         (Editability::Removed, _) => "the row or column no longer exists",
         (Editability::NotOffered, SetsModules) => "custom sets cannot grant this module",
         (Editability::NotOffered, UserGroupsControls) => "the control is for another audience",
@@ -32,7 +32,7 @@ pub fn check_editable(at: Located<'_>) -> Result<(), &'static str> {
         (Editability::Derived, UsersModules) => "effective rights follow from the assigned sets",
         (Editability::Derived, RolesEndpoints) => "endpoints follow from the role's privileges",
         (Editability::Derived, GroupsData | GroupsConfig) => {
-            "endpoints follow from their resource; narrow the grant in section 2"
+            "endpoints follow from their resource; narrow the grant under Access"
         }
         (Editability::Derived, _) => "this row summarises the rows below it",
     })

@@ -30,6 +30,7 @@ pub const KEYS: &[Binding] = &[
         options::filter_columns,
     )
     .rowless(),
+    super::MORE,
     Binding::new("unstage", "u backspace", "Unstage", "Unstage the selected cells", edit::unstage)
         .when(edit::can_unstage),
     Binding::change(

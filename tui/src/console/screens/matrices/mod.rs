@@ -24,6 +24,7 @@ use self::draft::Draft;
 pub use self::draft::{awaited, draft_queries, restage};
 use self::pane::Pane;
 use super::prelude::*;
+use crate::console::effect::Effects;
 
 /// The state of the matrix screens.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +38,21 @@ pub static SETS: Screen = matrix("Permission sets", View::SetMatrix);
 pub static USERS: Screen = matrix("Users", View::UserMatrix);
 pub static CONTROLS: Screen = matrix("Access controls", View::ControlMatrix);
 pub static ROLES: Screen = matrix("Roles", View::RoleMatrix);
+
+/// Opens the matrix of the objects that a list shows.
+pub const OPEN: Binding =
+    Binding::new("open-matrix", "+", "Matrix", "Compare them all in a matrix", open_related)
+        .rowless();
+
+/// Moves through the matrices that have no tab.
+pub const MORE: Binding = Binding::new(
+    "open-matrix",
+    "+",
+    "More",
+    "Open the next of the matrices of access controls, roles and zones",
+    open_related,
+)
+.rowless();
 
 /// The numbers of a view's queries. Those of the draft follow them.
 const WINDOW: u8 = 0;
@@ -62,6 +78,17 @@ const fn matrix(title: &'static str, view: View) -> Screen {
         command_line: export::command_line,
         ..BLANK
     }
+}
+
+fn open_related(model: &mut Model, _: &mut Effects) {
+    let matrix = match model.view {
+        View::Groups | View::ZoneMatrix => View::GroupMatrix,
+        View::Sets => View::SetMatrix,
+        View::Roles | View::ControlMatrix => View::RoleMatrix,
+        View::Tree | View::Allocate | View::RoleMatrix => View::ZoneMatrix,
+        _ => View::ControlMatrix,
+    };
+    go(model, matrix);
 }
 
 /// The matrices of a view, each with its name on the variant switch.
