@@ -41,7 +41,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.press("/");
     console.type_text("customer");
     console.press("enter");
-    console.expect("Customer [Read]");
+    console.expect("Customer │ [ Read ]");
     console.press("b");
     console.expect("±Read+Write");
     console.press("4 n");

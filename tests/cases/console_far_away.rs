@@ -135,7 +135,7 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
         console.expect_within(ANSWERED, &format!("/{typed}"));
     }
     step("enter", "Kiosk active first operator");
-    step("enter", "Customer [Read]");
+    step("enter", "Customer │ [ Read ]");
     step("b", "±Read+Write");
     step("p", "2 tills gain Write on Customer (Data)");
     step("enter", "[ Apply (y) ]");

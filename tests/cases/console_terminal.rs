@@ -28,7 +28,7 @@ fn stage_a_cell(console: &Terminal) {
     console.type_text("kiosk");
     console.press("enter enter");
     console.expect("Kiosk (custom)");
-    console.expect("Customer [Read]");
+    console.expect("Customer │ [ Read ]");
     console.press("| w");
     console.expect("± 1 pending");
 }

@@ -291,7 +291,7 @@ pub static SHEET: Sheet = Sheet {
         Some(Stored::Group(Arc::new(group)))
     },
     rows: List::Resources,
-    row: "resource",
+    row: "Resources",
     columns: &["Data", "Config"],
     values: &["None", "Read", "Write", "Read+Write"],
     value: |item, resource, column| {
@@ -301,14 +301,6 @@ pub static SHEET: Sheet = Sheet {
     },
     offered: |item, column| endpoints_of(item, column) > 0,
     group: |_| None,
-    beside: &[
-        own(figure("data endpoints", 14, 2), |model, item| {
-            Cell::new(count(endpoints_of(item, 0)), model.theme.dim)
-        }),
-        own(figure("config endpoints", 16, 3), |model, item| {
-            Cell::new(count(endpoints_of(item, 1)), model.theme.dim)
-        }),
-    ],
     command: |cells, org, name, description| {
         let (group, is_new) = (as_group(&cells.bundle.item)?, cells.bundle.is_new);
         let (mut grants, mut widen) = (Vec::new(), Vec::new());

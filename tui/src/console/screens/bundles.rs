@@ -141,7 +141,7 @@ pub static SET_SHEET: Sheet = Sheet {
         Some(Stored::Set(Arc::new(set)))
     },
     rows: List::Modules,
-    row: "sub-module",
+    row: "Modules",
     columns: &["View", "Create", "Edit", "Delete", "Approve"],
     values: TICKS,
     value: |item, module, column| {
@@ -151,7 +151,6 @@ pub static SET_SHEET: Sheet = Sheet {
     },
     offered: |row, column| matches!(row, Item::Module { module } if module.offered.contains(action(column))),
     group: module_group,
-    beside: &[],
     command: |cells, org, name, description| {
         let Item::Set { set, .. } = &cells.bundle.item else { return None };
         let is_new = cells.bundle.is_new;
@@ -235,8 +234,8 @@ pub static CONTROL_SHEET: Sheet = Sheet {
         Some(Stored::Control(Arc::new(control)))
     },
     rows: List::Scopes,
-    row: "scope",
-    columns: &["granted"],
+    row: "Scopes",
+    columns: &["Granted"],
     values: TICKS,
     value: |item, scope, _| {
         u8::from(
@@ -245,7 +244,6 @@ pub static CONTROL_SHEET: Sheet = Sheet {
     },
     offered: |_, _| true,
     group: scope_group,
-    beside: &[field("description", 11, 50, 1), field("includes", 16, 70, 2)],
     command: |cells, org, name, description| {
         let Item::Control { control, .. } = &cells.bundle.item else { return None };
         let (verb, scopes) = cells.ticks(&control.scopes);
@@ -286,8 +284,8 @@ pub static ROLE_SHEET: Sheet = Sheet {
         Some(Stored::Role(Arc::new(role)))
     },
     rows: List::Privileges,
-    row: "privilege",
-    columns: &["granted"],
+    row: "Privileges",
+    columns: &["Granted"],
     values: TICKS,
     value: |item, privilege, _| {
         u8::from(
@@ -296,7 +294,6 @@ pub static ROLE_SHEET: Sheet = Sheet {
     },
     offered: |_, _| true,
     group: privilege_group,
-    beside: &[field("description", 11, 100, 1)],
     command: |cells, org, name, description| {
         let Item::Role { role, .. } = &cells.bundle.item else { return None };
         let (verb, rights) = cells.ticks(&role.rights);

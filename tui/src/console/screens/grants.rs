@@ -53,8 +53,6 @@ pub struct Sheet {
     pub offered: fn(&Item, u8) -> bool,
     /// The foldable group of a row, and the row's label in it. Rows of a flat sheet have no group.
     pub group: fn(&Item) -> Option<(&str, &str)>,
-    /// Columns beside the cells.
-    pub beside: &'static [Field],
     pub command: ToCommand,
 }
 

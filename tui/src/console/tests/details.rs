@@ -268,11 +268,11 @@ fn a_permission_set_opens_on_its_grants() {
     driver.press("enter");
     assert_shows(&driver, "› Grants");
     assert_shows(&driver, "▾ Member Care");
-    assert_shows(&driver, "▸ Customer PII [·] · · · ✓");
-    assert_shows(&driver, "Customer Cards · · · · ·");
+    assert_shows(&driver, "┃ Customer PII │ [ · ] · · · ✓");
+    assert_shows(&driver, "Customer Cards │ · · · · ·");
     driver.press("T");
     assert_hides(&driver, "Customer Cards");
-    assert_shows(&driver, "Requests Goodwill Points · · · · ✓");
+    assert_shows(&driver, "Requests Goodwill Points │ · · · · ✓");
     driver.press("T enter");
     assert_shows(&driver, "▸ Administration 0 of 12");
     assert_hides(&driver, "Requests Goodwill Points");
@@ -292,7 +292,7 @@ fn only_the_cells_on_the_screen_are_edited_in_a_tree() {
     driver.press("T /").type_text("segments").press("enter space esc");
     assert_eq!(staged(&driver).first(), Some(&("Insights+/Segments".to_owned(), 0)));
     driver.press("end");
-    assert_shows(&driver, "±▸ Insights+ 1 of 4");
+    assert_shows(&driver, "▸ Insights+ ± 1 of 4");
 }
 
 #[test]
