@@ -16,9 +16,9 @@ use bailiwick_rpc::api::{
     HoldersReply, HoldersRequest, LintReply, ListReply, MatrixReply, MatrixRequest, OutcomeReply,
     OverviewReply, OverviewRequest, PlacedMemberFilter, PlacedMemberRow, PreviewReply,
     PreviewRequest, ReviewReply, ReviewRequest, ReviewsReply, ReviewsRequest, RevisionAtReply,
-    RevisionAtRequest, RightsReply, RightsRequest, RowsReply, RowsRequest, RuleFilter,
-    SchedulesReply, SchedulesRequest, SubmitRequest, UsageReply, UsageRequest, VersionReport,
-    WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    RevisionAtRequest, RightsRequest, RowsReply, RowsRequest, RuleFilter, SchedulesReply,
+    SchedulesRequest, SubmitRequest, UsageReply, UsageRequest, VersionReport, WatchReply,
+    WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use bailiwick_rpc::call::{
     ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, FollowersReply,
@@ -27,6 +27,7 @@ use bailiwick_rpc::call::{
 use crossterm::event::Event;
 
 use super::query::Ticket;
+use super::screens::rights::FullRights;
 use crate::api::{CallError, Health, SubmitOutcome};
 use crate::cli::answer::{Answer, Request};
 use crate::cli::exit::Exit;
@@ -128,7 +129,7 @@ pub enum Response {
     RevisionAt(Box<RevisionAtReply>),
     DecisionHistory(Box<DecisionHistoryReply>),
     Denials(Box<DenialsReply>),
-    Rights(Box<RightsReply>),
+    Rights(Box<FullRights>),
     Attachments(Vec<Attachment>),
     Directories(DirectoriesReply),
     Reviews(ReviewsReply),

@@ -31,7 +31,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use super::effect::{Effect, Effects, Msg, Read, Response};
 use super::model::{Model, Tone, WAIT_CANCEL_MS};
 use super::query::QueryKey;
-use super::screens::view;
+use super::screens::{rights, view};
 use super::terminal::SUSPEND;
 use super::update::update;
 use super::widgets::canvas::width;
@@ -391,7 +391,9 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Denials(request) => {
             denies::read(api, request).await.map(Box::new).map(Response::Denials)
         }
-        Read::Rights(request) => api.call(request).await.map(Box::new).map(Response::Rights),
+        Read::Rights(request) => {
+            rights::load(api, request).await.map(Box::new).map(Response::Rights)
+        }
         Read::Usage(request) => read_usage(api, request).await.map(Response::Usage),
         Read::Attachments(request) => {
             attachments::read_all(api, request).await.map(Response::Attachments)

@@ -2,15 +2,16 @@
 //! is both a screen of its own and a tab of users, applications, stores and tills.
 
 mod draw;
+mod load;
 mod outline;
 
 use std::collections::BTreeSet;
 
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::report::rights::Rights;
 use bailiwick_rpc::api::RightsRequest;
 
 pub use self::draw::{draw_grid, prose};
+pub use self::load::{FullRights, load};
 use self::outline::{Line, Options, Outline};
 use super::answers;
 use super::explain::question_here;
@@ -110,7 +111,7 @@ pub fn equivalent_command(model: &Model) -> Option<Vec<String>> {
 
 /// Rebuilds the outline if the rights, the filter or the folds have changed.
 pub fn refresh(model: &mut Model) {
-    let Some(rights) = loaded(model) else {
+    let Some(full @ FullRights { rights, .. }) = loaded(model) else {
         (model.rights.outline, model.rights.built_from) = (Outline::default(), None);
         return;
     };
@@ -120,7 +121,7 @@ pub fn refresh(model: &mut Model) {
         let options =
             Options { shows_all: grid.shows_all, toggled: &grid.toggled, filter: filter(model) };
         (model.rights.outline, model.rights.built_from) =
-            (Outline::new(rights, &options), built_from);
+            (Outline::new(full, &options), built_from);
     }
 }
 
@@ -152,7 +153,7 @@ fn can_pick(model: &Model) -> Result<(), &'static str> {
 }
 
 fn pick(model: &mut Model, _: &mut Effects) {
-    let views = [View::Users, View::Applications, View::Stores, View::Tills];
+    let views = [View::Users, View::Applications, View::Allocate, View::Tills];
     Picker::open(model, "Show the rights of", &views, show_picked);
 }
 
@@ -198,12 +199,12 @@ fn query_key(model: &Model) -> QueryKey {
 }
 
 /// The rights of the shown subject, once they have arrived.
-fn loaded(model: &Model) -> Option<&Rights> {
+fn loaded(model: &Model) -> Option<&FullRights> {
     match model.requests.reply(query_key(model))? {
         (Read::Rights(request), Response::Rights(reply))
             if Some(&request.subject) == shown_subject(model).as_ref() =>
         {
-            Some(&reply.rights)
+            Some(reply)
         }
         _ => None,
     }

@@ -1,6 +1,8 @@
 //! Draws the rights grid: a summary of the subject, the outline, and the selected right in full.
 
 use bailiwick_policy::access::Class;
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Bounds;
@@ -8,7 +10,7 @@ use bailiwick_policy::report::rights::{AppliedGroup, Basis, Rights};
 use ratatui::style::Style;
 
 use super::outline::{Cells, Extent, Line, Widths};
-use super::{filter, loaded, own_subject, query_key, selected_line, shown_subject};
+use super::{FullRights, filter, loaded, own_subject, query_key, selected_line, shown_subject};
 use crate::console::mouse::Target;
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
@@ -34,7 +36,7 @@ struct Columns {
 }
 
 pub fn draw_screen(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let title = match loaded(model) {
+    let title = match loaded(model).map(|full| &full.rights) {
         Some(rights) if Some(&rights.subject) == own_subject(model).as_ref() => {
             format!("Your rights, {}", rights.name)
         }
@@ -51,14 +53,14 @@ pub fn draw_screen(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 pub fn draw_grid(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let Some(rights) = loaded(model) else {
+    let Some(full) = loaded(model) else {
         let error = model.requests.error(query_key(model)).cloned();
         return absent(canvas, area, &error.map_or(Load::Loading, Load::Failed), false, ("", ""));
     };
-    let summary = folded(names::in_lines(model, summary(model, rights)), usize::from(area.width));
+    let summary = folded(names::in_lines(model, summary(model, full)), usize::from(area.width));
     let is_tall = area.height >= 14;
     let heights = [
-        Constraint::Length(summary.len().min(3) as u16 + u16::from(area.height > 20)),
+        Constraint::Length(summary.len().min(4) as u16 + u16::from(area.height > 20)),
         Constraint::Min(0),
         Constraint::Length(if is_tall { 3 } else { 2 }),
     ];
@@ -68,7 +70,7 @@ pub fn draw_grid(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         let is_filtered = !filter(model).is_empty();
         return absent(canvas, grid, &Load::Ready, is_filtered, ("No rights are granted", ""));
     }
-    let columns = columns(model, rights, grid);
+    let columns = columns(model, &full.rights, grid);
     draw_lines(model, canvas, grid, &columns);
     draw_selection(model, canvas, foot, &columns);
 }
@@ -78,7 +80,7 @@ pub fn prose(model: &Model) -> Vec<TextLine> {
 }
 
 /// What applies to all rights of the subject.
-fn summary(model: &Model, rights: &Rights) -> Vec<TextLine> {
+fn summary(model: &Model, FullRights { rights, placements, .. }: &FullRights) -> Vec<TextLine> {
     let theme = &model.theme;
     let mut lines = Vec::new();
     if let Some(error) = model.requests.error(query_key(model)) {
@@ -91,6 +93,9 @@ fn summary(model: &Model, rights: &Rights) -> Vec<TextLine> {
     let places = styled::typed_places(&rights.places);
     lines.extend(rights.user_type.map(|user_type| match user_type {
         UserType::Owner => ("Owner: holds every right, everywhere".to_owned(), theme.text),
+        _ if rights.places.is_empty() && !placements.is_empty() => {
+            ("The user has no places of their own".to_owned(), theme.text)
+        }
         _ if rights.places.is_empty() => {
             ("▲ The user has no places and cannot act anywhere".to_owned(), theme.warn)
         }
@@ -102,6 +107,10 @@ fn summary(model: &Model, rights: &Rights) -> Vec<TextLine> {
         let all = all.map(|it| styled::temporary_place(model.wall_ms, &it.place, it.bounds));
         lines.push((format!("Temporary: {}", all.collect::<Vec<_>>().join(", ")), theme.text));
     }
+    if !placements.is_empty() {
+        let all = Vec::from_iter(placements.iter().map(|it| describe_placement(model, it)));
+        lines.push((all.join(" · "), theme.accent));
+    }
     lines.extend(rights.group.as_ref().map(|group| describe_group(model, group)));
     if rights.omitted > 0 {
         let omitted = count(rights.omitted);
@@ -112,6 +121,14 @@ fn summary(model: &Model, rights: &Rights) -> Vec<TextLine> {
         lines.push((format!("For more access, ask {contact}"), theme.dim));
     }
     lines
+}
+
+/// A membership at one place, which is a loan if it ends.
+fn describe_placement(model: &Model, placement: &PlacedMembership) -> String {
+    let PlacedMembership { group, place, bounds } = placement;
+    let kind = if bounds.not_after.is_some() { "On loan to" } else { "Works at" };
+    let period = styled::period(model.wall_ms, *bounds);
+    format!("{kind} {place} in user-group:{group} {period}").trim_end().to_owned()
 }
 
 fn describe_group(model: &Model, group: &AppliedGroup) -> TextLine {
@@ -268,7 +285,8 @@ fn draw_right(model: &Model, canvas: &mut Canvas<'_>, y: u16, columns: &Columns,
 
 fn until(model: &Model, bounds: Bounds) -> TextLine {
     let (theme, now_ms) = (&model.theme, model.wall_ms);
-    match bounds.not_after {
+    // The end is exclusive, so a right that ends at midnight last holds on the day before.
+    match bounds.not_after.map(|end| Tick(end.0.saturating_sub(1))) {
         Some(end) if styled::is_soon(now_ms, end) => {
             (format!("▲ {}", styled::date(now_ms, end)), theme.warn)
         }
@@ -316,9 +334,10 @@ fn describe(model: &Model, line: &Line) -> TextLine {
             config.levels
         ),
     }];
+    parts.push(line.note.clone());
     parts.push(format!("through {}", through.join(", ")));
     parts.extend(bounds.not_after.map(|end| format!("until {}", styled::date_and_time(end))));
-    parts.extend([places.clone(), line.note.clone()]);
+    parts.push(places.clone());
     parts.retain(|part| !part.is_empty());
     (parts.join(" · "), theme.text)
 }

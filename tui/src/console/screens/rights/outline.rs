@@ -7,6 +7,7 @@ use bailiwick_policy::permission::Actions;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::rights::{ResourceCell, Right, Rights, Source};
 
+use super::FullRights;
 use crate::console::screens::records::styled::{self, split_module};
 use crate::console::widgets::canvas::width;
 
@@ -100,7 +101,7 @@ struct Section {
 }
 
 impl Outline {
-    pub fn new(rights: &Rights, options: &Options<'_>) -> Self {
+    pub fn new(rights: &FullRights, options: &Options<'_>) -> Self {
         let mut outline = Self::default();
         for section in sections(rights) {
             outline.add_section(section, options);
@@ -178,7 +179,7 @@ impl Line {
     }
 }
 
-fn sections(rights: &Rights) -> [Section; 7] {
+fn sections(FullRights { rights, limits, .. }: &FullRights) -> [Section; 8] {
     let section = |title, cells, entries| Section { title, cells, starts_open: true, entries };
     let plain = |title, all: &[Right], groups: bool| {
         let entries = all.iter().map(|right| plain_entry(rights, right, groups)).collect();
@@ -187,6 +188,7 @@ fn sections(rights: &Rights) -> [Section; 7] {
     // For stores and tills, the resources summarise the endpoints.
     let is_summarised = !rights.resources.is_empty() && !rights.subject.starts_with("application:");
     [
+        plain("Limits", limits, false),
         section("Modules", Cells::Actions(Actions::empty()), module_entries(rights)),
         plain("Roles", &rights.roles, false),
         section("Resources", Cells::Levels(Default::default()), resource_entries(rights)),
