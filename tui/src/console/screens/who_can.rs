@@ -124,9 +124,10 @@ const KEYS: &[Binding] = &[
 /// it starts with the list of them.
 pub fn open(model: &mut Model) {
     let request = explain::question_here(model).filter(|_| model.view != View::WhoCan);
+    let asked_place = request.as_ref().and_then(place_of_request);
     let access = model.item().and_then(explain::access_of);
     let access = access.or(request.map(|request| (request.action, request.resource)));
-    let place = model.item().and_then(chooser::place_of);
+    let place = model.item().and_then(chooser::place_of).or(asked_place);
     if model.view != View::WhoCan {
         let access = access.clone().map(|(action, resource)| Access { action, resource });
         model.who_can = WhoCan { access, place, ..WhoCan::default() };
@@ -136,6 +137,27 @@ pub fn open(model: &mut Model) {
     if access.is_none() && !model.no_org {
         chooser::open(model, Topic::Access);
     }
+}
+
+/// Opens the screen for an access, within a place that is given by its ID and its name.
+pub fn open_for(
+    model: &mut Model,
+    action: String,
+    resource: String,
+    place: Option<(String, String)>,
+) {
+    let access = Some(Access { action, resource });
+    let place = place.map(|(id, name)| Place { id, name });
+    model.who_can = WhoCan { access, place, ..WhoCan::default() };
+
+    model.filters.remove(&View::WhoCan);
+    go(model, View::WhoCan);
+}
+
+fn place_of_request(request: &CheckRequest) -> Option<Place> {
+    let id = request.context.place.as_ref()?;
+    let (_, code) = id.split_once(':')?;
+    Some(Place { id: id.clone(), name: code.to_owned() })
 }
 
 /// The check that the selected row stands for.

@@ -83,14 +83,18 @@ fn the_approvers_of_a_zone_are_listed_with_place_source_and_end_and_saved() {
     let mut driver = Driver::over(approvers());
     driver.size(160, 45);
     ask_for_approvers(&mut driver);
-    assert_shows(&driver, &["4 users", "user:ines Ines Marlow everywhere owner", "user:sid"], &[]);
+    assert_shows(
+        &driver,
+        &["4 users", "Ines Marlow user:ines everywhere · owner", "user:sid"],
+        &[],
+    );
     driver.press("f").type_text("north").press("enter");
-    let kit = "user:kit Kit Arden Norwich Church Street, Cardiff Church Street MemberCare \
+    let kit = "Kit Arden user:kit Norwich Church Street, Cardiff Church Street · MemberCare \
         Authorise (permission set) 2026-11-25";
     assert_shows(&driver, &["3 users", "within zone North of England", kit], &["user:sid"]);
     for size in [(80, 24), (60, 15)] {
         driver.size(size.0, size.1);
-        assert_shows(&driver, &["user:kit", "2026-11-25"], &[]);
+        assert_shows(&driver, &["Kit Arden", "2026-11-25"], &[]);
     }
 
     let file = driver.world.jobs.path().join("approvers.csv");
@@ -220,7 +224,7 @@ fn a_zone_admin_sees_their_own_denials_holders_and_audit_entries() {
 }
 
 #[test]
-fn job_who_could_approve_last_month() {
+fn a_period_lists_a_grant_that_has_ended_and_leads_to_its_changes() {
     // Kit's three days in November are over.
     let world = approvers().later(3 * DAY_MS + 61_000);
     world.apply_time_limits();
@@ -239,4 +243,12 @@ fn job_who_could_approve_last_month() {
     driver.press("enter");
     assert_eq!(driver.model.view, View::Audit);
     assert_shows(&driver, &["Kit Arden got it at", "Sid Marsh got it at"], &[]);
+}
+
+#[test]
+fn a_zone_admin_is_told_that_periods_are_for_owners() {
+    let mut driver = Driver::over(as_nora(approvers()));
+    ask_for_approvers(&mut driver);
+    driver.press("@").type_text("October");
+    assert_shows(&driver, &["only owners can ask about a period"], &["invalid", "1 May..5 May"]);
 }

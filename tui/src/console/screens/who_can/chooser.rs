@@ -176,10 +176,10 @@ impl Chooser {
     pub fn problem(&self, model: &Model) -> String {
         let mut keys = self.queries(model).into_iter().map(|query| query.key);
         let error = keys.find_map(|key| model.requests.error(key)).map(ToString::to_string);
+        let is_period =
+            self.text.contains("..") || parse_period(&self.text, Tick(model.wall_ms)).is_ok();
         match self.topic {
-            Topic::Date if self.text.contains("..") => {
-                period_entry(model, &self.text, &self.text).err()
-            }
+            Topic::Date if is_period => period_entry(model, &self.text, &self.text).err(),
             Topic::Date => typed_date(model, &self.text).err(),
             Topic::Access | Topic::Place => error,
         }
@@ -324,7 +324,7 @@ fn typed_date(model: &Model, text: &str) -> Result<Date, String> {
 
 fn period_entry(model: &Model, label: &str, text: &str) -> Result<Entry, String> {
     if !model.sees_all() {
-        return Err("only owners can ask about a period".to_owned());
+        return Err("only owners can ask about a period: enter a single day".to_owned());
     }
     let range = parse_period(text, Tick(model.wall_ms))?;
     let detail = format!("{} to {}", date_of(range.start), date_of(Tick(range.end.0 - 1)));

@@ -2,6 +2,7 @@
 
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::holders::NamedPlace;
+use bailiwick_policy::report::limit::Limit;
 use bailiwick_rpc::api::ApiError;
 
 use super::chooser::{Chooser, Topic, date_of};
@@ -17,15 +18,6 @@ use crate::time::moment;
 
 /// A grant that ends within this time is highlighted.
 const ENDS_SOON_MS: u64 = 14 * 86_400_000;
-
-const COLUMNS: &[Column] = &[
-    text("subject", 12, 26, 0),
-    text("name", 10, 26, 1),
-    text("place", 10, 40, 0),
-    text("through", 14, 56, 0),
-    text("until", 10, 12, 0),
-    text("conditions", 16, 30, 2),
-];
 
 pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let gap = u16::from(area.height >= 16);
@@ -99,6 +91,7 @@ fn draw_chooser(model: &Model, canvas: &mut Canvas<'_>, area: Rect, chooser: &Ch
     let (title, note) = match chooser.topic() {
         Topic::Access => ("Choose an action", "type to search: approve goodwill, POST coupon"),
         Topic::Place => ("Choose a place", "type to search zones, concepts and stores"),
+        Topic::Date if !model.sees_all() => ("Choose a date", "or type: 31 March, 3d"),
         Topic::Date => ("Choose a date or period", "or type: 31 March, 3d, March, 1 May..5 May"),
     };
     let theme = &model.theme;
@@ -153,10 +146,25 @@ fn draw_table(model: &Model, canvas: &mut Canvas<'_>, area: Rect, found: &Found)
         let is_filtered = found.subjects() > 0;
         return absent(canvas, inner, &load, is_filtered, ("Nobody may do this here", ""));
     }
-    let table = Table { note, ..Table::new(&title, COLUMNS, true) };
+
+    let has_conditions = found.has_conditions();
+    let columns = [
+        text("name", 12, 26, 0),
+        text("subject", 12, 26, 2),
+        text("place", 10, 40, 0),
+        conditions_column(has_conditions),
+        if has_conditions { text("through", 24, 56, 1) } else { text("through", 14, 56, 0) },
+        text("until", 10, 12, 0),
+    ];
+    let table = Table { note, ..Table::new(&title, &columns, true) };
     table.rows(canvas, list, found.indices(), Some(model.cursor(View::WhoCan)), |_, index| {
         found.line(*index).map(|line| cells(model, line)).unwrap_or_default()
     });
+}
+
+/// The rows of one subject may differ only in their conditions, so these stay if there are any.
+pub(super) fn conditions_column(has_conditions: bool) -> Column {
+    if has_conditions { text("limit", 18, 50, 0) } else { text("limit", 5, 5, 5) }
 }
 
 /// The number of subjects, as in `3 users, 1 application`.
@@ -181,15 +189,16 @@ fn cells(model: &Model, line: &Line) -> Row {
         let last_day = date_of(Tick(until.0.saturating_sub(1)));
         Cell::new(last_day, if ends_soon { theme.warn } else { theme.text })
     });
-    let conditions = conditions(line).map_or_else(dot, |text| Cell::new(text, theme.warn));
+    let conditions =
+        conditions(&line.obligations).map_or_else(dot, |text| Cell::new(text, theme.warn));
     vec![
-        Cell::from(line.subject.as_str()),
         Cell::new(line.name.as_str(), theme.title),
+        Cell::new(line.subject.as_str(), theme.dim),
         // A store or till is already named, so its place is shown by ID.
         Cell::from(list_places(line, if line.is_site() { place_id } else { place_name })),
+        conditions,
         Cell::new(line.through.as_str(), theme.good),
         until,
-        conditions,
     ]
     .into()
 }
@@ -217,13 +226,16 @@ fn list_places(line: &Line, name: fn(&NamedPlace) -> String) -> String {
 }
 
 /// The obligations of a grant, in words.
-fn conditions(line: &Line) -> Option<String> {
-    let words = line.obligations.iter().map(|obligation| match obligation.as_str() {
-        "mask" => "personal data masked",
-        "omit_pci" => "without card data",
-        "own_only" => "own records only",
-        "empty" => "without content",
-        other => other,
+pub(super) fn conditions(obligations: &[String]) -> Option<String> {
+    let words = obligations.iter().map(|obligation| match obligation.as_str() {
+        "mask" => "personal data masked".to_owned(),
+        "omit_pci" => "without card data".to_owned(),
+        "own_only" => "own records only".to_owned(),
+        "empty" => "without content".to_owned(),
+        other => match other.strip_prefix("if ") {
+            Some(tests) => Limit::of_conditions(tests).to_string(),
+            None => other.to_owned(),
+        },
     });
     let text = words.collect::<Vec<_>>().join(", ");
     if text.is_empty() { None } else { Some(text) }
@@ -246,8 +258,8 @@ fn footer(model: &Model, found: &Found) -> Vec<TextLine> {
     let mut lines: Vec<TextLine> =
         warnings.into_iter().map(|warning| (format!("▲ {warning}"), theme.warn)).collect();
     if let Some(line) = selected(model) {
-        let mut parts = vec![line.through.clone(), list_places(line, place_id)];
-        parts.extend(conditions(line));
+        let mut parts = Vec::from_iter(conditions(&line.obligations));
+        parts.extend([line.through.clone(), list_places(line, place_id)]);
         parts.extend(line.until.map(|until| format!("ends {}", moment(until))));
         lines.push((parts.join(" · "), theme.dim));
     }

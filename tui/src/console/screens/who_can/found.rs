@@ -114,6 +114,10 @@ impl Found {
         self.line(*self.shown.get(row)?)
     }
 
+    pub fn has_conditions(&self) -> bool {
+        self.lines.iter().any(|line| !line.obligations.is_empty())
+    }
+
     pub fn shown_count(&self) -> usize {
         self.shown.len()
     }

@@ -10,7 +10,7 @@ use bailiwick_rpc::api::{At, HoldersRequest};
 use bailiwick_rpc::call::TenuresReply;
 
 use super::chooser::date_of;
-use super::draw::place_name;
+use super::draw::{conditions, conditions_column, place_name};
 use crate::console::screens::answers::sheet::padded;
 use crate::console::screens::prelude::*;
 use crate::time::moment;
@@ -106,14 +106,16 @@ pub(super) fn open_changes(model: &mut Model) {
 }
 
 pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, loaded: &Loaded) {
-    const COLUMNS: &[Column] = &[
+    let has_conditions = loaded.report.rows.iter().any(|row| !row.obligations.is_empty());
+    let columns = [
         text("name", 12, 26, 0),
         text("place", 12, 32, 0),
-        text("from", 10, 10, 0),
+        conditions_column(has_conditions),
+        text("from", 10, 10, u8::from(has_conditions)),
         text("until", 10, 10, 0),
-        text("granted by", 12, 22, 1),
-        text("through", 16, 56, 2),
-        text("subject", 12, 26, 3),
+        text("granted by", 12, 22, 2),
+        text("through", 16, 56, 3),
+        text("subject", 12, 26, 4),
     ];
     let (theme, rows, cursor) = (&model.theme, &loaded.report.rows, model.cursor(View::WhoCan));
     let subjects = counted(rows.chunk_by(|a, b| a.subject == b.subject).count() as u64, "subject");
@@ -133,7 +135,7 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, loaded: &
         );
     }
     let [list, below] = Layout::vertical([Constraint::Min(1), Constraint::Length(2)]).areas(area);
-    Table::new(&title, COLUMNS, true).rows(canvas, list, &loaded.shown, Some(cursor), |_, at| {
+    Table::new(&title, &columns, true).rows(canvas, list, &loaded.shown, Some(cursor), |_, at| {
         let Some(row) = rows.get(*at) else { return Row::default() };
         let day = |change: &Option<TenureChange>, otherwise| {
             change.as_ref().map_or(Cell::new(otherwise, theme.dim), |it| date_of(it.time.0).into())
@@ -141,6 +143,7 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, loaded: &
         vec![
             Cell::new(row.name.as_str(), theme.title),
             place_name(&NamedPlace { id: row.place.clone(), name: row.place_name.clone() }).into(),
+            conditions(&row.obligations).map_or(Cell::new("·", theme.dim), Cell::from),
             day(&row.granted, "earlier"),
             day(&row.ended, "the end"),
             row.granted.as_ref().map_or(Cell::new("·", theme.dim), |it| it.author().into()),
