@@ -13,6 +13,14 @@ const ROWS: QueryKey = QueryKey::Data(View::Exclusions, 0);
 pub static SCREEN: Screen = Screen {
     title: "Exclusions",
     keys: &[
+        Binding::new(
+            "open",
+            "enter",
+            "Violations",
+            "List who violates the exclusion",
+            |model, _| show_violations(model),
+        )
+        .when(has_current),
         Binding::create("new", "n", "Create", "Create an exclusion", |model, _| {
             open_form(model, None)
         }),
@@ -61,6 +69,12 @@ fn current(model: &Model) -> Option<ExclusionRecord> {
 
 fn has_current(model: &Model) -> Result<(), &'static str> {
     current(model).map(drop).ok_or("no exclusion is selected")
+}
+
+fn show_violations(model: &mut Model) {
+    if let Some(ExclusionRecord { id, .. }) = current(model) {
+        show_filtered(model, View::Lint, &format!("exclusion `{id}`"));
+    }
 }
 
 fn open_form(model: &mut Model, edited: Option<ExclusionRecord>) {
