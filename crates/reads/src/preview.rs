@@ -110,6 +110,7 @@ fn preview(
     }
     let digest =
         if with_impact { preview_digest(state, &commands, &planned) } else { String::new() };
+    planned.examples.append_to(&mut planned.impact.people);
     redact::impact(viewer, state, &mut planned.impact);
     let rejected = planned.rejected.as_ref().map(|(index, rejection)| {
         let mut body = rejection_body(rejection);

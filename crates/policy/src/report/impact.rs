@@ -35,12 +35,14 @@ mod excess;
 mod hours;
 mod moves;
 mod people;
+mod relevance;
 mod stores;
 mod touched;
 mod ways;
 
 pub(super) use covering::places_covering;
 pub use people::PeopleRow;
+pub use relevance::{Relevance, RelevantExamples};
 
 /// The impact of a change on the access in one or more orgs.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -253,16 +255,24 @@ impl<'a> Side<'a> {
 
 /// Returns the impact of changes that lead from one state to another, on all orgs that they affect.
 pub fn impact(before: &State, after: &State, changes: &[Delta]) -> Impact {
-    let (impact, _warning) = impact_with_warning(before, after, changes);
+    let (impact, _notes) = impact_with_notes(before, after, changes);
     impact
 }
 
-/// Like [`impact`], with a warning if it may report gains or losses that do not occur.
-pub(super) fn impact_with_warning(
+/// What a preview needs besides an impact, whose type is released.
+#[derive(Default)]
+pub(super) struct Notes {
+    /// The actions that could not be compared exactly.
+    pub overstated: Vec<String>,
+    pub examples: RelevantExamples,
+}
+
+/// Like [`impact`], with the notes for a preview.
+pub(super) fn impact_with_notes(
     before: &State,
     after: &State,
     changes: &[Delta],
-) -> (Impact, Option<Arc<str>>) {
+) -> (Impact, Notes) {
     // The platform's catalogue and the clock are about every org.
     let about_all = changes
         .iter()
@@ -271,7 +281,7 @@ pub(super) fn impact_with_warning(
     let (mut total, mut omitted) = (Impact::default(), Omitted::default());
     let orgs: BTreeSet<&OrgCode> = changes.iter().filter_map(Delta::org).chain(all).collect();
     let several = orgs.len() > 1;
-    let mut overstated = Vec::new();
+    let mut notes = Notes::default();
     for org in orgs {
         let [old, new] = [before, after].map(|state| state.orgs.get(org).map(|org| &**org));
         let Some(absent) = old
@@ -294,7 +304,7 @@ pub(super) fn impact_with_warning(
             &calls,
             &changes,
             &mut omitted,
-            &mut overstated,
+            &mut notes,
         ));
         total.places.extend(
             [true, false]
@@ -314,10 +324,11 @@ pub(super) fn impact_with_warning(
         total.gained += subjects * row.endpoints_gained;
         total.lost += subjects * row.endpoints_lost;
     }
-    (total, warn_of_overstatement(&overstated))
+    (total, notes)
 }
 
-fn warn_of_overstatement(actions: &[String]) -> Option<Arc<str>> {
+/// Warns that an impact may report gains or losses that do not occur.
+pub(super) fn warn_of_overstatement(actions: &[String]) -> Option<Arc<str>> {
     if actions.is_empty() {
         return None;
     }

@@ -13,7 +13,7 @@ use crate::model::state::State;
 use crate::model::stored::{Delta, RecordId};
 use crate::plan::{plan, plan_outcome};
 use crate::report::cancel;
-use crate::report::impact::{Impact, impact_with_warning};
+use crate::report::impact::{Impact, RelevantExamples, impact_with_notes, warn_of_overstatement};
 use crate::report::overview::schedules;
 
 /// The result of a preview.
@@ -26,6 +26,8 @@ pub struct Preview {
     pub changes: Vec<Delta>,
     /// The users, applications, stores and tills whose access would change.
     pub impact: Impact,
+    /// The examples to add to those of the impact, once its digest is computed.
+    pub examples: RelevantExamples,
     /// The objects that the preview depends on, with the revisions that changed them last.
     pub reads: Vec<(ObjectId, Revision)>,
     /// Warnings for the actor about commands that wouldn't be rejected.
@@ -120,9 +122,10 @@ pub fn preview(
     result.changes.retain(|change| !change.id().is_some_and(|id| is_hidden(&id)));
     result.reads.retain(|(id, _)| !is_hidden(id));
     if with_impact {
-        let (impact, warning) = impact_with_warning(state, &after, &result.changes);
+        let (impact, notes) = impact_with_notes(state, &after, &result.changes);
         result.impact = impact;
-        result.warnings.extend(warning);
+        result.examples = notes.examples;
+        result.warnings.extend(warn_of_overstatement(&notes.overstated));
     }
     result
 }

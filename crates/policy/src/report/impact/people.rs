@@ -19,7 +19,7 @@ use super::difference::{Compared, Comparer, Difference};
 use super::hours::ChangedHours;
 use super::moves::Moves;
 use super::touched::Touched;
-use super::{Omitted, Side, action_holders, among, prefix};
+use super::{Notes, Omitted, Side, action_holders, among, prefix};
 
 /// Users or applications with the same gains and losses.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -86,15 +86,14 @@ impl Subjects<'_> {
     }
 }
 
-/// Returns the rows of an org. Rows with the most subjects come first. Adds to `overstated` the
-/// actions that could not be compared exactly.
-pub fn rows(
+/// Returns the rows of an org. Rows with the most subjects come first.
+pub(super) fn rows(
     before: &Side<'_>,
     after: &Side<'_>,
     calls: &[Call<'_>],
     changes: &[&Delta],
     omitted: &mut Omitted,
-    overstated: &mut Vec<String>,
+    notes: &mut Notes,
 ) -> Vec<PeopleRow> {
     let orgs = [before.org, after.org];
     let mut moves = Moves::new(orgs, changes);
@@ -145,16 +144,21 @@ pub fn rows(
     }
 
     let inexact = actions.iter().filter(|action| action.may_be_overstated());
-    overstated.extend(inexact.map(|action| action.name.clone()));
+    notes.overstated.extend(inexact.map(|action| action.name.clone()));
 
     let mut rows = Vec::new();
     for ((later, difference), subjects) in found {
-        rows.push(row(after.code, later, &difference, &subjects.into_names(), omitted));
+        let row = row(after.code, later, &difference, &subjects.into_names(), omitted);
+        rows.push((row, difference));
     }
-    rows.sort_by(|a, b| {
+    rows.sort_by(|(a, _), (b, _)| {
         (a.later, b.subjects, &a.examples).cmp(&(b.later, a.subjects, &b.examples))
     });
-    rows
+
+    for (_, difference) in &rows {
+        notes.examples.add_row(difference, &after.state.platform);
+    }
+    rows.into_iter().map(|(row, _)| row).collect()
 }
 
 /// Divides users into classes that have the same assignments, both before and after the change.
@@ -186,7 +190,7 @@ fn row(
     }
 }
 
-/// One scope can give many actions, which would leave no room for other examples.
+/// The order of the examples in a digest, which must never change.
 fn actions_last(all: &BTreeSet<Entitlement>) -> Vec<&Entitlement> {
     let mut sorted = Vec::from_iter(all);
     sorted.sort_by_key(|one| one.what.is_action());
