@@ -241,11 +241,12 @@ impl<'a> Request<'a> {
         let scope = ReviewScope::new(self.state, self.org, review);
         let users: Vec<&UserId> =
             if is_last { scope.users(None).collect() } else { seen.keys().copied().collect() };
-        let (mut written, mut left) = (0, 0);
+        let mut written = 0;
+        let mut left: BTreeMap<&UserId, usize> = BTreeMap::new();
         for user in users {
             let mut items = scope.items(user);
             for item in items.iter_mut().filter(|item| item.awaits_decision()) {
-                left += 1;
+                *left.entry(user).or_default() += 1;
                 let seen = seen.get(user).and_then(|seen| seen.get(&item.key));
                 item.last_use = seen.map_or(item.last_use, |seen| seen.last_use);
             }
@@ -271,15 +272,46 @@ impl<'a> Request<'a> {
             }
         }
         if is_last {
-            match left {
-                0 => {}
-                1 => draft.warn("1 right stays undecided, and in force"),
-                _ => draft.warn(format!("{left} rights stay undecided, and in force")),
-            }
+            self.warn_of_undecided(draft, id, left);
             let closed = Review { status: ReviewStatus::Closed, ..review.clone() };
             self.put(draft, RecordValue::Review(closed));
         }
         Ok(())
+    }
+
+    /// Says why rights stay undecided: an admin's list omits those that only others can decide.
+    fn warn_of_undecided(
+        &self,
+        draft: &mut Draft<'_>,
+        id: &ReviewId,
+        by_user: BTreeMap<&UserId, usize>,
+    ) {
+        let admin = self.viewer.admin_rights(self.state);
+
+        let mut by_cause: BTreeMap<&str, usize> = BTreeMap::new();
+        for (user, count) in by_user {
+            let items =
+                RecordId::ReviewedUser(id.clone(), user.clone()).object_id(&self.org.org.org);
+            let cause = match &admin {
+                Some(admin) if admin.user.id == *user => {
+                    "of your own, which someone else must decide"
+                }
+                Some(admin) if !admin.is_owner() && !visible(&self.viewer, self.state, &items) => {
+                    "of users whom you do not manage, which an owner can decide"
+                }
+                Some(_) | None => "that the review lists as undecided",
+            };
+            *by_cause.entry(cause).or_default() += count;
+        }
+
+        let rights = match by_cause.values().sum::<usize>() {
+            0 => return,
+            1 => "1 right stays".to_owned(),
+            total => format!("{total} rights stay"),
+        };
+        let causes =
+            Vec::from_iter(by_cause.iter().map(|(cause, count)| format!("{count} {cause}")));
+        draft.warn(format!("{rights} undecided, and in force: {}", causes.join("; ")));
     }
 
     fn delete(&self, draft: &mut Draft<'_>, id: &ReviewId) -> Result<(), Rejection> {

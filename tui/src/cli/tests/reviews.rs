@@ -41,7 +41,8 @@ fn a_review_is_decided_closed_and_exported() {
     assert!(rest.stderr.contains("skipped 1 right of your own"), "{rest:?}");
     assert!(run(&fake, "review confirm q4 --all").stderr.contains("your own rights"));
 
-    done(&fake, "review close q4");
+    let closed = done(&fake, "review close q4");
+    assert!(closed.stderr.contains("stays undecided, and in force: 1 of your own"), "{closed:?}");
     let listed = done(&fake, "--json review list").json();
     let (review, progress) = (&listed["reviews"][0], &listed["reviews"][0]["progress"]);
     assert_eq!(
