@@ -3,6 +3,7 @@
 
 mod attachments;
 mod rules;
+pub mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 

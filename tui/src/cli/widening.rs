@@ -10,6 +10,7 @@ use super::exit::CliError;
 use super::render::Text;
 use super::{versions, write};
 use crate::api::Api;
+use crate::show::warnings::grouped;
 
 /// Applies `--widen-places` to a command that adds permission sets.
 pub(super) async fn to_own_places<A: Api>(
@@ -36,7 +37,7 @@ pub(super) async fn to_places<A: Api>(
 
 /// Adds a change's warnings to its output, and the flag that remedies them if there is one.
 pub(super) fn note_warnings(text: &mut Text, warnings: &[String]) {
-    for warning in warnings {
+    for warning in grouped(warnings, usize::MAX) {
         text.note(format!("warning: {warning}"));
     }
     if warnings.iter().any(|warning| suggests_widening(warning)) {

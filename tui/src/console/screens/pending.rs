@@ -360,7 +360,11 @@ fn preview_lines(model: &Model, staged: &Staged, reply: &PreviewReply) -> Vec<Te
     if reply.changes_total == 0 {
         out.push(("nothing to change: the policy is already in this state".to_owned(), theme.dim));
     }
-    out.extend(summary::warnings(theme, &reply.warnings));
+    if model.pending.is_full {
+        out.extend(reply.warnings.chunks(1).flat_map(|one| summary::warnings(theme, one)));
+    } else {
+        out.extend(summary::warnings(theme, &reply.warnings));
+    }
     for edit in staged.baseline.kept.iter().take(KEPT_EDITS_SHOWN) {
         out.push((format!("· Meanwhile, {edit}. Your change keeps that edit."), theme.accent));
     }

@@ -17,28 +17,31 @@ use crate::console::theme::Theme;
 use crate::console::widgets::canvas::TextLine;
 use crate::irreversible::is_irreversible;
 use crate::sentence::capitalised;
+use crate::show::warnings::{UNREACHABLE, grouped};
 use crate::show::{change_lines, changes_lines};
 
 /// The classes of stores, or of people, that the short form describes.
 const SHORT_ROWS: usize = 4;
 /// The rights that the short form lists for a class of people.
 const SHORT_RIGHTS: usize = 3;
+/// The further users or stores that a grouped warning names.
+const SHORT_SUBJECTS: usize = 2;
 /// The most lines about changed objects, in the short and in the full form.
 const CHANGE_LINES: (usize, usize) = (16, 200);
 
 /// What to do about a warning, by a fragment of its text: warnings have no codes.
 const FIXES: &[(&str, &str)] = &[
     ("the assignment gives", "assign the set again, and choose always under Let them act there"),
-    (
-        "outside their own places",
-        "only if the user should act there: add the place to the user's own places (Users, Edit)",
-    ),
+    (UNREACHABLE, "tell the store manager, and check who can still act there (Stores, Offline)"),
     ("also apply at the added places", "remove those that the user should not use there"),
     ("temporary places remain", "to end them now, remove the assignments (Users, Remove set)"),
     ("temporary places permanent", "to keep them temporary, leave them out of the places"),
     ("is an owner and already has", "discard this change, or make the user an admin first"),
     ("still has permission set", "remove the set at the other places too (Users, Remove set)"),
-    ("default group", "set a default (Groups, Default), or allocate a group (Stores, Allocate)"),
+    (
+        "default group",
+        "set a default (Access groups, Default), or allocate a group (Stores, Allocate)",
+    ),
     ("has no contact", "enter a contact (Organisations, Settings)"),
     ("is suspended", "resume the user (Users, Suspend/resume)"),
     ("remains valid for", "if the key has leaked, rotate it again and choose Revoke now"),
@@ -48,7 +51,6 @@ const FIXES: &[(&str, &str)] = &[
     ("does not restrict what role", "remove the role (Applications, Remove role)"),
     ("replacing the roles removes", "add the new role instead (Applications, Assign role)"),
     ("tokens from an identity provider", "suspend the application (Applications, Suspend/resume)"),
-    ("are only counted", "check that the numbers of users and rights are what you intend"),
     ("AuthZEN requests about", "check the rows under Changes against the application's requests"),
     ("previous external ID", "change the ID in the applications that send it at the same time"),
     ("invit", "issue a new sign-in code (Users, Invite)"),
@@ -64,7 +66,6 @@ const FIXES: &[(&str, &str)] = &[
     ),
     ("could sign in as", "pass the secret on without keeping a copy"),
 ];
-const GENERAL_FIX: &str = "if you don't intend this, discard the change and stage a corrected one";
 
 /// The headline of a change, and the consequences that its impact doesn't show.
 pub fn outcome(theme: &Theme, command: &Command, reply: &PreviewReply) -> Vec<TextLine> {
@@ -155,14 +156,13 @@ fn affected(
     (!subjects.is_empty()).then(|| format!("{} {verb}{ending} access", subjects.join(", ")))
 }
 
-/// Each warning, followed by its fix.
+/// The warnings in groups, each with its fix if it has a specific one.
 pub fn warnings(theme: &Theme, warnings: &[String]) -> Vec<TextLine> {
     let mut lines = Vec::new();
-    for warning in warnings {
+    for warning in grouped(warnings, SHORT_SUBJECTS) {
         let known = FIXES.iter().find(|(fragment, _)| warning.contains(fragment));
-        let fix = known.map_or(GENERAL_FIX, |(_, fix)| fix);
-        lines.push((format!("▲ {}", capitalised(warning)), theme.warn));
-        lines.push((format!("  ↳ Fix: {fix}"), theme.text));
+        lines.push((format!("▲ {}", capitalised(&warning)), theme.warn));
+        lines.extend(known.map(|(_, fix)| (format!("  ↳ Fix: {fix}"), theme.text)));
     }
     lines
 }
