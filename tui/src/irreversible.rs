@@ -24,7 +24,7 @@ pub fn is_irreversible(command: &Command, reply: &PreviewReply) -> bool {
 }
 
 /// Whether a change revokes a key or a token. An unused invitation can simply be issued again.
-fn ends_sign_in(change: &Change) -> bool {
+pub fn ends_sign_in(change: &Change) -> bool {
     match (&change.before, &change.after) {
         (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
             !before.revoked

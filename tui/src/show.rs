@@ -2,6 +2,8 @@
 //! defined in `bailiwick_admin::results`, and their JSON field names serve as column names.
 
 mod attachments;
+mod highlights;
+pub mod impact;
 mod rules;
 pub mod warnings;
 
@@ -22,6 +24,7 @@ use serde_json::{Map, Value};
 
 use self::attachments::{ACTIONS, attachment_differences};
 pub use self::attachments::{attached, table_row};
+pub use self::highlights::highlights;
 pub use self::rules::related_lines;
 use self::rules::{HOURS, RULES, TESTS};
 

@@ -32,10 +32,10 @@ fn a_limit_is_explained_previewed_reviewed_and_undone() {
         ["(condition_failed)", "row 1 requires resource.amount <= 50, but resource.amount is 80"];
     assert_refused(&fake, &format!("explain {REFUND}"), &failure);
     assert_has(&done(&fake, "what-can --subject user:cashier").stdout, "resource.amount <= 50 and");
-    let gain = "action payback/issue if resource.amount <= 80";
+    let gain = "action payback/issue: at most 80";
     assert_has(&done(&fake, &format!("preview {RAISE}")).stdout, gain);
     let promotion = done(&fake, "preview user-group members add managers cashier").stdout;
-    assert_has(&promotion, "action payback/issue if resource.amount >= 0 and");
+    assert_has(&promotion, "action payback/issue: up to 500");
 
     done(&fake, "review create spring --place org");
     done(&fake, "review confirm spring cashier");

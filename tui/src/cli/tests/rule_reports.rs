@@ -16,10 +16,7 @@ const LOAN: &str = "user-group members add Cashiers max --place store:east-1 --u
 fn every_report_names_the_rule_and_the_place_of_a_loan() {
     let fake = shop();
     let preview = done(&fake, &format!("preview {LOAN}")).stdout;
-    assert_has(
-        &preview,
-        "refund/issue if resource.amount in 0..50 (rule till-refund) at store:east-1",
-    );
+    assert_has(&preview, "refund/issue: up to 50 (rule till-refund) at store:east-1");
     done(&fake, LOAN);
 
     for (line, expected) in [

@@ -310,3 +310,35 @@ fn version_3_refuses_every_change_with_advice() {
         assert_fails(&fake, line, Exit::Failed, "requires cluster version 4: upgrade every node");
     }
 }
+
+#[test]
+fn a_preview_leads_with_the_old_and_the_new_limit() {
+    let preview = done(&shop(), "preview rule edit till-refund --if 'resource.amount in 0..75'");
+    assert_has(
+        &preview.stdout,
+        "impact:\n  ~ refund/issue for user-group:cashiers: up to 50 → 75\n",
+    );
+}
+
+#[test]
+fn a_leaver_loses_groups_and_limits_first_however_many_other_rights_they_have() {
+    let fake = shop();
+    let mut control = "access-control create Desk".to_owned();
+    for number in 0..21 {
+        done(&fake, &format!("scope create desk.task{number}"));
+        control += &format!(" --scope desk.task{number}");
+    }
+    done(&fake, &control);
+    done(&fake, "user-group controls add Cashiers Desk");
+
+    let preview = done(&fake, "preview suspend user kim").stdout;
+    assert_has(&preview, "impact:\n  - user:kim loses user-group:cashiers\n");
+    assert_has(&preview, " lost\n    loses action refund/issue: up to 50 (rule till-refund) at");
+    assert!(!preview.contains("country"), "{preview}");
+}
+
+#[test]
+fn a_revocation_is_never_previewed_as_no_change() {
+    let preview = done(&shop(), "preview credential revoke kim-key").stdout;
+    assert_has(&preview, "impact:\n  1 credential can no longer be used\nnothing was changed");
+}

@@ -12,6 +12,7 @@ use super::rejection::{RejectionJson, rejection};
 use crate::cli::exit::Exit;
 use crate::cli::render::{Render, Text};
 use crate::cli::widening::note_warnings;
+use crate::irreversible::ends_sign_in;
 use crate::show;
 
 /// Maximum number of changes printed as text; `--json` has all that the cluster sent.
@@ -110,13 +111,25 @@ impl Render for PreviewResult {
 
 /// Formats the impact of a preview as text. The warning comes first, because a prompt cuts the end.
 pub fn impact_lines(reply: &PreviewReply) -> Vec<String> {
-    let lines = reply.impact.lines().into_iter().map(|line| format!("  {line}"));
-    let removes_user =
-        |change: &Change| matches!((&change.before, &change.after), (Some(Object::User(_)), None));
-    let warning = reply
-        .changes
-        .iter()
-        .any(removes_user)
-        .then_some("warning: a removed user cannot be restored, and their ID cannot be reused");
-    warning.into_iter().chain(["impact:"]).map(str::to_owned).chain(lines).collect()
+    let mut lines = Vec::new();
+    if reply.changes.iter().any(removes_user) {
+        let warning = "warning: a removed user cannot be restored, and their ID cannot be reused";
+        lines.push(warning.to_owned());
+    }
+    lines.push("impact:".to_owned());
+
+    let mut impact = show::highlights(reply);
+    let revoked = reply.changes.iter().filter(|change| ends_sign_in(change)).count() as u64;
+    if revoked > 0 {
+        impact.push(format!("{} can no longer be used", counted(revoked, "credential")));
+    }
+    if revoked == 0 || !reply.impact.is_none() {
+        impact.extend(show::impact::lines(&reply.impact));
+    }
+    lines.extend(impact.iter().map(|line| format!("  {line}")));
+    lines
+}
+
+fn removes_user(change: &Change) -> bool {
+    matches!((&change.before, &change.after), (Some(Object::User(_)), None))
 }

@@ -15,10 +15,11 @@ use ratatui::style::Style;
 use crate::console::screens::records::styled::{action_name, action_names};
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::TextLine;
-use crate::irreversible::is_irreversible;
+use crate::irreversible::{ends_sign_in, is_irreversible};
 use crate::sentence::capitalised;
+use crate::show::impact::{self, Listed};
 use crate::show::warnings::{UNREACHABLE, grouped};
-use crate::show::{change_lines, changes_lines};
+use crate::show::{change_lines, changes_lines, highlights};
 
 /// The classes of stores, or of people, that the short form describes.
 const SHORT_ROWS: usize = 4;
@@ -69,31 +70,57 @@ const FIXES: &[(&str, &str)] = &[
 
 /// The headline of a change, and the consequences that its impact doesn't show.
 pub fn outcome(theme: &Theme, command: &Command, reply: &PreviewReply) -> Vec<TextLine> {
-    let revoked = match command {
-        Command::RevokeCredential { .. } => Some("✗ The credential stops working at once"),
-        Command::RotateKey { overlap_ms: None | Some(0), .. }
-            if is_irreversible(command, reply) =>
-        {
-            Some("✗ The old keys stop working at once")
-        }
-        _ => None,
-    };
-    let mut lines = Vec::from_iter(revoked.map(|text| (text.to_owned(), theme.bad)));
-    if let Some(Command::CreateCredential { kind: CredentialKind::Operator, .. }) =
-        Mutation::from(command).command()
-    {
-        lines.push(("▲ Its holder gets full access to every organisation".to_owned(), theme.warn));
+    combined_outcome(theme, &[command], reply)
+}
+
+/// Like [`outcome`], for commands that were previewed together.
+pub fn combined_outcome(
+    theme: &Theme,
+    commands: &[&Command],
+    reply: &PreviewReply,
+) -> Vec<TextLine> {
+    // The impact does not count credentials, so it must not reassure where they change.
+    let mut lines = Vec::from_iter(
+        commands.iter().filter_map(|command| credential_line(theme, command, reply)),
+    );
+    lines.dedup();
+    if lines.is_empty() {
+        lines = headline(theme, &reply.impact);
+    } else {
+        lines.extend(losses_and_gains(theme, &reply.impact));
     }
-    if lines.is_empty() || !reply.impact.is_none() {
-        lines.extend(headline(theme, &reply.impact));
+
+    for line in highlights(reply) {
+        let style = change_style(theme, &line);
+        lines.push((line, style));
     }
-    if is_irreversible(command, reply) {
+    if commands.iter().any(|command| is_irreversible(command, reply)) {
         lines.push(("▲ An undo cannot restore all of this access".to_owned(), theme.warn));
     }
-    if matches!(command, Command::Remove { .. }) {
+    if commands.iter().any(|command| matches!(command, Command::Remove { .. })) {
         lines.push(("▲ The ID cannot be reused.".to_owned(), theme.warn));
     }
     lines
+}
+
+fn credential_line(theme: &Theme, command: &Command, reply: &PreviewReply) -> Option<TextLine> {
+    let revokes = reply.changes.iter().any(ends_sign_in);
+    let (text, style) = match Mutation::from(command).command() {
+        Some(Command::CreateCredential { kind: CredentialKind::Operator, .. }) => {
+            ("▲ Its holder gets full access to every organisation", theme.warn)
+        }
+        Some(Command::RevokeCredential { .. }) => {
+            ("✗ The credential stops working at once", theme.bad)
+        }
+        // This revokes only keys that have expired.
+        Some(Command::RotateKey { overlap_ms: Some(1..), .. }) => return None,
+        Some(Command::RotateKey { .. }) if revokes => {
+            ("✗ The old keys stop working at once", theme.bad)
+        }
+        _ if revokes => ("✗ The revoked credentials stop working at once", theme.bad),
+        _ => return None,
+    };
+    Some((text.to_owned(), style))
 }
 
 /// Who loses and who gains access, in at most a line each.
@@ -101,6 +128,15 @@ pub fn headline(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
     if impact.is_none() {
         return vec![("✓ No change in access".to_owned(), theme.good)];
     }
+
+    let mut lines = losses_and_gains(theme, impact);
+    if !impact.takes_access() {
+        lines.push(("✓ Nobody loses access".to_owned(), theme.good));
+    }
+    lines
+}
+
+fn losses_and_gains(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
     let lost = affected(impact, "lose", |row| row.endpoints_lost, |row| row.lost);
     let gained = affected(impact, "gain", |row| row.endpoints_gained, |row| row.gained);
     let places = |opens: bool, verb: &str| {
@@ -118,9 +154,6 @@ pub fn headline(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
     }
     if !gained.is_empty() {
         lines.push((format!("+ {}", gained.join("; ")), theme.good));
-    }
-    if lost.is_empty() {
-        lines.push(("✓ Nobody loses access".to_owned(), theme.good));
     }
     lines
 }
@@ -244,11 +277,7 @@ fn list(names: &[impl std::fmt::Display], count: u64, is_full: bool) -> String {
 }
 
 fn people_lines(theme: &Theme, row: &PeopleRow, is_full: bool) -> Vec<TextLine> {
-    let mut row = row.clone();
-    if !is_full {
-        row.lost_examples.truncate(SHORT_RIGHTS);
-        row.gained_examples.truncate(SHORT_RIGHTS);
-    }
+    let listed = if is_full { Listed::All } else { Listed::Relevant(SHORT_RIGHTS) };
     let reword = |line: String| {
         row.lost_examples.iter().chain(&row.gained_examples).fold(line, |line, it| match &it.what {
             What::Permission(permission) => {
@@ -263,7 +292,7 @@ fn people_lines(theme: &Theme, row: &PeopleRow, is_full: bool) -> Vec<TextLine> 
         Some(right) => (format!("  + {right}"), theme.good),
         None => (line, theme.text),
     };
-    row.lines().into_iter().map(reword).map(line).collect()
+    impact::people_lines(row, listed).into_iter().map(reword).map(line).collect()
 }
 
 /// The changed objects. The short form describes objects with the same differences together.
