@@ -18,7 +18,7 @@ use super::query::{Load, QueryKey, Requests};
 use super::screen::View;
 use super::screens::*;
 use super::sign_in::SignInState;
-use super::stage::{Secret, Stage, StagedId};
+use super::stage::{Confirming, Secret, Stage, StagedId};
 use super::text_input::TextInput;
 use super::theme::Theme;
 use super::tour;
@@ -116,9 +116,9 @@ pub struct Model {
     pub toast: Option<Toast>,
     pub stage: Stage,
     pub pending: pending::Pending,
-    /// The staged edit that is to be confirmed as soon as its preview is there, unless another key
+    /// What is to be confirmed as soon as its preview is there, unless another key
     /// is pressed before.
-    pub confirming: Option<StagedId>,
+    pub confirming: Option<Confirming>,
     /// The last change made from this console, which can be undone, and its title.
     pub last_commit: Option<(Revision, String)>,
     pub cluster: cluster::Cluster,

@@ -17,6 +17,7 @@ use super::model::Model;
 use super::screen::View;
 use super::screens::home::CHANGES_MAX;
 use super::screens::{matrices, records};
+use super::stage::together;
 use super::widgets::table::{Cell, first_shown, natural};
 use super::widgets::{dialog, picker};
 use super::{abilities, built_ins, command_line, names};
@@ -353,6 +354,7 @@ fn always(model: &Model) -> Vec<Query> {
         }));
     }
     queries.extend(names::query(model));
+    queries.extend(together::query(model));
     queries.extend(abilities::queries(model));
     queries.extend(command_line::queries(model));
     queries.extend(matrices::draft_queries(model));

@@ -87,6 +87,7 @@ fn is_receipt_refused(read: &Read, error: &CallError) -> bool {
 
 fn settle(model: &mut Model, fx: &mut Effects) {
     matrices::restage(model);
+    pipeline::settle(model, fx);
     (model.view.screen().refresh_derived)(model);
     keep_cursor(model);
     sync(model, fx);

@@ -11,17 +11,18 @@ use ratatui::style::Style;
 use super::prelude::*;
 use crate::console::effect::Effects;
 use crate::console::model::Cursor;
-use crate::console::stage::pipeline::{
-    PREVIEW, TOGETHER, TOGETHER_MAX, current, current_mut, gone, unsent,
-};
-use crate::console::stage::{Phase, Previewed, schedule, summary};
+use crate::console::stage::pipeline::{PREVIEW, current, current_mut, gone};
+use crate::console::stage::{Phase, Previewed, Risk, schedule, summary, together};
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::width;
+use crate::console::widgets::dialog::{Act, Confirm};
 use crate::show::three_way_diff;
 use crate::time::moment;
 
 /// How many edits by others the preview mentions.
 const KEPT_EDITS_SHOWN: usize = 3;
+
+const IN_PROGRESS: &str = "changes are being applied: wait for their outcome";
 
 /// The state of this screen.
 #[derive(Clone, Debug, Default)]
@@ -59,6 +60,10 @@ const KEYS: &[Binding] = &[
         apply,
     )
     .when(can_apply),
+    Binding::change("commit-all", "*", "Apply all", "Apply all changes, in order", |model, _| {
+        together::confirm(model)
+    })
+    .when(has_several),
     Binding::new(
         "rebase",
         "m",
@@ -91,6 +96,8 @@ const KEYS: &[Binding] = &[
         schedule::open_form,
     )
     .when(schedule::can_schedule),
+    Binding::new("discard-all", "ctrl-x", "Discard all", "Discard all changes", ask_to_discard_all)
+        .when(has_several),
     Binding::new(
         "resend",
         "ctrl-r",
@@ -151,6 +158,7 @@ fn equivalent_command(model: &Model) -> Option<Vec<String>> {
 
 fn apply(model: &mut Model, _: &mut Effects) {
     match allocated_group(model) {
+        _ if is_dependent(model) => together::confirm(model),
         // Show the stores that prevent the change.
         Some(group) => show_filtered(model, View::Allocate, &format!("group:={group}")),
         None => pipeline::confirm(model),
@@ -159,6 +167,8 @@ fn apply(model: &mut Model, _: &mut Effects) {
 
 fn can_apply(model: &Model) -> Result<(), &'static str> {
     match current(model).map(|staged| &staged.phase) {
+        _ if model.stage.run.is_some() => Err(IN_PROGRESS),
+        _ if is_dependent(model) => has_several(model),
         Some(Phase::Conflict { .. }) => Err("rebase or discard the conflicting change"),
         Some(Phase::Refused(_)) if allocated_group(model).is_none() => {
             Err("the change was rejected; press d to discard it")
@@ -166,6 +176,29 @@ fn can_apply(model: &Model) -> Result<(), &'static str> {
         Some(Phase::Failed(_)) => Err("press R to preview the change again"),
         _ => not_sent(model),
     }
+}
+
+fn has_several(model: &Model) -> Result<(), &'static str> {
+    if model.stage.run.is_some() || model.stage.under_way() > 0 {
+        return Err(IN_PROGRESS);
+    }
+    if model.stage.edits.len() > 1 { Ok(()) } else { Err("fewer than two changes are pending") }
+}
+
+/// Whether the edit under the cursor is valid only after the earlier ones.
+fn is_dependent(model: &Model) -> bool {
+    current(model).is_some_and(|staged| waits_for_earlier(model, staged))
+}
+
+fn waits_for_earlier(model: &Model, staged: &Staged) -> bool {
+    matches!(staged.phase, Phase::Refused(_))
+        && together::edits(model).iter().skip(1).any(|edit| edit.id == staged.id)
+        && together::preview(model).is_some_and(|reply| reply.rejected.is_none())
+}
+
+fn ask_to_discard_all(model: &mut Model, _: &mut Effects) {
+    let text = format!("Discard all {} pending changes", model.stage.edits.len());
+    Confirm::open(model, vec![text], Risk::Plain, Act::DiscardAll);
 }
 
 fn keep(model: &mut Model, _: &mut Effects) {
@@ -247,7 +280,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             area,
             "No pending changes",
             theme.dim,
-            "Edit a matrix, allocate a group (3) or create a user (4, then n).",
+            "Edit a matrix, allocate a group (2) or create a user (3, then n).",
         );
     };
     let height = u16::try_from(edits.len() + 1).unwrap_or(u16::MAX).min(area.height / 3).max(2);
@@ -257,7 +290,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let note = format!("{} of {}", cursor.at + 1, edits.len());
     let table = Table { note, ..Table::new("Staged", COLUMNS, true) };
     table.rows(canvas, top, edits, Some(cursor), |_, staged| {
-        let (word, style) = state(theme, &staged.phase);
+        let (word, style) = state(model, staged);
         let reason =
             staged.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
         let title = names::in_text(model, &staged.title());
@@ -280,8 +313,10 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 /// The state of an edit in one or two words, and their style.
-fn state(theme: &Theme, phase: &Phase) -> (&'static str, Style) {
-    match phase {
+fn state(model: &Model, staged: &Staged) -> (&'static str, Style) {
+    let theme = &model.theme;
+    match &staged.phase {
+        _ if waits_for_earlier(model, staged) => ("waiting", theme.dim),
         Phase::Staged => ("staged", theme.dim),
         Phase::Previewed(_) => ("previewed", theme.text),
         Phase::Conflict { .. } => ("conflict", theme.bad),
@@ -295,8 +330,19 @@ fn state(theme: &Theme, phase: &Phase) -> (&'static str, Style) {
 /// What is known of the edit under the cursor.
 fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
     let theme = &model.theme;
-    let mut out = schedule::lines(theme, staged, model.wall_ms);
+    let mut out = Vec::new();
+    if let Some(run) = &model.stage.run {
+        out.push((format!("◌ {}", run.progress()), theme.accent));
+    } else if let Some(stopped) = &model.stage.stopped {
+        out.push((format!("✗ {stopped}"), theme.bad));
+    }
+
+    out.extend(schedule::lines(theme, staged, model.wall_ms));
     match &staged.phase {
+        _ if waits_for_earlier(model, staged) => {
+            let text = "This change depends on an earlier one. Press enter to apply them all.";
+            out.push((text.to_owned(), theme.accent));
+        }
         Phase::Staged => out.push(("◌ Loading the preview…".to_owned(), theme.dim)),
         Phase::Previewed(previewed) => out.extend(preview_lines(model, staged, &previewed.reply)),
         Phase::Conflict { message, sent, theirs } => {
@@ -304,9 +350,10 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
         }
         Phase::Refused(body) => {
             out.push((format!("✗ rejected: {body}"), theme.bad));
-            out.extend(allocated_group(model).map(|_| {
-                ("  Press enter to list these stores in Allocate.".to_owned(), theme.accent)
-            }));
+            out.extend(
+                allocated_group(model)
+                    .map(|_| ("  Press enter to list these stores.".to_owned(), theme.accent)),
+            );
             let rebase = model.keymap.key(Some(View::Pending), "rebase");
             out.extend((!gone(model).is_empty()).then(|| {
                 (format!("  Press {rebase} to continue without the deleted stores."), theme.accent)
@@ -349,7 +396,7 @@ fn text_of(model: &Model, staged: &Staged) -> Vec<TextLine> {
         }
         _ => out.extend(section(theme, "Changes".to_owned(), vec![(staged.text(), theme.text)])),
     }
-    out.extend(together(model));
+    out.extend(combined_lines(model));
     out
 }
 
@@ -461,33 +508,18 @@ fn theirs(theme: &Theme, sent: &PreviewReply, now: &PreviewReply) -> Vec<TextLin
 }
 
 /// What all edits would do as one change, if there are several.
-fn together(model: &Model) -> Vec<TextLine> {
-    let (theme, requests, several) = (&model.theme, &model.requests, unsent(model).count());
-    if several > TOGETHER_MAX {
-        return vec![
-            (String::new(), theme.text),
-            (
-                format!(
-                    "More than {TOGETHER_MAX} changes are pending, so each is previewed \
-                     separately."
-                ),
-                theme.dim,
-            ),
-        ];
-    }
-    let is_known =
-        several > 1 && requests.since(TOGETHER).is_none() && requests.error(TOGETHER).is_none();
-    let Some((_, Response::Preview(_, reply))) = requests.reply(TOGETHER).filter(|_| is_known)
-    else {
-        return Vec::new();
-    };
+fn combined_lines(model: &Model) -> Vec<TextLine> {
+    let Some(reply) = together::preview(model) else { return Vec::new() };
+    let theme = &model.theme;
+    let edits = together::edits(model);
+
     let mut out = vec![
         (String::new(), theme.text),
-        (format!("Combined impact of {several} changes"), theme.heading),
+        (format!("Combined impact of {} changes", edits.len()), theme.heading),
     ];
     match &reply.rejected {
         Some((place, body)) => {
-            let title = unsent(model).nth(*place).map(Staged::title).unwrap_or_default();
+            let title = edits.get(*place).map(|staged| staged.title()).unwrap_or_default();
             out.push((
                 format!(
                     "▲ this change would be rejected after the earlier ones: {title}: {}",
@@ -497,7 +529,8 @@ fn together(model: &Model) -> Vec<TextLine> {
             ));
         }
         None => {
-            out.extend(summary::headline(theme, &reply.impact));
+            let commands = Vec::from_iter(edits.iter().map(|staged| &staged.command));
+            out.extend(summary::combined_outcome(theme, &commands, reply));
             let details = summary::details(theme, &reply.impact, model.pending.is_full);
             out.extend(details.into_iter().map(|(line, style)| (format!("  {line}"), style)));
         }

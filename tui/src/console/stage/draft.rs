@@ -118,7 +118,11 @@ impl Staged {
     }
 
     pub fn title(&self) -> String {
-        let stores = self.stores().count() as u64;
+        self.title_for(self.stores().count() as u64)
+    }
+
+    /// The title with another number of stores, such as that of all batches.
+    pub(super) fn title_for(&self, stores: u64) -> String {
         let title = if stores == 0 {
             self.title.clone()
         } else {

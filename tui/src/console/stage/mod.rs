@@ -11,6 +11,7 @@ pub mod pipeline;
 mod risk;
 pub mod schedule;
 pub mod summary;
+pub mod together;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
@@ -35,6 +36,13 @@ pub type Secret = (String, Token);
 /// Identifies a staged edit for as long as the console runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct StagedId(pub u64);
+
+/// What the operator has asked to confirm.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Confirming {
+    One(StagedId),
+    All,
+}
 
 /// A preview, and the command that it was made of.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -99,6 +107,11 @@ pub struct Stage {
     pub edits: Vec<Staged>,
     /// The edit that was staged or extended last, until Pending has moved its cursor there.
     pub latest: Option<StagedId>,
+    pub run: Option<together::Run>,
+    /// How far the last run got and why it stopped, until an edit is added or removed.
+    pub stopped: Option<String>,
+    /// The first change that has not reached a shop, until the operator looks at the offline shops.
+    undelivered: Option<Revision>,
     next: u64,
     /// The revisions that this console has made. They are never reported as conflicts.
     own: BTreeSet<Revision>,
@@ -120,6 +133,7 @@ impl Stage {
     /// Removes an edit that is done, or that is discarded before it was sent.
     pub fn remove(&mut self, id: StagedId) {
         self.edits.retain(|staged| staged.id != id);
+        self.stopped = None;
         self.stores = OnceLock::new();
     }
 
@@ -128,6 +142,7 @@ impl Stage {
     }
 
     fn push(&mut self, staged: Staged) -> StagedId {
+        self.stopped = None;
         self.next += 1;
         let id = StagedId(self.next);
         self.edits.push(Staged { id, ..staged });

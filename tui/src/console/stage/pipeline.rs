@@ -2,7 +2,7 @@
 //! outcome.
 //!
 //! The command that is sent is the one that was previewed, with the objects that the preview read
-//! and the preview's digest. Only `send` sends a new write, and only a confirmation calls it.
+//! and the preview's digest. Only `send` sends a new write, and only after a confirmation.
 //! `resend` repeats a write under its old id.
 
 use bailiwick_policy::codec;
@@ -17,7 +17,8 @@ use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, RejectionBody, SubmitReply, SubmitRequest,
 };
 
-use super::{Phase, Previewed, Risk, Stage, Staged, StagedId, schedule, summary};
+use super::together::{self, TOGETHER};
+use super::{Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, schedule, summary};
 use crate::api::{CallError, SubmitOutcome};
 use crate::console::effect::{Effect, Effects, Read, Response};
 use crate::console::model::{Model, Tone};
@@ -27,16 +28,13 @@ use crate::console::screen::{View, travel};
 use crate::console::widgets::canvas::TextLine;
 use crate::console::widgets::dialog::{Act, Confirm, Overlay};
 use crate::show::object_of;
+use crate::show::warnings::{UNREACHABLE, grouped};
 
 /// Milliseconds before an unknown outcome is asked for the first time, and the longest pause
 /// between later questions.
 const ASK_MS: (u64, u64) = (300, 5_000);
 /// The preview of the edit under the cursor.
 pub const PREVIEW: QueryKey = QueryKey::Data(View::Pending, 0);
-/// The preview of all edits as one change.
-pub const TOGETHER: QueryKey = QueryKey::Data(View::Pending, 1);
-/// The most edits that a node previews as one change.
-pub const TOGETHER_MAX: usize = 64;
 
 pub fn current(model: &Model) -> Option<&Staged> {
     model.stage.edits.get(model.cursor(View::Pending).at)
@@ -106,19 +104,21 @@ pub fn unsent(model: &Model) -> impl Iterator<Item = &Staged> {
 /// Nothing is asked about an edit that is being confirmed: the cluster then compares the impact
 /// itself.
 pub fn queries(model: &Model) -> Vec<Query> {
+    if model.stage.run.is_some() {
+        return Vec::new();
+    }
+
     let is_confirming = matches!(model.overlay, Some(Overlay::Confirm(_)));
-    let is_several = (2..=TOGETHER_MAX).contains(&unsent(model).count());
     let one = current(model).filter(|staged| {
         !is_confirming && !staged.phase.is_under_way() && !matches!(staged.phase, Phase::Failed(_))
     });
-    let all = unsent(model).filter(|_| is_several);
     let query = |(key, edits): (QueryKey, Vec<&Staged>)| {
         let commands = edits.iter().filter_map(|staged| staged.encoded()).collect();
         let request =
             PreviewRequest { commands, without_impact: false, at_least: model.receipt.clone() };
         (!edits.is_empty()).then(|| Query::read(key, Read::Preview(request), Fresh::OnChange))
     };
-    [(PREVIEW, Vec::from_iter(one)), (TOGETHER, all.collect())]
+    [(PREVIEW, Vec::from_iter(one)), (TOGETHER, together::edits(model))]
         .into_iter()
         .filter_map(query)
         .collect()
@@ -226,7 +226,8 @@ pub fn on_preview(
         None if is_behind => Phase::Staged,
         None => Phase::Previewed(Box::new(Previewed { id, command: command.clone(), reply })),
     };
-    let awaited = current(model).is_some_and(|staged| model.confirming == Some(staged.id));
+    let awaited =
+        current(model).is_some_and(|staged| model.confirming == Some(Confirming::One(staged.id)));
     if awaited && model.view == View::Pending && !is_busy {
         confirm(model);
     }
@@ -242,7 +243,7 @@ pub fn confirm(model: &mut Model) {
             let risk = Risk::assess(&staged.command, &previewed.reply);
             Confirm::open_styled(model, text, risk, Act::Send(id));
         }
-        Phase::Staged => model.confirming = Some(id),
+        Phase::Staged => model.confirming = Some(Confirming::One(id)),
         _ => {}
     }
 }
@@ -333,6 +334,33 @@ pub fn discard(model: &mut Model) {
     model.notify(Tone::Plain, format!("discarded: {title}"));
 }
 
+/// Discards every edit that has not been sent.
+pub fn discard_all(model: &mut Model) {
+    for id in Vec::from_iter(unsent(model).map(|staged| staged.id)) {
+        remove(model, id);
+    }
+    model.notify(Tone::Plain, "discarded all pending changes");
+}
+
+/// Continues confirmed work after any message.
+pub fn settle(model: &mut Model, fx: &mut Effects) {
+    together::advance(model, fx);
+    remind_of_offline_shops(model);
+}
+
+/// Repeats that a shop still decides by the old policy, whenever no other message is shown.
+fn remind_of_offline_shops(model: &mut Model) {
+    if model.view == View::Followers {
+        model.stage.undelivered = None;
+    }
+
+    let is_free = model.toast.as_ref().is_none_or(|toast| toast.until_ms <= model.now_ms);
+    if let Some(revision) = model.stage.undelivered.filter(|_| is_free) {
+        let text = format!("revision {revision} did not reach every shop: see Stores › Offline");
+        model.notify(Tone::Warn, text);
+    }
+}
+
 /// Handles the outcome of a write, or the news that it isn't known yet.
 pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome, fx: &mut Effects) {
     let Some(staged) = model.stage.sent_mut(request) else { return };
@@ -358,6 +386,12 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
             if changed {
                 model.stage.own.insert(revision);
             }
+            if let Some(run) = &mut model.stage.run {
+                run.record_commit(id, changed.then_some(revision));
+            }
+            if warnings.iter().any(|warning| warning.contains(UNREACHABLE)) {
+                model.stage.undelivered.get_or_insert(revision);
+            }
             model.revision = model.revision.max(revision);
             // What is shown is read back at the receipt, also by a frozen console.
             model.receipt = Some(receipt);
@@ -370,12 +404,12 @@ pub fn on_written(model: &mut Model, request: RequestId, written: SubmitOutcome,
                 ),
                 (true, false) if can_undo && is_whole => format!(
                     "revision {revision}: {title}; press {} to undo",
-                    if is_last { "z" } else { "9" }
+                    if is_last { "z" } else { "7" }
                 ),
                 (true, false) => format!("revision {revision}: {title}"),
             };
             let tone = if warnings.is_empty() { Tone::Good } else { Tone::Warn };
-            model.notify(tone, [vec![text], warnings].concat().join("; "));
+            model.notify(tone, [vec![text], grouped(&warnings, 1)].concat().join("; "));
         }
         SubmitOutcome::Rejected(body) if body.code == RejectionCode::Conflict.as_str() => {
             staged.phase =
@@ -442,7 +476,7 @@ pub fn on_outcome(
 
 /// Whether a change that is rejected with this code can still be proposed. An admin who lacks some of
 /// a user's rights can request that user's move.
-fn needs_proposal(code: &str, command: &Command) -> bool {
+pub(super) fn needs_proposal(code: &str, command: &Command) -> bool {
     let is_move =
         || matches!(command.into(), Mutation::Reassign { request: Reassignment::Move { .. }, .. });
     code == RejectionCode::ApprovalRequired.as_str()

@@ -12,7 +12,7 @@ use crate::irreversible::is_irreversible;
 const LARGE_LOSS: u64 = 25;
 
 /// The risk of a change, which decides how it is confirmed.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Risk {
     /// Nobody loses access.
     Plain,

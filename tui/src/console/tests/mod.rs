@@ -20,6 +20,7 @@ mod limits;
 mod looped;
 mod matrices;
 mod people;
+mod preview_jobs;
 mod races;
 mod random;
 mod records;

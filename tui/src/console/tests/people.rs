@@ -4,6 +4,7 @@ use bailiwick_policy::command::{Assign, Command, Verb};
 use bailiwick_policy::version::ClusterVersion;
 
 use super::driver::Driver;
+use super::preview_jobs::apply_all;
 use super::records::{id, staffed};
 use super::reports::apply;
 use super::who_can::{as_nora, assert_shows, hire};
@@ -83,15 +84,21 @@ fn a_set_that_an_edit_leaves_behind_is_announced_marked_and_linted() {
 #[test]
 fn job_a_successor_gets_the_rights_of_a_leaver() {
     for mut driver in owner_and_zone_admin() {
+        let mut others = driver.world.org(ORG).users.clone();
+        others.remove("tess");
+
         find(&mut driver, "tess");
         driver.press("N").type_text("cleo").press("enter").type_text("Cleo Reed");
         driver.press("enter enter enter");
-        apply(&mut driver);
-        assert_eq!(sets(&driver, "cleo"), ["store-desk@store:north-4"]);
         find(&mut driver, "tess");
-        driver.press("d");
-        apply(&mut driver);
-        assert!(!driver.world.org(ORG).users.contains_key("tess"), "{}", driver.screen());
+        driver.press("d p");
+        assert_shows(&driver, &["- Tess Lowe (tess) loses Store desk"], &[]);
+        apply_all(&mut driver);
+
+        assert_eq!(sets(&driver, "cleo"), ["store-desk@store:north-4"]);
+        let mut users = driver.world.org(ORG).users.clone();
+        users.remove("cleo");
+        assert!(users == others, "only the leaver is gone:\n{}", driver.screen());
     }
 }
 

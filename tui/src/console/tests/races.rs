@@ -864,7 +864,7 @@ fn of_a_change_in_steps_the_first_is_under_the_cursor() {
 }
 
 #[test]
-fn more_edits_than_a_node_previews_at_once_are_previewed_one_by_one() {
+fn more_edits_than_a_node_previews_at_once_stay_pending() {
     let mut driver = Driver::settled();
     for n in 1..=65 {
         let target = ObjectId::Store(
@@ -880,9 +880,8 @@ fn more_edits_than_a_node_previews_at_once_are_previewed_one_by_one() {
             })
             .expect("staged");
     }
-    driver.size(120, 200);
-    driver.press("p");
-    assert!(driver.screen().contains("More than 64 changes"), "{}", driver.screen());
+    driver.press("p *");
+    assert!(driver.screen().contains("Apply the first 64 changes"), "{}", driver.screen());
 }
 
 #[test]

@@ -87,6 +87,7 @@ fn send(driver: &mut Driver, msg: Msg) {
         (matches!(msg, Msg::Input(Event::Key(_))), driver.model.typeahead.clone());
     let under_way: Vec<_> =
         driver.model.stage.edits.iter().filter_map(|staged| staged.phase.request()).collect();
+    let run = driver.model.stage.run.clone();
     let effects = update(&mut driver.model, msg);
     for effect in &effects {
         if let Effect::Write(request) = effect {
@@ -97,6 +98,9 @@ fn send(driver: &mut Driver, msg: Msg) {
                 let is_it = ["r", "enter"].iter().any(|key| waiting.contains(&event_of(key)));
                 let was_released = is_it && driver.model.typeahead.len() < waiting.len();
                 assert!(by_key || was_released, "only a key sends again");
+            } else if let Some(run) = &run {
+                assert!(run.commands.values().any(|confirmed| *confirmed == request.command));
+                assert!(request.expect.is_some() && under_way.is_empty(), "one at a time");
             } else {
                 assert!(by_key, "only a key sends");
                 let shown = shown.as_ref().expect("only a confirmation sends");
@@ -185,9 +189,13 @@ fn fails(driver: &mut Driver, effect: Effect) {
 }
 
 fn run(steps: Vec<Step>, read_only: bool) {
-    let keys = all_keys();
     let mut driver = Driver::new(retailer(), read_only);
     driver.settle();
+    run_from(driver, steps);
+}
+
+fn run_from(mut driver: Driver, steps: Vec<Step>) {
+    let keys = all_keys();
     let mut terminal = Terminal::new(TestBackend::new(100, 30)).expect("a screen in memory");
     for step in steps {
         match step {
@@ -258,7 +266,7 @@ fn run(steps: Vec<Step>, read_only: bool) {
     }
     assert_eq!(driver.model.view, View::Home);
     assert!(driver.model.overlay.is_none());
-    if read_only {
+    if driver.model.read_only {
         assert!(driver.world.arrived.borrow().is_empty());
     }
 }
@@ -281,6 +289,14 @@ proptest! {
     #[test]
     fn the_same_read_only(steps in proptest::collection::vec(step(), 1..120)) {
         run(steps, true);
+    }
+
+    #[test]
+    fn random_keys_while_several_changes_are_applied(steps in proptest::collection::vec(step(), 1..50)) {
+        let mut driver = Driver::settled();
+        driver.press("2 A down A p *").send(Msg::Input(event_of("y")));
+        prop_assert!(driver.model.stage.run.is_some(), "{}", driver.screen());
+        run_from(driver, steps);
     }
 
     /// From a staged edit on, so that confirmations are reached.

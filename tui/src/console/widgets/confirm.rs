@@ -11,7 +11,7 @@ use crate::cli::invocation::Invocation;
 use crate::console::effect::Effects;
 use crate::console::model::{Model, Tone};
 use crate::console::screens::answers;
-use crate::console::stage::{Risk, StagedId, pipeline};
+use crate::console::stage::{Risk, StagedId, pipeline, together};
 use crate::console::text_input::TextInput;
 
 const WIDTH: u16 = 76;
@@ -19,6 +19,8 @@ const WIDTH: u16 = 76;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Act {
     Send(StagedId),
+    SendAll(Box<together::Run>),
+    DiscardAll,
     /// Runs an import or a membership change after its dry run.
     Run(Invocation, Tried),
     Quit,
@@ -51,7 +53,7 @@ impl Confirm {
 
     /// Opens the dialog with a text that states any loss itself.
     pub fn open_styled(model: &mut Model, text: Vec<TextLine>, risk: Risk, act: Act) {
-        let on_yes = risk == Risk::Plain && act != Act::Quit;
+        let on_yes = risk == Risk::Plain && !matches!(act, Act::Quit | Act::DiscardAll);
         let confirm = Self { text, risk, on_yes, input: TextInput::default(), scroll: 0, act };
         model.overlay = Some(Overlay::Confirm(Box::new(confirm)));
     }
@@ -74,7 +76,11 @@ impl Confirm {
     }
 
     fn yes_label(&self) -> &'static str {
-        if self.act == Act::Quit { "Quit" } else { "Apply" }
+        match self.act {
+            Act::Quit => "Quit",
+            Act::DiscardAll => "Discard",
+            Act::Send(_) | Act::SendAll(_) | Act::Run(..) => "Apply",
+        }
     }
 
     /// The rows below the text: a blank one, the name to type, and the buttons.
@@ -185,10 +191,12 @@ pub(super) fn on_key(
 fn perform(model: &mut Model, act: Act, fx: &mut Effects) -> Option<Overlay> {
     match act {
         Act::Quit => model.quit = true,
+        Act::DiscardAll => pipeline::discard_all(model),
         _ if model.read_only => {
             model.notify(Tone::Warn, "cannot apply the change: the console is read-only")
         }
         Act::Send(staged) => pipeline::send(model, staged, fx),
+        Act::SendAll(run) => model.stage.run = Some(*run),
         Act::Run(command, tried) => answers::run(model, command, tried, fx),
     }
     None
