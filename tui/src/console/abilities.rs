@@ -132,8 +132,8 @@ fn record_abilities(view: View) -> &'static [Ability] {
         View::Groups | View::GroupMatrix => {
             &[CreateAccessGroup, EditAccessGroup, DeleteAccessGroup]
         }
-        View::Allocate | View::Stores | View::Tills => &[CreateStore, EditStore, DeleteStore],
-        View::Zones | View::Concepts => &[CreatePlace, EditPlace, DeletePlace],
+        View::Allocate | View::Tills => &[CreateStore, EditStore, DeleteStore],
+        View::Tree | View::Zones | View::Concepts => &[CreatePlace, EditPlace, DeletePlace],
         View::Resources | View::Endpoints => &[CreateResource, EditResource, DeleteResource],
         View::Scopes | View::Entities => &[CreateScope, CreateScope, DeleteScope],
         View::UserGroups => &[CreateUserGroup, EditUserGroup, DeleteUserGroup],

@@ -1,6 +1,7 @@
 //! Hides unused built-in objects on the screens that have the key [`TOGGLE`]. Filters and pickers
 //! still find them.
 
+use bailiwick_policy::report::list::List;
 use bailiwick_rpc::api::OverviewPart;
 
 use super::effect::{Effects, Read};
@@ -36,6 +37,9 @@ pub fn restrict(model: &Model, key: QueryKey, read: Read) -> Read {
         // A node applies the filters of a matrix to all objects.
         (QueryKey::Data(_, 0), Read::Matrix(_) | Read::Lint(_)) => are_hidden(model),
         (QueryKey::Rows(view, 0), _) => are_hidden(model) && model.filter_text(view).is_empty(),
+        (QueryKey::Branch(_), Read::List(query, _)) => {
+            are_hidden(model) && matches!(query.list, List::Groups { .. })
+        }
         _other => false,
     };
     if is_restricted { Read::InUse(Box::new(read)) } else { read }
@@ -58,5 +62,6 @@ fn toggle(model: &mut Model, _: &mut Effects) {
     model.lists.remove(&QueryKey::Rows(view, 0));
     model.requests.forget(QueryKey::Rows(view, 0));
     model.requests.forget(QueryKey::Data(view, 0));
+    model.tree.outdated = true;
     matrices::unload(model);
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use bailiwick_policy::ids::GroupId;
+use bailiwick_policy::ids::{GroupId, StoreCode};
 use bailiwick_policy::name::{fold, has_words};
 use bailiwick_policy::report::list::{GroupFilter, Item, List};
 use bailiwick_policy::selector::{Selector, UserSelector};
@@ -84,6 +84,26 @@ pub fn parse_users(text: &str) -> Result<(List, String), String> {
         return Ok((List::Users, String::new()));
     }
     Ok((text.parse::<UserSelector>().map_err(|error| error.to_string())?.list(), String::new()))
+}
+
+/// The term that selects a column of store codes, if one is pasted into a filter of stores. As
+/// separate words, the codes would all have to match the same store.
+pub fn from_pasted_codes(model: &Model, pasted: &str) -> Option<String> {
+    if !model.is_filtering || model.view.screen().filter != Some(STORE_COLUMNS) {
+        return None;
+    }
+
+    let codes: Vec<&str> =
+        pasted.split(['\r', '\n']).map(str::trim).filter(|line| !line.is_empty()).collect();
+    if codes.len() < 2 || codes.iter().any(|code| code.parse::<StoreCode>().is_err()) {
+        return None;
+    }
+
+    let has_key = model
+        .filters
+        .get(&model.view)
+        .is_some_and(|it| !it.selected && it.value().ends_with([':', ',']));
+    Some(format!("{}{}", if has_key { "" } else { "store:" }, codes.join(",")))
 }
 
 fn selector(text: &str) -> Result<Option<Selector>, String> {

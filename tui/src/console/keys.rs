@@ -666,7 +666,7 @@ mod tests {
         let wrong = Keymap::remapped(&BTreeMap::from(both)).err();
         assert_eq!(
             wrong.as_deref(),
-            Some("key `a` is bound to both `mark` and `allocate` in Allocate: rebind one of them")
+            Some("key `a` is bound to both `mark` and `allocate` in Stores: rebind one of them")
         );
         assert!(remapped("quit", "").is_err());
     }

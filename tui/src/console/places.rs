@@ -40,14 +40,16 @@ pub fn place<'a>(model: &'a Model, key: QueryKey, code: &str) -> Option<&'a Item
     rows.get(rows.binary_search_by(|row| codes(row).0.cmp(code)).ok()?)
 }
 
-/// Zones directly below a zone, or directly under the org. To somebody with few rights, a zone may
-/// be shown though the one above it isn't: it counts as directly under the org.
-pub fn zones_below<'a>(model: &'a Model, zone: Option<&'a str>) -> impl Iterator<Item = &'a Item> {
-    loaded(model, QueryKey::Zones).into_iter().flatten().filter(move |below| {
-        match (zone, codes(below).1) {
-            (None, Some(above)) => place(model, QueryKey::Zones, above).is_none(),
-            (zone, above) => above == zone,
-        }
+/// The zones or concepts directly below one, or directly under the org. A place whose parent is
+/// hidden from the user counts as directly under the org.
+pub fn children<'a>(
+    model: &'a Model,
+    key: QueryKey,
+    parent: Option<&'a str>,
+) -> impl Iterator<Item = &'a Item> {
+    loaded(model, key).into_iter().flatten().filter(move |child| match (parent, codes(child).1) {
+        (None, Some(above)) => place(model, key, above).is_none(),
+        (parent, above) => above == parent,
     })
 }
 

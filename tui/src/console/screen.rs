@@ -70,11 +70,10 @@ views! {
         #[default] Home => home::SCREEN,
         []
     "2" "Stores":
-        Allocate => allocate::SCREEN,
+        Allocate => stores::SCREEN,
         Tree => tree::SCREEN,
         Followers => followers::SCREEN,
         [
-            Stores => stores::SCREEN,
             Tills => places::TILLS,
             Zones => places::ZONES,
             Concepts => places::CONCEPTS,

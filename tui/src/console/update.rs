@@ -138,7 +138,8 @@ pub fn on_response(
 ) {
     model.revision =
         result.as_ref().map(|response| response.state().0).unwrap_or_default().max(model.revision);
-    model.tree.outdated |= matches!(key, QueryKey::Org | QueryKey::Zones | QueryKey::Branch(_));
+    model.tree.outdated |=
+        matches!(key, QueryKey::Org | QueryKey::Zones | QueryKey::Concepts | QueryKey::Branch(_));
     if matches!(&result, Ok(Response::Watch(reply)) if reply.compacted.is_some()) {
         model.requests.restart();
     }
@@ -326,7 +327,10 @@ fn on_filter_key(model: &mut Model, key: &KeyEvent) {
 }
 
 fn on_paste(model: &mut Model, text: &str) {
-    let text: String = text
+    let codes = super::filter::from_pasted_codes(model, text);
+    let text: String = codes
+        .as_deref()
+        .unwrap_or(text)
         .chars()
         .map(|c| if c.is_control() { ' ' } else { c })
         .take(2 * LINE_CHARS_MAX)

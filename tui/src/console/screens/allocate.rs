@@ -1,140 +1,55 @@
-//! Allocate: stores on the left, groups on the right, and at the foot the number of marked stores,
-//! with those that the filter hides.
+//! Changes to the marked or selected stores: their access group, zone and status.
 
 use std::collections::BTreeMap;
 
 use bailiwick_policy::command::{Field, GroupRef, PutMode, StoreRow};
 use bailiwick_policy::ids::{OrgCode, StoreCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
-use bailiwick_policy::name::search_form;
 use bailiwick_policy::object::GroupKind;
 use bailiwick_policy::state::Via;
 
-use super::access_groups::{MAKE_DEFAULT, OBSERVE, default_word};
-use super::marks::{self, MARK, MARK_ALL, MARKS_MAX, RANGE, UNMARK, chosen, in_reach, staged};
+use super::marks::{self, chosen, in_reach, staged};
 use super::prelude::*;
-use super::{Draw, access_groups, grants, labels, panes, stores};
-use crate::console::effect::Effects;
-use crate::console::filter::{self, STORE_COLUMNS, parse_stores, with_column};
-use crate::console::mouse::Target;
-use crate::console::places;
+use super::stores;
 use crate::console::stage::GroupLabel;
-use crate::console::widgets::canvas::width;
 
-/// All stores that a selector matches, if the list does not hold them all.
-const MATCHING: QueryKey = QueryKey::Data(View::Allocate, u8::MAX);
+pub const ALLOCATE: Binding = Binding::change(
+    "allocate",
+    "a",
+    "Allocate",
+    "Allocate a group to the marked or selected stores",
+    |model, _| {
+        Picker::open_for_row(model, "Select a group to allocate", View::Groups, allocate_group)
+    },
+)
+.when(has_stores);
 
-pub static SCREEN: Screen = Screen {
-    title: "Allocate",
-    keys: KEYS,
-    filter: Some(STORE_COLUMNS),
-    noun: "store",
-    list: parse_stores,
-    empty: ("No stores", "Press i to import stores from a CSV file."),
-    // Named fields would describe each visible store as JSON, for every frame.
-    fields: &[
-        own(text("store", 12, 20, 0), |_, item| item.key().into()),
-        own(text("name", 16, 32, 3), |_, item| {
-            stores::as_store(item).map_or("", |store| store.name.as_str()).into()
-        }),
-        own(text("zone", 7, 14, 2), zone),
-        own(text("concept", 11, 14, 5), |_, item| {
-            stores::as_store(item)
-                .and_then(|store| store.concept.as_ref())
-                .map_or("", |concept| concept.as_str())
-                .into()
-        }),
-        own(text("group", 16, 34, 1), |model, item| group_cells(model, item).0),
-        own(text("from", 9, 18, 4), |model, item| group_cells(model, item).1),
-        own(figure("tills", 5, 7), |_, item| {
-            if let Item::Store { tills, .. } = item {
-                count(*tills).into()
-            } else {
-                Cell::default()
-            }
-        }),
-        own(text("status", 9, 9, 6), status),
-        labels::COLUMN,
-    ],
-    tabs: &[Tab::Rows {
-        name: "Groups",
-        list: |_| Some(List::Groups { active: Some(true) }),
-        fields: &[
-            own(text("group", 10, 26, 0), |_, item| {
-                access_groups::as_group(item).map_or("", |group| group.name.as_str()).into()
-            }),
-            own(figure("stores", 6, 1), |_, item| {
-                if let Item::Group { explicit, inherited, .. } = item {
-                    count(explicit + inherited).into()
-                } else {
-                    Cell::default()
-                }
-            }),
-            own(text("", 13, 13, 2), default_word),
-        ],
-        empty: ("No active groups", "Press 4, then n to create one."),
-    }],
-    awaits: marks::awaits,
-    queries,
-    respond: marks::respond,
-    refresh_derived: marks::refresh,
-    close: |model| marks::cancel_range(model) || (RECORDS.close)(model),
-    trail: BLANK.trail,
-    draw,
-    ..RECORDS
-};
+pub const INHERIT: Binding = Binding::change(
+    "inherit",
+    "C",
+    "Inherit",
+    "Clear the stores' group so that they inherit the default",
+    |model, _| allocate(model, None),
+)
+.when(has_stores);
 
-const KEYS: &[Binding] = &[
-    MARK,
-    Binding::change(
-        "allocate",
-        "a",
-        "Allocate",
-        "Allocate a group to the marked or selected stores",
-        pick_group,
-    )
-    .when(has_stores),
-    MAKE_DEFAULT,
-    UNMARK,
-    MARK_ALL,
-    RANGE,
-    Binding::change(
-        "inherit",
-        "C",
-        "Inherit",
-        "Clear the stores' group so that they inherit the default",
-        |model, _| allocate(model, None),
-    )
-    .when(has_stores),
-    Binding::new(
-        "pick-filter",
-        "f",
-        "Pick filter",
-        "Pick a zone, concept or group to filter by",
-        pick_filter,
-    )
-    .rowless(),
-    Binding::change(
-        "observe",
-        "o",
-        "Observe",
-        "Toggle observe mode for the stores or the default group",
-        |model, fx| {
-            if pane(model) > 0 { (OBSERVE.run)(model, fx) } else { observe(model) }
-        },
-    )
-    .when(|model| if pane(model) > 0 { OBSERVE.availability(model) } else { has_stores(model) }),
-    SUSPEND,
-    Binding::change(
-        "move-stores",
-        "m",
-        "Move",
-        "Move the marked or selected stores to another zone",
-        |model, _| Picker::open_for_row(model, "Select the destination zone", View::Zones, move_to),
-    )
-    .when(has_stores),
-    Binding::new("open", "enter", "", "Open the store's details or the group's grants", open),
-];
+pub const OBSERVE: Binding = Binding::change(
+    "observe",
+    "o",
+    "Observe",
+    "Toggle observe mode for the marked or selected stores",
+    |model, _| observe(model),
+)
+.when(has_stores);
+
+pub const MOVE: Binding = Binding::change(
+    "move-stores",
+    "m",
+    "Move",
+    "Move the marked or selected stores to another zone",
+    |model, _| Picker::open_for_row(model, "Select the destination zone", View::Zones, move_to),
+)
+.when(has_stores);
 
 /// Suspends or resumes the marked stores, else the object under the cursor. Also a key of other
 /// screens.
@@ -144,7 +59,7 @@ pub const SUSPEND: Binding = Binding::change(
     "Suspend",
     "Suspend or resume the selection and everything below it",
     |model, _| {
-        let marks = model.marks(model.view);
+        let marks = marks::in_effect(model);
         if !marks.is_empty() && model.view == View::Users {
             super::users::toggle_marked(model);
         } else if !marks.is_empty() {
@@ -161,7 +76,7 @@ pub const SUSPEND: Binding = Binding::change(
     },
 )
 .when(|model| match model.item() {
-    _ if !model.marks(model.view).is_empty() => has_stores(model),
+    _ if !marks::in_effect(model).is_empty() => has_stores(model),
     Some(Item::Group { group, .. }) if group.kind == GroupKind::BuiltIn => {
         Err("built-in groups cannot be deactivated")
     }
@@ -169,55 +84,6 @@ pub const SUSPEND: Binding = Binding::change(
     _ if model.view == View::Allocate => has_stores(model),
     _ => Ok(()),
 });
-
-fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    let mut queries = labels::queries(model)?;
-    let list = model.lists.get(&QueryKey::Rows(View::Allocate, 0));
-    if let Some(list) =
-        list.filter(|list| list.query.list.as_selection().is_some() && !list.is_whole())
-        && !model.marks(View::Allocate).is_empty()
-    {
-        let read = Read::ListAll(list.query.clone(), model.at(), MARKS_MAX);
-        queries.push(Query::read(MATCHING, read, Fresh::OnChange));
-    }
-    queries.extend(marks::query(model));
-    // To tell which marks a filter by a place hides, the places below it must be known.
-    if !model.marks(View::Allocate).is_empty() && model.filter_text(View::Allocate).contains(':') {
-        queries.extend(places::queries(model));
-    }
-    Ok(queries)
-}
-
-fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let [lists, foot] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(area);
-    let both: [Draw; 2] = [
-        |model, canvas, area| draw_rows(model, canvas, area, 0, "Stores"),
-        |model, canvas, area| draw_rows(model, canvas, area, 1, "Groups"),
-    ];
-    panes(model, canvas, lists, [5, 2], both);
-    footer(model, canvas, foot);
-}
-
-/// Allocates the group under the cursor, or else one from a picker.
-fn pick_group(model: &mut Model, _: &mut Effects) {
-    match model.item().cloned() {
-        Some(group @ Item::Group { .. }) => allocate_group(model, &group),
-        _ => {
-            Picker::open_for_row(model, "Select a group to allocate", View::Groups, allocate_group)
-        }
-    }
-}
-
-fn pick_filter(model: &mut Model, _: &mut Effects) {
-    let views = [View::Zones, View::Concepts, View::Groups];
-    Picker::open(model, "Filter by zone, concept or group", &views, filter_by);
-}
-
-fn filter_by(model: &mut Model, item: &Item) {
-    let column = id(item).map_or("", |id| id.kind().trim_start_matches("access-"));
-    let text = with_column(model.filter_text(View::Allocate), column, Some(&item.key()));
-    model.set_filter(View::Allocate, &text);
-}
 
 fn move_to(model: &mut Model, item: &Item) {
     let Item::Zone { zone, .. } = item else { return };
@@ -233,47 +99,9 @@ fn move_to(model: &mut Model, item: &Item) {
     stage_chosen(model, &format!("move {{}} to {}", zone.name), command);
 }
 
-fn open(model: &mut Model, _: &mut Effects) {
-    match model.item().cloned() {
-        Some(Item::Store { store, .. }) => {
-            show_filtered(model, View::Stores, store.code.as_str());
-            *pane_mut(model) = 1;
-        }
-        _ => grants::open_in_force(model),
-    }
-}
-
 fn has_stores(model: &Model) -> Result<(), &'static str> {
     in_reach(model)?;
     chosen(model).next().map(|_| ()).ok_or("no store selected")
-}
-
-/// The number of marked stores that the filter hides.
-pub fn marks_hidden(model: &Model) -> usize {
-    let filter = parse_stores(model.filter_text(View::Allocate))
-        .map(|(list, text)| (list, search_form(&text)));
-    if filter.as_ref().is_ok_and(|(list, _)| list.as_selection().is_some()) {
-        return marks_not_selected(model).unwrap_or_default();
-    }
-    let is_hidden =
-        |store: &&Item| !filter.as_ref().is_ok_and(|filter| filter::matches(filter, store, model));
-    model.marks(View::Allocate).values().filter(is_hidden).count()
-}
-
-/// Only a node can evaluate a selector, so this is `None` until its answer has come.
-fn marks_not_selected(model: &Model) -> Option<usize> {
-    let list = model.lists.get(&QueryKey::Rows(View::Allocate, 0))?;
-    let matching = match model.requests.reply(MATCHING) {
-        _ if list.is_whole() => &list.rows,
-        Some((Read::ListAll(query, ..), Response::ListAll(rows, _))) if *query == list.query => {
-            rows
-        }
-        _ => return None,
-    };
-    let marks = model.marks(View::Allocate);
-    let is_marked =
-        |row: &&Item| stores::as_store(row).is_some_and(|it| marks.contains_key(it.code.as_str()));
-    Some(marks.len().saturating_sub(matching.iter().filter(is_marked).count()))
 }
 
 fn codes(model: &Model) -> Vec<StoreCode> {
@@ -343,7 +171,7 @@ fn observe(model: &mut Model) {
     if count == 0 {
         return model.notify(
             Tone::Warn,
-            "observe mode needs an explicit group; to observe the default, press o on it",
+            "observe mode needs an explicit group; the default observes under Access",
         );
     }
     let on = stores.iter().any(|(.., observes)| !observes);
@@ -413,17 +241,6 @@ pub fn stage_opposite(model: &mut Model, target: ObjectId, active: bool) {
     pipeline::staged(model, staged.map(|_| ()), text);
 }
 
-/// The zone of a store, or the one that it is to be moved to.
-fn zone(model: &Model, item: &Item) -> Cell {
-    let Some(store) = stores::as_store(item) else { return Cell::default() };
-    match model.stage.zone(&store.code) {
-        Some(to) => {
-            Cell::new(format!("→ {}", to.map_or("no zone", |to| to.as_str())), model.theme.changed)
-        }
-        None => Cell::from(store.zone.as_ref().map_or("", |zone| zone.as_str())),
-    }
-}
-
 /// The group of a store, as staged or else as it is, and where the store has it from.
 pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
     let theme = &model.theme;
@@ -448,44 +265,6 @@ pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
         (None, None) => Cell::default(),
     };
     (if group.is_some() { Cell::from(now) } else { Cell::new(now, theme.warn) }, from)
-}
-
-fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let theme = &model.theme;
-    let (marks, hidden) = (model.marks(View::Allocate).len(), marks_hidden(model));
-    let staged: usize = model
-        .stage
-        .commands()
-        .map(
-            |command| if let Command::Allocate { stores, .. } = command { stores.len() } else { 0 },
-        )
-        .sum();
-    let parts = [
-        Some(if marks == 0 {
-            "0 marked".to_owned()
-        } else {
-            format!("● {} marked", count(marks as u64))
-        }),
-        (hidden > 0).then(|| format!("{} hidden by the filter", count(hidden as u64))),
-        (staged > 0).then(|| format!("{} staged", count(staged as u64))),
-    ];
-    let style = if hidden > 0 {
-        theme.warn
-    } else if marks > 0 {
-        theme.marked
-    } else {
-        theme.dim
-    };
-    let line = parts.into_iter().flatten().collect::<Vec<_>>().join(" · ");
-    canvas.text((area.x + 1, area.y), area.width.saturating_sub(1), &line, style);
-    // A narrow terminal shows one list at a time, so this says where the other one is.
-    let hint = if pane(model) > 0 { "← stores" } else { "→ access groups" };
-    let x = area.right().saturating_sub(width(hint) + 1);
-    if model.is_narrow() && area.x + width(&line) + 3 <= x {
-        canvas.text((x, area.y), width(hint), hint, theme.key);
-        let to = Target::Pane(u8::from(pane(model) == 0));
-        canvas.target(Rect { x, width: width(hint), ..area }, to);
-    }
 }
 
 /// Whether an object is active, or will be after the staged edits. It is closed if a place above it

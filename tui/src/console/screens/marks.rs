@@ -30,7 +30,10 @@ pub const MARK: Binding =
 
 pub const MARK_ALL: Binding =
     Binding::new("mark-all", "*", "Mark all", "Mark all rows that match the filter", mark_all)
-        .when(|model| matching(model).map(drop).ok_or("the filter is invalid"));
+        .when(|model| {
+            is_in_list(model)?;
+            matching(model).map(drop).ok_or("the filter is invalid")
+        });
 
 pub const RANGE: Binding =
     Binding::new("range", "v", "Range", "Start or end a range of marks", |model, _| {
@@ -121,7 +124,7 @@ pub fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Res
 }
 
 fn is_in_list(model: &Model) -> Result<(), &'static str> {
-    if pane(model) > 0 { Err("press left to return to the list") } else { Ok(()) }
+    if pane(model) > 0 { Err("press esc to return to the list") } else { Ok(()) }
 }
 
 /// Fails if the marks are incomplete, as they are if the start of a range isn't loaded.
@@ -170,15 +173,21 @@ pub fn cancel_range(model: &mut Model) -> bool {
     marks.range.take().map(|(_, added)| marks.rows.retain(|key, _| !added.contains(key))).is_some()
 }
 
+/// The marks that an action applies to. In an open record, it applies only to what is shown.
+pub fn in_effect(model: &Model) -> &BTreeMap<String, Item> {
+    static NONE: BTreeMap<String, Item> = BTreeMap::new();
+    if pane(model) > 0 { &NONE } else { model.marks(model.view) }
+}
+
 /// The marked records, or the one under the cursor if none is marked.
 pub fn chosen(model: &Model) -> impl Iterator<Item = &Item> {
-    let marks = model.marks(model.view);
+    let marks = in_effect(model);
     marks.values().chain(record(model).filter(|_| marks.is_empty()))
 }
 
 /// Shows the result of staging something for the marked records. They are no longer marked then.
 pub fn staged(model: &mut Model, result: Result<(), &'static str>, text: String) {
-    if result.is_ok() {
+    if result.is_ok() && pane(model) == 0 {
         model.marks.remove(&model.view);
     }
     pipeline::staged(model, result, text);

@@ -1,4 +1,4 @@
-//! Zones, concepts and tills as lists. The tree shows how they are nested.
+//! The records and forms of zones, concepts and tills, which the tree and the pickers use.
 
 use super::prelude::*;
 use super::tills;
@@ -12,8 +12,8 @@ pub static ZONES: Screen = Screen {
     title: "Zones",
     noun: "zone",
     list: |text| only(List::Zones, text),
-    new: |model| new_place(model, Subcommand::Zone),
-    edit: |model| edit_place(model, Subcommand::Zone),
+    new: |model| new_place(model, "zone", Subcommand::Zone),
+    edit: |model| edit_place(model, "zone", Subcommand::Zone),
     ..PLACES
 };
 
@@ -21,12 +21,13 @@ pub static CONCEPTS: Screen = Screen {
     title: "Concepts",
     noun: "concept",
     list: |text| only(List::Concepts, text),
-    new: |model| new_place(model, Subcommand::Concept),
-    edit: |model| edit_place(model, Subcommand::Concept),
+    new: |model| new_place(model, "concept", Subcommand::Concept),
+    edit: |model| edit_place(model, "concept", Subcommand::Concept),
     ..PLACES
 };
 
 const PLACES: Screen = Screen {
+    parent: |_| Some(View::Tree),
     keys: &[OPEN, NEW, EDIT, SUSPEND, REMOVE],
     fields: &[
         field("code", 12, 24, 0),
@@ -56,7 +57,7 @@ pub static TILLS: Screen = Screen {
         SUSPEND,
         REMOVE,
     ],
-    new: new_till,
+    new: |model| new_till(model, ""),
     edit: edit_till,
     filter: Some(STORE_COLUMNS),
     list: parse_tills,
@@ -73,34 +74,31 @@ pub static TILLS: Screen = Screen {
     ..RECORDS
 };
 
-fn new_place(model: &mut Model, subcommand: fn(PlaceVerb) -> Subcommand) {
+fn new_place(model: &mut Model, noun: &str, subcommand: fn(PlaceVerb) -> Subcommand) {
     let lines = [("code", ""), ("--name", ""), ("--parent", "")];
-    create(model, PARENT, lines, move |[code, name, parent]| {
+    let build = move |[code, name, parent]: [FormEntry; 3]| {
         let (code, name) = (code.required()?, name.required()?);
         Ok(subcommand(PlaceVerb::Create { code, name, parent: parent.text }))
-    });
+    };
+    Form::command(format!("New {noun}"), PARENT, &[noun, "create"], lines, build).open(model);
 }
 
-fn edit_place(model: &mut Model, subcommand: fn(PlaceVerb) -> Subcommand) {
-    let words = [model.view.screen().noun, "edit", IT];
+fn edit_place(model: &mut Model, noun: &str, subcommand: fn(PlaceVerb) -> Subcommand) {
+    let words = [noun, "edit", IT];
     let lines = [("--name", "name"), ("--parent", "parent")];
     edit(model, PARENT, &words, lines, move |code, [name, parent]| {
         Ok(subcommand(PlaceVerb::Edit { code, name: name.text, parent: parent.text }))
     });
 }
 
-fn new_till(model: &mut Model) {
-    create(
-        model,
-        "The ID has the form STORE/TILL, as in north-7/t9.",
-        [("id", ""), ("--name", "")],
-        create_till,
-    );
-}
-
-/// The subcommand of a form that creates a till.
-pub fn create_till([id, name]: [FormEntry; 2]) -> Result<Subcommand, String> {
-    Ok(Subcommand::Till(TillVerb::Create { id: id.required()?, name: name.text }))
+/// Opens the form that creates a till, with the start of its ID.
+pub fn new_till(model: &mut Model, start: &str) {
+    let note = "The ID has the form STORE/TILL, as in north-7/t9.";
+    let lines = [("id", start), ("--name", "")];
+    let build = |[id, name]: [FormEntry; 2]| {
+        Ok(Subcommand::Till(TillVerb::Create { id: id.required()?, name: name.text }))
+    };
+    Form::command("New till", note, &["till", "create"], lines, build).open(model);
 }
 
 fn edit_till(model: &mut Model) {

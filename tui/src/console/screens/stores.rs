@@ -1,69 +1,117 @@
-//! Stores, each with its rights, its tills, the users who manage it, and its history.
+//! Stores: the list in which they are marked and allocated, and each store's record.
 
+use bailiwick_policy::name::search_form;
 use bailiwick_policy::object::Store;
 
-use super::allocate::group_cells;
+use super::allocate::{ALLOCATE, INHERIT, MOVE, OBSERVE, group_cells};
 use super::labels;
-use super::places::create_till;
+use super::marks::{self, MARK, MARK_ALL, MARKS_MAX, RANGE, UNMARK};
+use super::places::new_till;
 use super::prelude::*;
 use crate::cli::args::{BreakGlass, StoreFields, StoreVerb};
 use crate::console::effect::Effects;
-use crate::console::filter::{STORE_COLUMNS, parse_stores};
+use crate::console::filter::{self, STORE_COLUMNS, parse_stores, with_column};
+use crate::console::places;
 use crate::parse::parse_lifetime;
 
 /// The pane of the tills.
 const TILLS_PANE: u8 = 3;
+/// All stores that a selector matches, if the list does not hold them all.
+const MATCHING: QueryKey = QueryKey::Data(View::Allocate, u8::MAX);
 
 pub static SCREEN: Screen = Screen {
     title: "Stores",
-    parent: |_| Some(View::Allocate),
-    keys: &[
-        OPEN,
-        Binding::create(
-            "new",
-            "n",
-            "Create",
-            "Create a store (on the Tills tab: a till)",
-            new_store_or_till,
-        ),
-        Binding::change_record(
-            "edit",
-            "e",
-            "Edit",
-            "Edit name, places, IDs, currency, language and time zone",
-            EDIT.run,
-        ),
-        labels::EDIT_LABELS,
-        Binding::change(
-            "break-glass",
-            "L",
-            "Break-glass",
-            "Break-glass: assign an access group temporarily",
-            |model, _| break_glass(model),
-        ),
-        SUSPEND,
-        REMOVE,
-    ],
+    keys: KEYS,
     filter: Some(STORE_COLUMNS),
     noun: "store",
     new: new_store,
     edit: edit_store,
     list: parse_stores,
     empty: ("No stores", "Press i to import stores, or n to create one."),
+    // Named fields would describe each visible store as JSON, for every frame.
     fields: &[
-        named("store", "code", 12, 20, 0),
-        field("name", 16, 32, 1),
-        field("zone", 7, 14, 4),
-        own(text("group", 14, 30, 2), |model, item| group_cells(model, item).0),
-        own(text("from", 9, 18, 5), |model, item| group_cells(model, item).1),
-        own(figure("tills", 5, 6), |_, item| value(item, "tills").into()),
-        own(text("status", 9, 9, 3), status),
+        own(text("store", 12, 20, 0), |_, item| item.key().into()),
+        own(text("name", 16, 32, 3), |_, item| {
+            as_store(item).map_or("", |store| store.name.as_str()).into()
+        }),
+        own(text("zone", 7, 14, 2), zone),
+        own(text("concept", 11, 14, 5), |_, item| {
+            as_store(item)
+                .and_then(|store| store.concept.as_ref())
+                .map_or("", |concept| concept.as_str())
+                .into()
+        }),
+        own(text("group", 16, 34, 1), |model, item| group_cells(model, item).0),
+        own(text("from", 9, 18, 4), |model, item| group_cells(model, item).1),
+        own(figure("tills", 5, 7), |_, item| {
+            if let Item::Store { tills, .. } = item {
+                count(*tills).into()
+            } else {
+                Cell::default()
+            }
+        }),
+        own(text("status", 9, 9, 6), status),
         labels::COLUMN,
     ],
-    queries: labels::queries,
     tabs: &[ABOUT, MAY_DO, TILLS, Tab::Report(&report_tabs::MANAGERS), GRANTS, HISTORY],
+    awaits: marks::awaits,
+    queries,
+    respond: marks::respond,
+    refresh_derived: |model| {
+        (RECORDS.refresh_derived)(model);
+        marks::refresh(model);
+    },
+    close: |model| (RECORDS.close)(model) || marks::cancel_range(model),
+    // The list has no summary beside it that would need names.
+    prose: |model| if pane(model) > 0 { (RECORDS.prose)(model) } else { Vec::new() },
+    draw,
     ..RECORDS
 };
+
+const KEYS: &[Binding] = &[
+    MARK,
+    ALLOCATE,
+    UNMARK,
+    OPEN,
+    Binding::create(
+        "new",
+        "n",
+        "Create",
+        "Create a store (on the Tills tab: a till)",
+        new_store_or_till,
+    ),
+    Binding::change_record(
+        "edit",
+        "e",
+        "Edit",
+        "Edit name, places, IDs, currency, language and time zone",
+        EDIT.run,
+    ),
+    MARK_ALL,
+    INHERIT,
+    SUSPEND,
+    MOVE,
+    REMOVE,
+    RANGE,
+    Binding::new(
+        "pick-filter",
+        "f",
+        "Pick filter",
+        "Pick a zone, concept or group to filter by",
+        pick_filter,
+    )
+    .rowless(),
+    OBSERVE,
+    super::matrices::OPEN,
+    labels::EDIT_LABELS,
+    Binding::change_record(
+        "break-glass",
+        "L",
+        "Break-glass",
+        "Break-glass: assign an access group temporarily",
+        |model, _| break_glass(model),
+    ),
+];
 
 /// The tills of the store that was chosen.
 pub const TILLS: Tab = Tab::Rows {
@@ -87,21 +135,145 @@ pub fn as_store(item: &Item) -> Option<&Arc<Store>> {
     if let Item::Store { store, .. } = item { Some(store) } else { None }
 }
 
+/// Opens the record with this key in the view that lists it.
+pub fn open_record(model: &mut Model, view: View, key: &str) {
+    // A list that is still loaded would show another record, and keep its cursor.
+    model.lists.remove(&QueryKey::Rows(view, 0));
+
+    // A short code can be part of more stores and tills than the first page holds.
+    let filter = match (view, key.split_once('/')) {
+        (View::Allocate, _) => format!("code:\"{key}\""),
+        (View::Tills, Some((store, till))) => format!("store:\"{store}\" code:\"{till}\""),
+        _ => key.to_owned(),
+    };
+    show_filtered(model, view, &filter);
+    *pane_mut(model) = 1;
+}
+
+/// The number of marked stores that the filter hides.
+pub fn marks_hidden(model: &Model) -> usize {
+    let filter = parse_stores(model.filter_text(View::Allocate))
+        .map(|(list, text)| (list, search_form(&text)));
+    if filter.as_ref().is_ok_and(|(list, _)| list.as_selection().is_some()) {
+        return marks_not_selected(model).unwrap_or_default();
+    }
+    let is_hidden =
+        |store: &&Item| !filter.as_ref().is_ok_and(|filter| filter::matches(filter, store, model));
+    model.marks(View::Allocate).values().filter(is_hidden).count()
+}
+
+/// Only a node can evaluate a selector, so this is `None` until its answer has come.
+fn marks_not_selected(model: &Model) -> Option<usize> {
+    let list = model.lists.get(&QueryKey::Rows(View::Allocate, 0))?;
+    let matching = match model.requests.reply(MATCHING) {
+        _ if list.is_whole() => &list.rows,
+        Some((Read::ListAll(query, ..), Response::ListAll(rows, _))) if *query == list.query => {
+            rows
+        }
+        _ => return None,
+    };
+    let marks = model.marks(View::Allocate);
+    let is_marked =
+        |row: &&Item| as_store(row).is_some_and(|it| marks.contains_key(it.code.as_str()));
+    Some(marks.len().saturating_sub(matching.iter().filter(is_marked).count()))
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let mut queries = labels::queries(model)?;
+    let list = model.lists.get(&QueryKey::Rows(View::Allocate, 0));
+    if let Some(list) =
+        list.filter(|list| list.query.list.as_selection().is_some() && !list.is_whole())
+        && !model.marks(View::Allocate).is_empty()
+    {
+        let read = Read::ListAll(list.query.clone(), model.at(), MARKS_MAX);
+        queries.push(Query::read(MATCHING, read, Fresh::OnChange));
+    }
+    queries.extend(marks::query(model));
+    // To tell which marks a filter by a place hides, the places below it must be known.
+    if !model.marks(View::Allocate).is_empty() && model.filter_text(View::Allocate).contains(':') {
+        queries.extend(places::queries(model));
+    }
+    Ok(queries)
+}
+
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    if pane(model) > 0 {
+        return (RECORDS.draw)(model, canvas, area);
+    }
+
+    let [list, foot] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(area);
+    draw_rows(model, canvas, list, 0, "Stores");
+    footer(model, canvas, foot);
+}
+
+fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let theme = &model.theme;
+    let (marks, hidden) = (model.marks(View::Allocate).len(), marks_hidden(model));
+    let staged: usize = model
+        .stage
+        .commands()
+        .map(
+            |command| if let Command::Allocate { stores, .. } = command { stores.len() } else { 0 },
+        )
+        .sum();
+    let parts = [
+        Some(if marks == 0 {
+            "0 marked".to_owned()
+        } else {
+            format!("● {} marked", count(marks as u64))
+        }),
+        (hidden > 0).then(|| format!("{} hidden by the filter", count(hidden as u64))),
+        (staged > 0).then(|| format!("{} staged", count(staged as u64))),
+    ];
+    let style = if hidden > 0 {
+        theme.warn
+    } else if marks > 0 {
+        theme.marked
+    } else {
+        theme.dim
+    };
+    let line = parts.into_iter().flatten().collect::<Vec<_>>().join(" · ");
+    canvas.text((area.x + 1, area.y), area.width.saturating_sub(1), &line, style);
+}
+
+/// The zone of a store, or the one that it is to be moved to.
+fn zone(model: &Model, item: &Item) -> Cell {
+    let Some(store) = as_store(item) else { return Cell::default() };
+    match model.stage.zone(&store.code) {
+        Some(to) => {
+            Cell::new(format!("→ {}", to.map_or("no zone", |to| to.as_str())), model.theme.changed)
+        }
+        None => Cell::from(store.zone.as_ref().map_or("", |zone| zone.as_str())),
+    }
+}
+
+fn pick_filter(model: &mut Model, _: &mut Effects) {
+    let views = [View::Zones, View::Concepts, View::Groups];
+    Picker::open(model, "Filter by zone, concept or group", &views, filter_by);
+}
+
+fn filter_by(model: &mut Model, item: &Item) {
+    let column = id(item).map_or("", |id| id.kind().trim_start_matches("access-"));
+    let text = with_column(model.filter_text(View::Allocate), column, Some(&item.key()));
+    show_filtered(model, View::Allocate, &text);
+}
+
 fn new_store_or_till(model: &mut Model, _: &mut Effects) {
     match record(model).map(Item::key) {
-        Some(store) if pane(model) == TILLS_PANE => new_till(model, &store),
+        Some(store) if pane(model) == TILLS_PANE => new_till(model, &format!("{store}/")),
         _ => new_store(model),
     }
 }
 
 fn new_store(model: &mut Model) {
-    let note = "Enter the zone and concept as codes. Example currency: GBP.";
-    let lines =
-        ["code", "--name", "--zone", "--concept", "--currency", "--label"].map(|label| (label, ""));
-    create(model, note, lines, |[code, name, zone, concept, currency, line]| {
+    let note = "Rules that test opening hours permit nothing at a store without a time zone.";
+    let lines = ["code", "--name", "--zone", "--concept", "--time-zone", "--currency", "--label"]
+        .map(|label| (label, ""));
+    create(model, note, lines, |[code, name, zone, concept, time_zone, currency, line]| {
         let fields = Box::new(StoreFields {
             zone: zone.text,
             concept: concept.text,
+            time_zone: time_zone.text,
             currency: currency.text,
             labels: line.parse(|text| labels::edits("", text))?.unwrap_or_default(),
             ..StoreFields::default()
@@ -140,19 +312,6 @@ fn edit_store(model: &mut Model) {
         });
         Ok(Subcommand::Store(StoreVerb::Edit { code, name, fields }))
     });
-}
-
-fn new_till(model: &mut Model, store: &str) {
-    let id = format!("{store}/");
-    let lines = [("id", id.as_str()), ("--name", "")];
-    Form::command(
-        "New till",
-        "The ID has the form STORE/TILL.",
-        &["till", "create"],
-        lines,
-        create_till,
-    )
-    .open(model);
 }
 
 fn break_glass(model: &mut Model) {

@@ -1,6 +1,5 @@
-//! The tree of an org as a flat list: zones or groups, their stores, their tills. The children of a
-//! branch are a list of their own, of which the part around the cursor is loaded; the whole tree is
-//! never loaded. Each branch appears once.
+//! Places: the tree of zones, concepts or access groups, with their stores and tills. The children
+//! of a branch are a list of their own, of which only the part around the cursor is loaded.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -13,10 +12,11 @@ use bailiwick_policy::state::Via;
 
 use super::access_groups::default_word;
 use super::prelude::*;
+use super::stores::open_record;
 use crate::console::effect::Effects;
 use crate::console::filter::{STORE_COLUMNS, parse_stores};
 use crate::console::listing::Listing;
-use crate::console::places;
+use crate::console::{built_ins, places};
 
 /// Children asked for at once. Stores in no zone are searched for among all stores, so a page is
 /// large. But it must stay smaller than what a list holds: otherwise each page pushes out the one
@@ -43,11 +43,19 @@ impl TreeRow {
     }
 }
 
+/// What the stores are listed under.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+enum Grouping {
+    #[default]
+    Zone,
+    AccessGroup,
+    Concept,
+}
+
 /// The state of the screen.
 #[derive(Clone, Debug, Default)]
 pub struct Tree {
-    /// Whether the org's access groups are shown instead of its zones.
-    by_group: bool,
+    grouping: Grouping,
     open: BTreeSet<ObjectId>,
     rows: Vec<TreeRow>,
     /// The filter that the rows were built for.
@@ -56,28 +64,48 @@ pub struct Tree {
     pub outdated: bool,
 }
 
-/// The list of a branch's children. It has no sub-zones, since all zones are loaded anyway.
+impl Tree {
+    /// The screen of the places that are created and imported here: zones or concepts.
+    pub fn places_screen(&self) -> &'static Screen {
+        if self.grouping == Grouping::Concept {
+            View::Concepts.screen()
+        } else {
+            View::Zones.screen()
+        }
+    }
+
+    /// The query that loads all of those places.
+    fn places_key(&self) -> QueryKey {
+        if self.grouping == Grouping::Concept { QueryKey::Concepts } else { QueryKey::Zones }
+    }
+}
+
+/// The list of a branch's children. It has no zones or concepts, which are all loaded anyway.
 fn list(model: &Model, branch: &ObjectId) -> List {
     let stores =
-        |zone, group| List::Stores { zone, concept: None, group, active: None, below: false };
+        |zone, concept, group| List::Stores { zone, concept, group, active: None, below: false };
     match branch {
-        ObjectId::Zone(_, zone) => stores(Some(zone.clone()), None),
-        ObjectId::Group(_, group) => stores(None, Some(GroupFilter::Effective(group.clone()))),
+        ObjectId::Zone(_, zone) => stores(Some(zone.clone()), None, None),
+        ObjectId::Concept(_, concept) => stores(None, Some(concept.clone()), None),
+        ObjectId::Group(_, group) => {
+            stores(None, None, Some(GroupFilter::Effective(group.clone())))
+        }
         ObjectId::Store(_, store) => List::Tills { store: Some(store.clone()) },
-        _org if model.tree.by_group => List::Groups { active: None },
-        _org => stores(None, None),
+        _org if model.tree.grouping == Grouping::AccessGroup => List::Groups { active: None },
+        _org => stores(None, None, None),
     }
 }
 
 /// The key of that list.
 fn key(model: &Model, branch: &ObjectId) -> QueryKey {
     let is_filtered = matches!(branch, ObjectId::Org(_)) && !model.tree.filter.is_empty();
-    let identity = (model.tree.by_group, is_filtered, branch);
+    let identity = (model.tree.grouping, built_ins::are_hidden(model), is_filtered, branch);
     QueryKey::Branch(BuildHasherDefault::<DefaultHasher>::default().hash_one(identity))
 }
 
 pub static SCREEN: Screen = Screen {
     title: "Places",
+    noun: "zone",
     keys: KEYS,
     age_query: Some(QueryKey::Zones),
     filter: Some(STORE_COLUMNS),
@@ -93,29 +121,57 @@ pub static SCREEN: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    SUSPEND,
-    Binding::new("open", "enter", "Open", "Expand or collapse a zone, group or store", open_row)
+    Binding::new("open", "enter", "Open", "Expand or collapse a branch, or open a till", open_row)
         .when(|model| current(model).map(|_| ()).ok_or("no row selected")),
     Binding::new(
         "tree-mode",
         "T",
-        "By group/zone",
-        "Group the tree by zone or by access group",
+        "Group by",
+        "Group the tree by zone, access group or concept",
         toggle_grouping,
     ),
     Binding::new(
         "show-stores",
         "a",
-        "Allocate",
-        "Open Allocate for the selected zone, group or store",
+        "Stores",
+        "List the stores of the selection, to allocate a group",
         |model, _| {
             if let Some(filter) = filter_of(model) {
                 show_filtered(model, View::Allocate, &filter);
             }
         },
     )
-    .when(|model| filter_of(model).map(|_| ()).ok_or("select a zone, group or store")),
+    .when(|model| filter_of(model).map(|_| ()).ok_or("select a place or a group")),
+    Binding::create(
+        "new",
+        "n",
+        "Create",
+        "Create a zone, or a concept in the tree of concepts",
+        |model, _| (model.tree.places_screen().new)(model),
+    ),
+    Binding::change("edit", "e", "Edit", "Rename or move the zone or concept", |model, _| {
+        (model.tree.places_screen().edit)(model)
+    })
+    .when(is_on_zone_or_concept),
+    Binding::new("open-record", "O", "Details", "Open the record of the selection", |model, _| {
+        show_record(model)
+    })
+    .when(has_item),
+    super::matrices::OPEN,
+    SUSPEND,
+    REMOVE.when(is_on_zone_or_concept),
+    built_ins::TOGGLE.when(|model| match model.tree.grouping {
+        Grouping::AccessGroup => Ok(()),
+        Grouping::Zone | Grouping::Concept => Err("only access groups can be built in"),
+    }),
 ];
+
+fn is_on_zone_or_concept(model: &Model) -> Result<(), &'static str> {
+    match model.item() {
+        Some(Item::Zone { .. } | Item::Concept { .. }) => Ok(()),
+        _ => Err("select a zone or a concept"),
+    }
+}
 
 fn awaits(model: &Model) -> Option<QueryKey> {
     // Keys that are typed ahead wait for the matches of a new filter.
@@ -127,7 +183,7 @@ fn awaits(model: &Model) -> Option<QueryKey> {
     let opened =
         |row: &TreeRow| row.opens.clone().filter(|branch| model.tree.open.contains(branch));
     let branch = current(model).and_then(|row| row.rest().cloned().or_else(|| opened(row)));
-    let keys = [Some(QueryKey::Zones), branch.map(|branch| key(model, &branch))];
+    let keys = [Some(model.tree.places_key()), branch.map(|branch| key(model, &branch))];
     keys.into_iter().flatten().find(|key| model.requests.answered(*key).is_none())
 }
 
@@ -191,10 +247,10 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         text("contains", 20, 34, 2),
         text("status", 10, 12, 1),
     ];
-    let (title, other) = if model.tree.by_group {
-        ("By access group", "T: by zone")
-    } else {
-        ("By zone", "T: by group")
+    let (title, other) = match model.tree.grouping {
+        Grouping::Zone => ("By zone", "T: by group"),
+        Grouping::AccessGroup => ("By access group", "T: by concept"),
+        Grouping::Concept => ("By concept", "T: by zone"),
     };
     let (title, other) =
         if filtered_root(model).is_some() { ("Matching places", "") } else { (title, other) };
@@ -207,8 +263,9 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         return absent(canvas, inner, &load, true, ("", ""));
     }
     let branches = visible_branches(model).into_iter().map(|branch| key(model, branch));
-    let error =
-        std::iter::once(QueryKey::Zones).chain(branches).find_map(|key| model.requests.error(key));
+    let error = std::iter::once(model.tree.places_key())
+        .chain(branches)
+        .find_map(|key| model.requests.error(key));
     let table = Table {
         note: if error.is_none() { other.to_owned() } else { String::new() },
         ..Table::new(title, COLUMNS, true)
@@ -230,7 +287,9 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 fn equivalent_command(model: &Model) -> Option<Vec<String>> {
     let children =
         current(model).and_then(|row| row.opens.as_ref()).map(|branch| list(model, branch));
-    list_words(model, "zone", &children.unwrap_or(List::Zones), "")
+    let screen = model.tree.places_screen();
+    let (all, _) = (screen.list)("").ok()?;
+    list_words(model, screen.noun, &children.unwrap_or(all), "")
 }
 
 fn open_row(model: &mut Model, _: &mut Effects) {
@@ -240,11 +299,30 @@ fn open_row(model: &mut Model, _: &mut Effects) {
         list.step(isize::MAX);
     } else if let Some(branch) = current(model).and_then(|row| row.opens.clone()) {
         toggle(model, branch);
+    } else {
+        show_record(model);
     }
 }
 
+/// Opens the record of the selected object. The organisation's row leads to all its stores.
+fn show_record(model: &mut Model) {
+    let Some(item) = model.item().cloned() else { return show_filtered(model, View::Allocate, "") };
+    let view = match item {
+        Item::Zone { .. } => View::Zones,
+        Item::Concept { .. } => View::Concepts,
+        Item::Group { .. } => View::Groups,
+        Item::Till { .. } => View::Tills,
+        _ => View::Allocate,
+    };
+    open_record(model, view, &item.key());
+}
+
 fn toggle_grouping(model: &mut Model, _: &mut Effects) {
-    model.tree.by_group = !model.tree.by_group;
+    model.tree.grouping = match model.tree.grouping {
+        Grouping::Zone => Grouping::AccessGroup,
+        Grouping::AccessGroup => Grouping::Concept,
+        Grouping::Concept => Grouping::Zone,
+    };
     model.tree.rows.clear();
     model.cursors.remove(&View::Tree);
     model.filters.remove(&View::Tree);
@@ -255,30 +333,32 @@ fn filtered_root(model: &Model) -> Option<ObjectId> {
     if model.tree.filter.is_empty() { None } else { model.org.clone().map(ObjectId::Org) }
 }
 
-/// The rows for a filter: the zones that match, then the matching stores outside these zones.
+/// The rows for a filter: the zones or concepts that match, then the matching stores outside them.
 fn matching_rows(model: &Model, root: &ObjectId) -> Vec<TreeRow> {
     let mut rows = Vec::new();
     if parse_stores(&model.tree.filter).is_err() {
         return rows;
     }
     let words = search_form(&model.tree.filter);
-    let zones: Vec<&Item> = places::loaded(model, QueryKey::Zones)
+    let is_match = |code: &str, name: &str| has_words(code, &words) || has_words(name, &words);
+    let found: Vec<&Item> = places::loaded(model, model.tree.places_key())
         .unwrap_or_default()
         .iter()
-        .filter(|item| {
-            matches!(item, Item::Zone { zone, .. }
-                if has_words(zone.code.as_str(), &words) || has_words(zone.name.as_str(), &words))
+        .filter(|item| match item {
+            Item::Zone { zone, .. } => is_match(zone.code.as_str(), zone.name.as_str()),
+            Item::Concept { concept, .. } => is_match(concept.code.as_str(), concept.name.as_str()),
+            _ => false,
         })
         .collect();
-    let codes: BTreeSet<String> = zones.iter().map(|zone| zone.key()).collect();
+    let codes: BTreeSet<String> = found.iter().map(|place| place.key()).collect();
     let is_in_match = |item: &Item| {
-        let above = successors(zone_above(item), |code| {
-            zone_above(places::place(model, QueryKey::Zones, code)?)
+        let above = successors(parent_of(model, item), |code| {
+            parent_of(model, places::place(model, model.tree.places_key(), code)?)
         });
         above.take(TREE_LEVELS_MAX + 1).any(|code| codes.contains(code))
     };
-    for zone in zones.iter().filter(|zone| !is_in_match(zone)) {
-        add_zone(model, zone, 0, &mut rows);
+    for place in found.iter().filter(|place| !is_in_match(place)) {
+        add_place(model, place, 0, &mut rows);
     }
     add_children_except(model, root, 0, &mut rows, &is_in_match);
     // Only a list that continues needs a row for its rest.
@@ -288,12 +368,24 @@ fn matching_rows(model: &Model, root: &ObjectId) -> Vec<TreeRow> {
     rows
 }
 
-/// The code of the zone that a store or a zone lies in.
-fn zone_above(item: &Item) -> Option<&str> {
+/// The code of the zone or concept that a place lies in, according to the grouping.
+fn parent_of<'a>(model: &Model, item: &'a Item) -> Option<&'a str> {
     match item {
+        Item::Store { store, .. } if model.tree.grouping == Grouping::Concept => {
+            store.concept.as_ref().map(|concept| concept.as_str())
+        }
         Item::Store { store, .. } => store.zone.as_ref().map(|zone| zone.as_str()),
         Item::Zone { zone, .. } => zone.parent.as_ref().map(|zone| zone.as_str()),
+        Item::Concept { concept, .. } => concept.parent.as_ref().map(|concept| concept.as_str()),
         _ => None,
+    }
+}
+
+/// The number of stores that lie directly in a zone or a concept.
+fn direct_stores(item: &Item) -> u64 {
+    match item {
+        Item::Zone { stores, .. } | Item::Concept { stores, .. } => *stores,
+        _ => 0,
     }
 }
 
@@ -304,25 +396,25 @@ fn toggle(model: &mut Model, branch: ObjectId) {
     }
 }
 
-/// Adds the zones below a zone, or directly under the org, with what is open in them.
-fn add_zones(model: &Model, parent: Option<&str>, depth: u16, rows: &mut Vec<TreeRow>) {
+/// Adds the zones or concepts below one, or directly under the org, with what is open in them.
+fn add_places(model: &Model, parent: Option<&str>, depth: u16, rows: &mut Vec<TreeRow>) {
     // Trees have a maximum depth, so this recursion ends.
     if usize::from(depth) > TREE_LEVELS_MAX + 1 {
         return;
     }
-    for item in places::zones_below(model, parent) {
-        add_zone(model, item, depth, rows);
+    for item in places::children(model, model.tree.places_key(), parent) {
+        add_place(model, item, depth, rows);
     }
 }
 
-fn add_zone(model: &Model, item: &Item, depth: u16, rows: &mut Vec<TreeRow>) {
-    let (Item::Zone { zone, stores, .. }, Some(branch)) = (item, id(item)) else { return };
+fn add_place(model: &Model, item: &Item, depth: u16, rows: &mut Vec<TreeRow>) {
+    let Some(branch) = id(item) else { return };
     rows.push(TreeRow { depth, item: Some(item.clone()), opens: Some(branch.clone()), of: None });
     if model.tree.open.contains(&branch) {
         let before = rows.len();
-        add_zones(model, Some(zone.code.as_str()), depth + 1, rows);
+        add_places(model, Some(item.key().as_str()), depth + 1, rows);
         // A zone that has only zones below it needs no note that it has no stores.
-        if rows.len() == before || *stores > 0 {
+        if rows.len() == before || direct_stores(item) > 0 {
             add_children(model, &branch, depth + 1, rows);
         }
     }
@@ -330,12 +422,12 @@ fn add_zone(model: &Model, item: &Item, depth: u16, rows: &mut Vec<TreeRow>) {
 
 /// Adds the loaded children of a branch, with what is open in them.
 fn add_children(model: &Model, branch: &ObjectId, depth: u16, rows: &mut Vec<TreeRow>) {
-    let is_shown_in_zone = |item: &Item| {
+    let is_shown_in_place = |item: &Item| {
         matches!(branch, ObjectId::Org(_))
-            && zone_above(item)
-                .is_some_and(|zone| places::place(model, QueryKey::Zones, zone).is_some())
+            && parent_of(model, item)
+                .is_some_and(|code| places::place(model, model.tree.places_key(), code).is_some())
     };
-    add_children_except(model, branch, depth, rows, &is_shown_in_zone);
+    add_children_except(model, branch, depth, rows, &is_shown_in_place);
 }
 
 fn add_children_except(
@@ -373,12 +465,10 @@ fn visible_branches(model: &Model) -> BTreeSet<&ObjectId> {
     rows.take(model.list_rows() + MARGIN_ROWS).filter_map(|row| row.of.as_ref()).collect()
 }
 
-/// The number of stores that are in none of the zones.
-fn unzoned(model: &Model) -> u64 {
-    let zones = places::loaded(model, QueryKey::Zones).unwrap_or_default();
-    let in_zones: u64 =
-        zones.iter().map(|row| if let Item::Zone { stores, .. } = row { *stores } else { 0 }).sum();
-    model.org_counts.0.saturating_sub(in_zones)
+/// The number of stores that are in none of the zones, or of the concepts.
+fn unplaced(model: &Model) -> u64 {
+    let all = places::loaded(model, model.tree.places_key()).unwrap_or_default();
+    model.org_counts.0.saturating_sub(all.iter().map(direct_stores).sum())
 }
 
 /// Computes the rows. The cursor stays on its object, and that in its place on the screen.
@@ -389,11 +479,11 @@ fn rebuild(model: &mut Model) {
         vec![TreeRow { item: Some(Item::Org { org, stores, tills }), ..TreeRow::default() }];
     if let Some(root) = filtered_root(model) {
         rows = matching_rows(model, &root);
-    } else if model.tree.by_group {
+    } else if model.tree.grouping == Grouping::AccessGroup {
         add_children(model, &branch, 1, &mut rows);
     } else {
-        add_zones(model, None, 1, &mut rows);
-        if places::loaded(model, QueryKey::Zones).is_some() && unzoned(model) > 0 {
+        add_places(model, None, 1, &mut rows);
+        if places::loaded(model, model.tree.places_key()).is_some() && unplaced(model) > 0 {
             rows.push(TreeRow { depth: 1, opens: Some(branch.clone()), ..TreeRow::default() });
             if model.tree.open.contains(&branch) {
                 add_children(model, &branch, 2, &mut rows);
@@ -429,15 +519,17 @@ fn sideways(model: &mut Model, right: bool) {
 fn filter_of(model: &Model) -> Option<String> {
     match model.item()? {
         Item::Zone { zone, .. } => Some(format!("zone:{}", zone.code)),
+        Item::Concept { concept, .. } => Some(format!("concept:{}", concept.code)),
         Item::Group { group, .. } => Some(format!("group:{}", group.id)),
-        Item::Store { store, .. } => Some(store.code.to_string()),
-        Item::Till { till, .. } => Some(till.store.to_string()),
+        Item::Store { store, .. } => Some(format!("code:{}", store.code)),
+        Item::Till { till, .. } => Some(format!("code:{}", till.store)),
         _ => None,
     }
 }
 
 fn line(model: &Model, row: &TreeRow) -> Row {
     let theme = &model.theme;
+    let noun = model.tree.places_screen().noun;
     // `+` and `-` are used because a triangle would look like the cursor.
     let sign = match &row.opens {
         Some(branch) if model.tree.open.contains(branch) => "- ",
@@ -448,7 +540,7 @@ fn line(model: &Model, row: &TreeRow) -> Row {
         (Some(Item::Till { till, .. }), _) => (till.code.to_string(), theme.text),
         (Some(item @ Item::Store { .. }), _) => (item.key(), theme.text),
         (Some(item), _) => (item.key(), theme.accent),
-        (None, None) => ("no zone".to_owned(), theme.text),
+        (None, None) => (format!("no {noun}"), theme.text),
         (None, Some(branch)) => match model.load(key(model, branch)) {
             Load::Failed(error) => (format!("✗ {error}"), theme.bad),
             Load::Ready
@@ -470,9 +562,12 @@ fn line(model: &Model, row: &TreeRow) -> Row {
             default.unwrap_or_else(|| status(model, item)),
         ]);
     } else if row.opens.is_some() {
-        let name =
-            if model.sees_all() { "not assigned to a zone" } else { "not in a visible zone" };
-        cells.extend([Cell::from(name), Cell::new(counted(unzoned(model), "store"), theme.dim)]);
+        let name = if model.sees_all() {
+            format!("not assigned to a {noun}")
+        } else {
+            format!("not in a visible {noun}")
+        };
+        cells.extend([Cell::from(name), Cell::new(counted(unplaced(model), "store"), theme.dim)]);
     }
     cells.into()
 }
@@ -482,7 +577,7 @@ fn holds(model: &Model, item: &Item) -> Cell {
         Item::Org { stores, tills, .. } => {
             format!("{}, {}", counted(*stores, "store"), counted(*tills, "till"))
         }
-        Item::Zone { stores, below, .. } => {
+        Item::Zone { stores, below, .. } | Item::Concept { stores, below, .. } => {
             let below = below.saturating_sub(*stores);
             let below =
                 if below > 0 { format!(" and {} below", count(below)) } else { String::new() };

@@ -130,7 +130,7 @@ fn every_tab_of_every_record_loads_at_every_size() {
 
 #[test]
 fn a_key_typed_ahead_waits_for_the_record_that_opens() {
-    let mut driver = at(world(), View::Stores, "");
+    let mut driver = at(world(), View::Allocate, "");
     driver.press("2 down down");
     let store = driver.model.item().expect("a store").key();
     driver.send(Msg::Input(event_of("enter")));
@@ -179,7 +179,7 @@ fn rights_can_be_folded_filtered_and_listed_in_full() {
 
 #[test]
 fn a_store_and_its_till_show_how_their_group_applies() {
-    let mut driver = at(world(), View::Stores, "north-4");
+    let mut driver = at(world(), View::Allocate, "north-4");
     driver.press("Q");
     assert_shows(&driver, "Access group: Self-checkout · allocated");
     assert_shows(&driver, "Coupon RW ·· north-4 · Self-checkout");
@@ -349,7 +349,7 @@ fn tills_show_the_current_group_of_their_store() {
 fn space_marks_consecutive_stores() {
     let mut driver = at(world(), View::Allocate, "");
     driver.press("space space space");
-    assert_shows(&driver, "● 3 marked → access groups");
+    assert_shows(&driver, "● 3 marked");
     assert_shows(&driver, "a Allocate");
 }
 
@@ -357,7 +357,7 @@ fn space_marks_consecutive_stores() {
 fn lists_export_and_import_their_own_kind() {
     let directory = tempfile::tempdir().expect("a directory");
     let lists = [
-        (View::Stores, "stores"),
+        (View::Allocate, "stores"),
         (View::Tills, "tills"),
         (View::Zones, "zones"),
         (View::Concepts, "concepts"),

@@ -29,7 +29,6 @@ use crate::testing::Fake;
 /// Lists and other answers that tests name.
 pub const GROUPS: QueryKey = QueryKey::Rows(View::Groups, 0);
 pub const STORES: QueryKey = QueryKey::Rows(View::Allocate, 0);
-pub const TARGETS: QueryKey = QueryKey::Rows(View::Allocate, 1);
 pub const SHEET: QueryKey = QueryKey::Data(View::Grants, 0);
 pub const RESOURCES: QueryKey = QueryKey::Rows(View::Grants, 0);
 pub const ENDPOINTS: QueryKey = QueryKey::Rows(View::Endpoints, 0);

@@ -13,10 +13,10 @@ use super::records::{id, staffed};
 use super::world::ORG;
 use crate::console::query::QueryKey;
 use crate::console::screen::{View, open_tab};
-use crate::console::screens::allocate::marks_hidden;
+use crate::console::screens::stores::marks_hidden;
 
-/// A console on a view, with additional stores `x0`, `x1` … whose label `zip` is their number.
-fn with_stores(count: usize, view: View) -> Driver {
+/// A console on the stores, with additional stores `x0`, `x1` … whose label `zip` is their number.
+fn with_stores(count: usize) -> Driver {
     let world = staffed();
     world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let row = |n: usize| StoreRow {
@@ -32,8 +32,8 @@ fn with_stores(count: usize, view: View) -> Driver {
     let attachments = (0..count).map(label).collect();
     world.given(Compound { org: id(ORG), commands, attachments }.into_command());
     let mut driver = Driver::over(world);
-    driver.size(140, 24);
-    open_tab(&mut driver.model, view);
+    driver.size(200, 24);
+    open_tab(&mut driver.model, View::Allocate);
     driver
 }
 
@@ -43,7 +43,7 @@ fn filter(driver: &mut Driver, text: &str) {
 
 #[test]
 fn a_list_shows_labels_and_is_filtered_by_them_or_by_name() {
-    let mut driver = with_stores(3, View::Stores);
+    let mut driver = with_stores(3);
     filter(&mut driver, "name:TX");
     assert_shows(&driver, &["1 of 3", "zip=00002"]);
     filter(&mut driver, "zip:1..");
@@ -52,7 +52,7 @@ fn a_list_shows_labels_and_is_filtered_by_them_or_by_name() {
 
 #[test]
 fn a_misspelt_key_leaves_no_rows_to_mark() {
-    let mut driver = with_stores(3, View::Allocate);
+    let mut driver = with_stores(3);
     filter(&mut driver, "!zpi:1");
     assert_shows(&driver, &["did you mean `zip`?"]);
     assert!(driver.model.rows(QueryKey::Rows(View::Allocate, 0)).is_empty());
@@ -62,7 +62,7 @@ fn a_misspelt_key_leaves_no_rows_to_mark() {
 
 #[test]
 fn mark_all_covers_the_matching_stores_beyond_the_loaded_rows() {
-    let mut driver = with_stores(1_100, View::Allocate);
+    let mut driver = with_stores(1_100);
     filter(&mut driver, "zip:*");
     driver.press("*").seconds(1);
     filter(&mut driver, "zip:10..");
@@ -76,7 +76,7 @@ fn mark_all_covers_the_matching_stores_beyond_the_loaded_rows() {
 
 #[test]
 fn the_form_stages_only_the_labels_that_were_edited() {
-    let mut driver = with_stores(1, View::Stores);
+    let mut driver = with_stores(1);
     filter(&mut driver, "zip:*");
     driver.press("# end").type_text(", \"owner=Ace, Inc.\"").press("enter").seconds(1);
     let staged = title(&driver);

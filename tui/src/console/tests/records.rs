@@ -143,8 +143,7 @@ pub fn staffed() -> Fake {
 }
 
 /// Screens whose pictures aren't among those of `screens`.
-const RECORDS: [View; 19] = [
-    View::Stores,
+const RECORDS: [View; 18] = [
     View::Resources,
     View::Zones,
     View::Concepts,

@@ -612,7 +612,7 @@ fn the_tree_opens_zones_stores_and_tills_by_page() {
     assert!(screen.contains("t1") && screen.contains("3 tills"), "{screen}");
     driver.press("a");
     let code = driver.model.filter_text(View::Allocate).to_owned();
-    assert!(code.starts_with("east-"), "a store leads to itself: {code}");
+    assert!(code.starts_with("code:east-"), "a store leads to itself: {code}");
     driver.press("2 tab left left left");
     driver.press("a");
     assert_eq!(driver.model.filter_text(View::Allocate), "zone:east");

@@ -1,6 +1,6 @@
 //! Each screen as text: with data at four sizes; empty, loading, disconnected and failed at 80×24.
 
-use super::driver::{Driver, ENDPOINTS, GROUPS, RESOURCES, SHEET, STORES, TARGETS};
+use super::driver::{Driver, ENDPOINTS, GROUPS, RESOURCES, SHEET, STORES};
 use super::world::{ORG, bare, retailer};
 use crate::api::CallError;
 use crate::console::query::QueryKey;
@@ -35,7 +35,7 @@ const WAYS: [Way; 12] = [
         go: |d| {
             d.press("2 space space down space");
         },
-        slots: &[STORES, TARGETS],
+        slots: &[STORES],
     },
     Way {
         name: "matrix",

@@ -137,11 +137,8 @@ fn the_mouse_selects_scrolls_and_opens_rows() {
     assert_eq!(selected(&driver).as_deref(), Some("east-17"));
     mouse(&mut driver, MouseEventKind::ScrollUp, (10, 10));
     assert_eq!(selected(&driver).as_deref(), Some("east-5"));
-    click(&mut driver, "Instore");
-    assert_eq!(records::pane(&driver.model), 1, "the click moves the focus to the groups");
-    assert_eq!(driver.model.item().map(records::name_of).as_deref(), Some("Instore"));
-    click(&mut driver, "Instore");
-    assert_eq!(driver.model.view, View::Grants, "a second click opens the row");
+    click(&mut driver, "east-5 ");
+    assert_eq!(records::pane(&driver.model), 1, "a click opens the selected row");
 }
 
 #[test]

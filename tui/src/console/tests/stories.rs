@@ -6,15 +6,15 @@ use bailiwick_policy::ids::{GroupId, ResourceId};
 use bailiwick_rpc::api::decode_command;
 use crossterm::event::Event;
 
-use super::driver::{Driver, ENDPOINTS, GROUPS, RESOURCES, STORES, TARGETS, event_of, now};
+use super::driver::{Driver, ENDPOINTS, GROUPS, RESOURCES, STORES, event_of, now};
 use super::reports::apply;
 use super::world::{ORG, retailer};
 use crate::api::{Api, Health, SubmitOutcome};
 use crate::console::effect::{Effect, Msg, Read, Response};
 use crate::console::query::{QueryKey, REST_MS};
 use crate::console::screen::View;
-use crate::console::screens::allocate::marks_hidden;
 use crate::console::screens::home;
+use crate::console::screens::stores::marks_hidden;
 use crate::console::stage::Phase;
 use crate::console::update::update;
 use crate::console::widgets::dialog::Overlay;
@@ -392,8 +392,6 @@ fn only_active_groups_are_offered_and_a_staged_one_is_shown_by_its_name() {
         driver.model.rows(QueryKey::Picker).iter().map(|row| row.key()).collect();
     assert!(offered.len() == 5 && !offered.contains(&"pop-up".to_owned()), "{offered:?}");
     driver.type_text("self").press("enter");
-    // The list of groups may have lost it since.
-    driver.model.lists.remove(&TARGETS);
     assert!(driver.screen().contains("POS → Self-checkout"), "{}", driver.screen());
 }
 
@@ -567,8 +565,6 @@ fn a_store_that_is_to_be_moved_says_so_in_its_row() {
         driver.screen().lines().find(|line| line.contains("± east-1 ")).map(str::to_owned)
     };
     assert!(row(&driver).is_some_and(|row| row.contains("→ west")), "{}", driver.screen());
-    driver.press("tab");
-    assert!(driver.model.view == View::Stores && row(&driver).is_some(), "{}", driver.screen());
 }
 
 #[test]
@@ -618,18 +614,6 @@ fn pending_starts_on_what_was_staged_or_extended_last() {
     assert_eq!(
         (driver.model.stage.edits.len(), driver.model.cursor(View::Pending).at),
         (2, 0),
-        "{}",
-        driver.screen()
-    );
-}
-
-#[test]
-fn esc_leads_from_the_groups_of_allocate_to_its_stores() {
-    let mut driver = Driver::settled();
-    driver.press("2 esc");
-    assert_eq!(
-        (driver.model.view, driver.model.panes.get(&View::Allocate)),
-        (View::Allocate, Some(&0)),
         "{}",
         driver.screen()
     );
@@ -924,7 +908,7 @@ fn a_list_too_long_to_hold_says_how_to_sort_it() {
 fn a_store_has_a_page_of_its_own() {
     let mut driver = Driver::settled();
     driver.press("2 /").type_text("group:=self-checkout").press("enter enter");
-    assert_eq!(driver.model.view, View::Stores);
+    assert_eq!(driver.model.view, View::Allocate);
     assert!(
         driver.screen().contains("Access group  Self-checkout")
             && driver.screen().contains("explicit allocation"),

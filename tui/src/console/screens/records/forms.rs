@@ -80,7 +80,7 @@ pub fn edit<const N: usize>(
     lines: [(&'static str, &str); N],
     build: impl Fn(String, [FormEntry; N]) -> Result<Subcommand, String> + Send + Sync + 'static,
 ) {
-    let Some(item) = record(model) else { return };
+    let Some(item) = record(model).or_else(|| model.item()) else { return };
     let texts = lines.map(|(label, field)| {
         (label, attached::typed(model, item, field).unwrap_or_else(|| typed(item, field)))
     });

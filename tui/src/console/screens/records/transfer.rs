@@ -43,8 +43,12 @@ fn kind_of(screen: &Screen) -> Option<ImportKind> {
     }
 }
 
+fn shown_kind(model: &Model) -> Option<ImportKind> {
+    kind_of(if model.view == View::Tree { model.tree.places_screen() } else { model.view.screen() })
+}
+
 fn import(model: &mut Model, _: &mut Effects) {
-    crate::console::screens::import::open_form(model, kind_of(model.view.screen()));
+    crate::console::screens::import::open_form(model, shown_kind(model));
 }
 
 /// The arguments of an import without a file or options.
@@ -66,7 +70,7 @@ pub fn import_args(kind: ImportKind) -> Import {
 }
 
 fn export(model: &mut Model, _: &mut Effects) {
-    let Some(kind) = kind_of(model.view.screen()) else { return };
+    let Some(kind) = shown_kind(model) else { return };
     let note = "The file lists all records, whatever the filter. An import can read it.";
     // The revision keeps the name apart from that of an imported file, which probably exists.
     let file = format!("{}-r{}.csv", kind.name(), model.revision);
