@@ -13,16 +13,17 @@ use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AttachmentsRequest, AuditEntry, AuditQuery, AuditReply,
     CheckRequest, ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply,
     DenialsRequest, DirectoriesReply, DirectoriesRequest, ExplainReply, GetReply, HistoryReply,
-    HoldersReply, HoldersRequest, LintReply, ListReply, MatrixReply, MatrixRequest, OutcomeReply,
-    OverviewReply, OverviewRequest, PlacedMemberFilter, PlacedMemberRow, PreviewReply,
-    PreviewRequest, ReviewReply, ReviewRequest, ReviewsReply, ReviewsRequest, RevisionAtReply,
-    RevisionAtRequest, RightsRequest, RowsReply, RowsRequest, RuleFilter, SchedulesReply,
-    SchedulesRequest, SubmitRequest, UsageReply, UsageRequest, VersionReport, WatchReply,
-    WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    HoldersReply, HoldersRequest, HoursFilter, LintReply, ListReply, MatrixReply, MatrixRequest,
+    OutcomeReply, OverviewReply, OverviewRequest, PlacedMemberFilter, PlacedMemberRow,
+    PreviewReply, PreviewRequest, ReviewReply, ReviewRequest, ReviewsReply, ReviewsRequest,
+    RevisionAtReply, RevisionAtRequest, RightsRequest, RowsReply, RowsRequest, RuleFilter,
+    SchedulesReply, SchedulesRequest, SubmitRequest, UsageReply, UsageRequest, VersionReport,
+    WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use bailiwick_rpc::call::{
-    ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, FollowersReply,
-    FollowersRequest, SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
+    ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, FollowerReply,
+    FollowerRequest, FollowersReply, FollowersRequest, ScheduleObjectsReply,
+    ScheduleObjectsRequest, SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
 };
 use crossterm::event::Event;
 
@@ -69,6 +70,7 @@ pub enum Read {
     Tenures(HoldersRequest, Range<Tick>, usize),
     ZoneGroups(ZoneGroupsRequest),
     Followers(FollowersRequest),
+    Follower(FollowerRequest),
     ActionMatrix(ActionMatrixRequest),
     Actions(ActionsRequest),
     RevisionAt(RevisionAtRequest),
@@ -80,12 +82,14 @@ pub enum Read {
     /// All pages of attachments.
     Attachments(AttachmentsRequest),
     Rules(RowsRequest<RuleFilter>),
+    Hours(RowsRequest<HoursFilter>),
     PlacedMembers(RowsRequest<PlacedMemberFilter>),
     Directories(DirectoriesRequest),
     Reviews(ReviewsRequest),
     /// The rights of a review, page by page, up to about this number.
     Review(ReviewRequest, usize),
     Schedules(SchedulesRequest),
+    ScheduleObjects(ScheduleObjectsRequest),
     Abilities(AbilitiesRequest),
     Overview(OverviewRequest),
     /// The entries of a directory on this machine; the current one if the path is empty.
@@ -107,6 +111,7 @@ pub enum Response {
     Status(ClusterStatus),
     Versions(VersionReport),
     Rules(RowsReply<Object>),
+    Hours(RowsReply<Object>),
     PlacedMembers(RowsReply<PlacedMemberRow>),
     /// With a request id under which what was previewed can be sent.
     Preview(RequestId, PreviewReply),
@@ -124,6 +129,7 @@ pub enum Response {
     Summaries(Vec<ChangeSummary>),
     ZoneGroups(ZoneGroupsReply),
     Followers(FollowersReply),
+    Follower(Box<FollowerReply>),
     ActionMatrix(ActionMatrixReply),
     Actions(ActionsReply),
     RevisionAt(Box<RevisionAtReply>),
@@ -135,6 +141,7 @@ pub enum Response {
     Reviews(ReviewsReply),
     Review(Box<ReviewReply>),
     Schedules(SchedulesReply),
+    ScheduleObjects(ScheduleObjectsReply),
     Abilities(Box<AbilitiesReply>),
     Overview(Box<OverviewReply>),
     /// Sorted names. Those of directories end with a slash.

@@ -369,6 +369,9 @@ pub async fn request<A: Api>(api: &A, read: Read) -> Result<Response, CallError>
         Read::Tenures(request, period, limit) => {
             crate::cli::tenures::read(api, request, period, limit).await.map(Response::Tenures)
         }
+        Read::Hours(request) => api.call(request).await.map(Response::Hours),
+        Read::ScheduleObjects(request) => api.call(request).await.map(Response::ScheduleObjects),
+        Read::Follower(request) => api.call(request).await.map(Box::new).map(Response::Follower),
         Read::Followers(request) => api.call(request).await.map(Response::Followers),
         Read::ZoneGroups(request) => api.call(request).await.map(Response::ZoneGroups),
         Read::ActionMatrix(request) => api.call(request).await.map(Response::ActionMatrix),

@@ -1,23 +1,48 @@
-//! Followers: which are current, late or silent.
+//! Offline: the followers that keep shops deciding without a link, the unreachable ones first.
 
-use bailiwick_admin::results::followers::{FollowerRecord, FollowerSettings};
+pub mod copy;
+
+use bailiwick_admin::results::followers::FollowerRecord;
+use bailiwick_policy::place::Place;
 use bailiwick_policy::report::fleet::{FollowerRow, FollowerStatus};
 use bailiwick_rpc::api::At;
-use bailiwick_rpc::call::FollowersRequest;
+use bailiwick_rpc::call::{FollowersReply, FollowersRequest};
 
 use super::prelude::*;
 use crate::cli::args::{FollowerFlags, FollowerVerb};
-use crate::console::command_line;
-use crate::console::widgets::figures::ago;
+use crate::console::widgets::form::fields::all_stores;
 use crate::parse::{parse_lifetime, parse_place, parse_switch};
 
 const ROWS: QueryKey = QueryKey::Data(View::Followers, 0);
+/// The stores that the filter names. A follower has only the code of its place.
+const NAMED_STORES: QueryKey = QueryKey::Data(View::Followers, u8::MAX);
 /// Contacts change without a revision.
 const REFRESH_MS: u64 = 3_000;
 
+const COLUMNS: &[Column] = &[
+    text("place", 24, 44, 0),
+    text("status", 9, 9, 0),
+    text("last contact", 12, 12, 0),
+    text("decides until", 21, 21, 1),
+    text("follower", 16, 28, 2),
+    text("note", 12, 120, 3),
+];
+
 pub static SCREEN: Screen = Screen {
-    title: "Followers",
+    title: "Offline",
     keys: &[
+        Binding::new(
+            "open",
+            "enter",
+            "Details",
+            "Show all that the shop has not received",
+            |model, _| {
+                *pane_mut(model) = 1;
+            },
+        )
+        .when(|model| {
+            if is_open(model) { Err("the details are already open") } else { has_current(model) }
+        }),
         Binding::create("new", "n", "Create", "Create a follower", |model, _| create(model)),
         Binding::change("edit", "e", "Edit", "Edit the follower", |model, _| edit(model))
             .when(has_current),
@@ -30,10 +55,14 @@ pub static SCREEN: Screen = Screen {
         )
         .when(has_current),
     ],
-    filter: Some("any text in a row"),
+    filter: Some("a store's name, a place's code, or text in the status, follower or note"),
     age_query: Some(ROWS),
-    queries: |model| Ok(Vec::from_iter(query(model))),
-    focus: |model| Focus::Rows(rows(model).len()),
+    queries,
+    respond,
+    focus: |model| if is_open(model) { Focus::Text } else { Focus::Rows(rows(model).len()) },
+    pane: |model| (pane_mut(model), 1),
+    close: |model| std::mem::take(pane_mut(model)) > 0,
+    prose,
     draw,
     command_line: |model| Some(of_org(model.org.as_ref(), &["follower", "list"])),
     ..BLANK
@@ -46,9 +75,69 @@ pub fn query(model: &Model) -> Option<Query> {
 
 /// The line for Home, unless all followers are current.
 pub fn alert(model: &Model) -> Option<String> {
-    let is_due =
-        all(model).iter().any(|row| row.is_revoked || row.status != FollowerStatus::Current);
-    is_due.then(|| format!("followers: {}", counts(model)))
+    let unreachable = all(model).into_iter().filter(|row| !row.is_reachable());
+    let (offline, unheard): (Vec<_>, Vec<_>) = unreachable.partition(|row| row.contact.is_some());
+
+    match (offline.len() as u64, unheard.len() as u64) {
+        (0, 0) => None,
+        (0, unheard) => Some(format!("no contact with {} yet", counted(unheard, "follower"))),
+        (offline, _) => Some(format!("changes do not reach {}", counted(offline, "offline shop"))),
+    }
+}
+
+pub fn all(model: &Model) -> Vec<&FollowerRow> {
+    reply(model).map(|reply| reply.all().collect()).unwrap_or_default()
+}
+
+pub fn status_cell(model: &Model, row: &FollowerRow) -> Cell {
+    let theme = &model.theme;
+    match row.status {
+        _ if row.is_revoked => Cell::new("✗ revoked", theme.bad),
+        FollowerStatus::Current => Cell::new("✓ current", theme.good),
+        FollowerStatus::Late => Cell::new("▲ late", theme.warn),
+        _silent => Cell::new("✗ silent", theme.bad),
+    }
+}
+
+pub fn last_contact(model: &Model, row: &FollowerRow) -> String {
+    match &row.contact {
+        Some(contact) => ago(model.wall_ms, contact.at.0),
+        None if silent_nodes(model).is_empty() => "never".to_owned(),
+        None => "unknown".to_owned(),
+    }
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let mut queries = Vec::from_iter(query(model));
+    queries.extend(selected(model).and_then(|row| copy::query(model, row)));
+
+    let filter = model.filter_text(View::Followers);
+    if !filter.is_empty() {
+        queries.push(Query::rows(model, NAMED_STORES, all_stores(), filter));
+    }
+    Ok(queries)
+}
+
+/// Stores a reply. The cursor stays on its follower, wherever a new status moves the row.
+fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
+    let before = selected(model).map(|row| row.id.clone());
+    (BLANK.respond)(model, key, read, result);
+
+    let at = rows(model).iter().position(|row| Some(&row.id) == before.as_ref());
+    if let Some(at) = at.filter(|_| model.view == View::Followers) {
+        model.cursors.entry(View::Followers).or_default().at = at;
+    }
+}
+
+fn reply(model: &Model) -> Option<&FollowersReply> {
+    match model.requests.reply(ROWS)? {
+        (_, Response::Followers(reply)) => Some(reply),
+        _ => None,
+    }
+}
+
+fn silent_nodes(model: &Model) -> &[u64] {
+    reply(model).map(|reply| reply.silent.as_slice()).unwrap_or_default()
 }
 
 fn counts(model: &Model) -> String {
@@ -59,14 +148,7 @@ fn counts(model: &Model) -> String {
     Vec::from_iter(FollowerStatus::ALL.iter().rev().filter_map(count)).join(", ")
 }
 
-fn all(model: &Model) -> Vec<&FollowerRow> {
-    match model.requests.reply(ROWS) {
-        Some((_, Response::Followers(reply))) => reply.all().collect(),
-        _ => Vec::new(),
-    }
-}
-
-/// The rows stay in the order of their IDs, so that a new status does not move the selected one.
+/// Those that decide by an old copy come first, and the current ones last.
 fn rows(model: &Model) -> Vec<&FollowerRow> {
     let filter = model.filter_text(View::Followers).to_lowercase();
     let passes = |row: &&FollowerRow| {
@@ -77,11 +159,34 @@ fn rows(model: &Model) -> Vec<&FollowerRow> {
                 .contains(word)
         })
     };
-    all(model).into_iter().filter(passes).collect()
+
+    let mut rows: Vec<&FollowerRow> =
+        all(model).into_iter().filter(|row| passes(row) || is_at_named_store(model, row)).collect();
+    rows.sort_by_key(|row| (row.is_reachable(), row.decides_until.is_none()));
+    rows
+}
+
+fn is_at_named_store(model: &Model, row: &FollowerRow) -> bool {
+    let Place::Store(code) = &row.settings.place else { return false };
+    let Some((Read::List(query, _), Response::List(reply))) = model.requests.reply(NAMED_STORES)
+    else {
+        return false;
+    };
+
+    let mut stores = reply.window.items.iter().filter_map(super::stores::as_store);
+    query.text == model.filter_text(View::Followers) && stores.any(|store| store.code == *code)
+}
+
+fn selected(model: &Model) -> Option<&FollowerRow> {
+    rows(model).get(model.cursor(View::Followers).at).copied()
 }
 
 fn current(model: &Model) -> Option<FollowerRecord> {
-    rows(model).get(model.cursor(View::Followers).at).map(|row| FollowerRecord::from(*row))
+    selected(model).map(FollowerRecord::from)
+}
+
+fn is_open(model: &Model) -> bool {
+    pane(model) > 0 && selected(model).is_some()
 }
 
 fn has_current(model: &Model) -> Result<(), &'static str> {
@@ -157,47 +262,88 @@ fn revoke(model: &mut Model) {
     );
 }
 
-fn last_contact(model: &Model, row: &FollowerRow) -> String {
-    match (&row.contact, model.requests.reply(ROWS)) {
-        (Some(contact), _) => ago(model.wall_ms, contact.at.0),
-        (None, Some((_, Response::Followers(reply)))) if reply.silent.is_empty() => {
-            "never".to_owned()
-        }
-        (None, _) => "unknown".to_owned(),
+/// The follower's place, in the form that [`names`] replaces.
+fn place_of(row: &FollowerRow) -> String {
+    match &row.settings.place {
+        Place::Org => "all stores".to_owned(),
+        place => place.to_string(),
     }
 }
 
+fn prose(model: &Model) -> Vec<TextLine> {
+    let visible =
+        rows(model).into_iter().skip(model.cursor(View::Followers).top).take(model.list_rows());
+    let mut lines: Vec<TextLine> = visible.map(|row| (place_of(row), model.theme.text)).collect();
+    lines.extend(selected(model).into_iter().flat_map(|row| details(model, row)));
+    lines
+}
+
+fn details(model: &Model, row: &FollowerRow) -> Vec<TextLine> {
+    let theme = &model.theme;
+    let record = FollowerRecord::from(row);
+    let mut lines = copy::describe(model, row);
+
+    let note = record.note();
+    if !note.is_empty() {
+        lines.push((format!("▲ {note}"), theme.warn));
+    }
+    for node in silent_nodes(model) {
+        lines.push((
+            format!("▲ Node {node} does not respond: its latest contacts may be missing."),
+            theme.warn,
+        ));
+    }
+
+    let period = record.settings.offline_for();
+    lines.push((format!("Follower {} decides for {period} without contact.", row.id), theme.dim));
+    lines
+}
+
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    const COLUMNS: &[Column] = &[
-        text("id", 16, 28, 0),
-        text("place", 16, 28, 0),
-        text("status", 9, 9, 0),
-        text("last contact", 12, 12, 0),
-        text("offline for", 11, 11, 1),
-        text("note", 12, 120, 0),
-    ];
-    let (rows, theme) = (rows(model), &model.theme);
+    let rows = rows(model);
     if rows.is_empty() {
-        let inner = canvas.titled(area, SCREEN.title, "", true);
+        let inner = canvas.titled(area, "Followers", "", true);
         let empty = ("No followers", "A follower keeps a shop deciding while its link is down.");
         return absent(canvas, inner, &model.load(ROWS), !all(model).is_empty(), model.none(empty));
     }
-    let table = Table { note: counts(model), ..Table::new(SCREEN.title, COLUMNS, true) };
-    table.rows(canvas, area, &rows, Some(model.cursor(View::Followers)), |_, row| {
-        let status = match row.status {
-            _ if row.is_revoked => Cell::new("✗ revoked", theme.bad),
-            FollowerStatus::Current => Cell::new("✓ current", theme.good),
-            FollowerStatus::Late => Cell::new("! late", theme.warn),
-            _silent => Cell::new("✗ silent", theme.bad),
-        };
-        vec![
-            row.id.as_str().into(),
-            row.settings.place.to_string().replace(':', " ").into(),
-            status,
-            last_contact(model, row).into(),
-            FollowerSettings::from(&row.settings).offline_for().into(),
-            FollowerRecord::from(*row).note().into(),
-        ]
-        .into()
+    if is_open(model) {
+        return draw_details(model, canvas, area);
+    }
+
+    // The list has a title, column headings and a blank line below.
+    let height = (rows.len() + 3).min(usize::from(area.height) * 3 / 5) as u16;
+    let [list, below] =
+        Layout::vertical([Constraint::Length(height), Constraint::Min(0)]).areas(area);
+
+    let table = Table { note: counts(model), ..Table::new("Followers", COLUMNS, true) };
+    table.rows(canvas, list, &rows, Some(model.cursor(View::Followers)), |_, row| {
+        table_row(model, row)
     });
+    draw_details(model, canvas, below);
+}
+
+fn table_row(model: &Model, row: &FollowerRow) -> Row {
+    let until = row.decides_until.filter(|_| !row.is_reachable());
+    vec![
+        names::in_text(model, &place_of(row)).into(),
+        status_cell(model, row),
+        last_contact(model, row).into(),
+        until.map_or(Cell::new("·", model.theme.dim), |end| styled::date_and_time(end).into()),
+        row.id.as_str().into(),
+        names::in_text(model, &FollowerRecord::from(row).note()).into(),
+    ]
+    .into()
+}
+
+fn draw_details(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let Some(row) = selected(model) else { return };
+    let title = names::in_text(model, &place_of(row));
+    let inner = styled::padded(canvas.titled(area, &title, "", is_open(model)), 2);
+
+    let lines = folded(names::in_lines(model, details(model, row)), usize::from(inner.width));
+    if is_open(model) {
+        canvas.paged(inner, &lines, model.cursor(View::Followers).scroll);
+    } else {
+        canvas.lines(inner, &lines);
+    }
 }

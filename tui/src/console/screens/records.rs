@@ -8,6 +8,7 @@ mod forms;
 pub mod group_sets;
 mod overview;
 pub mod report_tabs;
+mod store;
 pub mod styled;
 pub(super) mod transfer;
 mod user_group;
@@ -352,6 +353,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
             chosen.extend(model.row(key(pane)));
         }
     }
+    queries.extend(overview::queries(model));
     queries.extend(attached::query(model));
     queries.extend(group_sets::query(model));
     queries.extend(user_group::queries(model));

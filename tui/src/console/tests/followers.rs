@@ -17,9 +17,9 @@ fn a_silent_follower_is_on_home_until_it_is_revoked() {
     let new = (id("dover-pc"), Secret::TokenHash([77; 32]), Follower::new(id("store:dover")));
     world.given(create(&id(ORG), [new]).into_command());
     let mut driver = Driver::over(world);
-    assert_shows(&driver, &["followers: 1 silent"], &[]);
+    assert_shows(&driver, &["no contact with 1 follower"], &[]);
     driver.press("2 backtab");
-    assert_shows(&driver, &["dover-pc", "store dover", "never"], &[]);
+    assert_shows(&driver, &["dover-pc", "Dover", "never"], &[]);
     driver.press("d");
     apply(&mut driver);
     driver.seconds(4);
@@ -35,4 +35,15 @@ fn the_credential_of_a_follower_is_not_shown_as_a_gateway() {
     open_tab(&mut driver.model, View::Credentials);
     driver.press("/").type_text("dover-pc").press("enter").seconds(1);
     assert_shows(&driver, &["dover-pc follower"], &["dover-pc gateway"]);
+}
+
+#[test]
+fn a_shop_is_found_by_its_name() {
+    let world = shop().world.copy();
+    let new = (id("shop-pc"), Secret::TokenHash([77; 32]), Follower::new(id("store:east-1")));
+    world.given(create(&id(ORG), [new]).into_command());
+    let mut driver = Driver::over(world);
+
+    assert_shows(driver.press("2 backtab /").type_text("scarborough"), &["shop-pc"], &[]);
+    assert_shows(driver.press("ctrl-u").type_text("whitby"), &[], &["shop-pc"]);
 }

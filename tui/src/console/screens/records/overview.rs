@@ -16,12 +16,12 @@ use bailiwick_policy::state::Via;
 
 use super::card::Card;
 use super::styled::{self, Spans};
-use super::{attached, directory, group_sets, user_group};
+use super::{attached, directory, group_sets, store, user_group};
 use crate::console::screens::access_groups::default_word;
 use crate::console::screens::bundles::is_predefined;
 use crate::console::screens::credentials;
 use crate::console::screens::prelude::*;
-use crate::console::screens::{proposals, tills, users};
+use crate::console::screens::{followers, proposals, tills, users};
 use crate::sentence::capitalised;
 use crate::show;
 
@@ -53,6 +53,15 @@ pub fn heading(model: &Model, item: &Item) -> Spans {
         }
     }
     spans
+}
+
+/// The queries that are too costly for a summary, so that only an open overview sends them.
+pub(super) fn queries(model: &Model) -> Vec<Query> {
+    match record(model).filter(|_| matches!(shown_tab(model), Some(Tab::Overview))) {
+        Some(Item::Store { store, .. }) => store::queries(model, store),
+        Some(Item::User { user }) if !user.active => followers::copy::user_queries(model, user),
+        _ => Vec::new(),
+    }
 }
 
 pub fn card<'a>(model: &'a Model, item: &Item) -> Card<'a> {
@@ -160,6 +169,7 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
             add_closure(card, model, closed_by.as_ref());
             add_effective_group(card, model, item);
             card.fact("Tills", count(*tills));
+            store::add_sections(card, model, store);
             add_location(card, item, store);
         }
         Item::Till { till, closed_by } => {
@@ -181,7 +191,10 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
             card.fact("Inheriting", count(*inherited));
             add_grants(card, model, group);
         }
-        Item::User { user } => add_user(card, model, item, user),
+        Item::User { user } => {
+            add_offline_shops(card, model, user);
+            add_user(card, model, item, user);
+        }
         Item::UserGroup { group, members } => add_user_group(card, model, group, *members),
         Item::Application { application, keys } => add_application(card, model, application, *keys),
         Item::Set { set, users, .. } => add_set(card, model, set, *users),
@@ -227,6 +240,17 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
         | Item::Settings { .. }
         | Item::Override { .. }
         | Item::Platform { .. } => {}
+    }
+}
+
+fn add_offline_shops(card: &mut Card<'_>, model: &Model, user: &User) {
+    if user.active || pane(model) == 0 {
+        return;
+    }
+
+    card.section("Offline shops");
+    for warning in followers::copy::user_warnings(model, user) {
+        card.named("", warning, model.theme.warn);
     }
 }
 
