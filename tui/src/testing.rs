@@ -21,6 +21,7 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::{AuditRow, Outcome, RejectionCode};
 use bailiwick_policy::preview::preview;
+use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_reads::outcome::to_reply;
 use bailiwick_reads::preview::preview_digest;
@@ -98,6 +99,8 @@ pub struct Fake {
     pub breaks: Shared<usize>,
     /// Nodes that don't answer.
     pub dead: Shared<Vec<u64>>,
+    /// What the nodes last heard from each follower.
+    pub contacts: Shared<Contacts>,
     /// The maximum number of audit entries, holders or review items in one answer.
     pub page: Shared<usize>,
     /// The first revision that the audit still has.
@@ -152,6 +155,7 @@ impl Fake {
             upgrades: Shared::default(),
             breaks: Shared::default(),
             dead: Shared::default(),
+            contacts: Shared::default(),
             page: Shared::new(usize::MAX),
             floor: Shared::new(Revision(1)),
             floors: Shared::default(),

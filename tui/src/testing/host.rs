@@ -39,6 +39,7 @@ struct FakeHost {
     used: Vec<(String, Tick)>,
     is_usage_complete: bool,
     dead: Vec<u64>,
+    contacts: Contacts,
 }
 
 impl Fake {
@@ -57,6 +58,7 @@ impl Fake {
             used: self.used.borrow().clone(),
             is_usage_complete: self.is_usage_complete.get(),
             dead: self.dead.borrow().clone(),
+            contacts: self.contacts.borrow().clone(),
         }))
     }
 
@@ -196,14 +198,14 @@ impl Host for FakeHost {
         })
     }
 
-    /// No directory sends requests to this cluster.
     fn contacts<'a>(
         &'a self,
         _: &'a OrgCode,
     ) -> BoxFuture<'a, Result<(Contacts, Vec<u64>), Error>> {
-        Box::pin(async move { Ok((Contacts::new(), self.dead.clone())) })
+        Box::pin(async move { Ok((self.contacts.clone(), self.dead.clone())) })
     }
 
+    /// No directory sends requests to this cluster.
     fn skipped(&self, _: OrgCode) -> BoxFuture<'_, Result<Vec<Skipped>, Error>> {
         Box::pin(async move { Ok(Vec::new()) })
     }

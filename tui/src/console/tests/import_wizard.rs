@@ -43,35 +43,6 @@ fn has_store(driver: &Driver, code: &str) -> bool {
 }
 
 #[test]
-fn job_open_thirty_stores_with_their_groups_and_tills() {
-    let mut driver = upgraded();
-    let rows: String = (1..=30).map(|n| format!("pier-{n},Pier {n},north,Pop-up,3\n")).collect();
-    open(&mut driver, &format!("Store No,Store Name,Region,Access Group,Tills\n{rows}"));
-    let guessed =
-        ["Store No ✓ Code pier-1 · pier-2", "Store Name ✓ Name", "Region ✓ Zone", "Tills ✓ Tills"];
-    assert_shows(&driver, &guessed, &["--"]);
-    driver.press("right right");
-    assert_shows(&driver, &["Import 30 stores", "creates 90 tills"], &["--"]);
-    driver.press("enter n");
-    assert!(!has_store(&driver, "pier-1"));
-
-    let before = driver.world.revision();
-    driver.press("enter y");
-    assert_shows(&driver, &["Imported 30 stores", "Batch 2 of 2"], &[]);
-    assert_eq!(driver.world.revision().0, before.0 + 2, "stores with their groups, then tills");
-    driver.press("esc /").type_text("pier- group:pop-up").press("enter");
-    assert_shows(&driver, &["1 of 30"], &[]);
-    assert!(
-        driver
-            .world
-            .org(ORG)
-            .tills
-            .keys()
-            .any(|(store, till)| (store.as_str(), till.as_str()) == ("pier-30", "t3"))
-    );
-}
-
-#[test]
 fn a_zone_admin_is_not_offered_an_import_of_stores() {
     let mut driver = admin_of("zone:north");
     driver.press("2 i");

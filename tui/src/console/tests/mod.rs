@@ -32,6 +32,8 @@ mod shell;
 mod sign_in;
 mod signed_out;
 mod speed;
+mod stores;
+mod stores_jobs;
 mod stories;
 mod temporary_places;
 mod themes;

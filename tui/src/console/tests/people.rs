@@ -154,7 +154,7 @@ fn marked_users_are_changed_together() {
 }
 
 #[test]
-fn job_a_refused_till_gets_only_the_endpoint_that_it_called() {
+fn a_refused_till_gets_only_the_endpoint_that_it_called() {
     let mut driver = Driver::over(shop());
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 3);
     driver.press("6 x");
@@ -173,29 +173,6 @@ fn the_palette_finds_the_words_of_the_key_bar() {
     let mut driver = Driver::over(shop());
     driver.press("3 :").type_text("clone");
     assert_shows(&driver, &["same rights"], &["No matches"]);
-}
-
-#[test]
-fn job_a_zone_admin_proposes_the_fix_for_a_refused_till() {
-    let mut driver = Driver::over(as_nora(shop()));
-    driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 3);
-    driver.press("6 x");
-    assert_shows(&driver, &["▸ propose to create group `Self-checkout with Points`"], &[]);
-    driver.press("a");
-    apply(&mut driver);
-    let group = |driver: &Driver| driver.world.org(ORG).stores["north-4"].group.clone();
-    assert_eq!(group(&driver), Some(id("self-checkout")));
-
-    let operator = shop().state.borrow().credentials.keys().next().cloned().expect("an operator");
-    let mut owner = Driver::over(driver.world.acting_as(operator).later(60_000));
-    owner.press("7 tab a p");
-    assert_shows(
-        &owner,
-        &["Approve the proposal to create access group", "Nora Vale (nora) may not"],
-        &[],
-    );
-    apply(&mut owner);
-    assert_eq!(group(&owner), Some(id("self-checkout-with-points")));
 }
 
 #[test]
