@@ -114,9 +114,8 @@ pub static SCREEN: Screen = Screen {
     ..RECORDS
 };
 
-/// Makes the group under the cursor the default. Also a key of Allocate, where groups are listed
-/// too.
-pub const MAKE_DEFAULT: Binding = Binding::change(
+/// Makes the group under the cursor the default.
+const MAKE_DEFAULT: Binding = Binding::change(
     "set-default",
     "=",
     "Set default",
@@ -126,9 +125,6 @@ pub const MAKE_DEFAULT: Binding = Binding::change(
     },
 )
 .when(|model| match group(model) {
-    None if model.view == View::Allocate && pane(model) == 0 => {
-        Err("press right and select a group first")
-    }
     None => Err("no group selected"),
     Some(group) if !group.active => Err("the group is inactive"),
     Some(group) if model.default_group() == Some(&group.id) => {
@@ -137,9 +133,8 @@ pub const MAKE_DEFAULT: Binding = Binding::change(
     Some(_) => Ok(()),
 });
 
-/// Lets the default, which the cursor is on, only observe, or enforce again. Allocate does it too,
-/// where groups are listed.
-pub const OBSERVE: Binding = Binding::change(
+/// Lets the default, which the cursor is on, only observe, or enforce again.
+const OBSERVE: Binding = Binding::change(
     "observe",
     "o",
     "",
