@@ -1,6 +1,7 @@
 //! Tests of the whole console with a cluster in memory: what it shows, what it allows, and what it
 //! sends.
 
+mod access_jobs;
 mod attachments;
 mod built_ins;
 mod changes;

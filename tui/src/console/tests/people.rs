@@ -103,24 +103,6 @@ fn job_a_successor_gets_the_rights_of_a_leaver() {
 }
 
 #[test]
-fn job_the_holders_of_a_set_move_to_its_wider_clone() {
-    let mut driver = Driver::over(shop());
-    driver
-        .press("!")
-        .type_text("permission-set create Returns --clone-of store-desk")
-        .press("enter");
-    apply(&mut driver);
-    driver.press("4 tab /").type_text("store desk").press("enter right tab");
-    assert_shows(&driver, &["Holders", "Mia Hart", "Tess Lowe"], &["Ravi"]);
-    let before = driver.world.revision();
-    driver.press("m").type_text("returns").seconds(1).press("enter");
-    apply(&mut driver);
-    assert_eq!(driver.world.revision().0, before.0 + 1);
-    assert_eq!(sets(&driver, "mia"), ["returns@zone:north"]);
-    assert_eq!(sets(&driver, "tess"), ["returns@store:north-4"]);
-}
-
-#[test]
 fn users_are_found_by_place_set_group_and_visible_text() {
     let mut driver = Driver::over(shop());
     for (filter, found, other) in [
