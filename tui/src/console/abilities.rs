@@ -1,6 +1,7 @@
-//! What the signed-in user may change, so that the console offers nothing that would be refused.
+//! What the signed-in user may open and change, so that the console offers nothing else.
 //! Until a node has answered, and with nodes that don't know the question, everything is offered.
 
+use bailiwick_policy::authority::rights::AdminModule;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::place::Place;
@@ -17,12 +18,43 @@ use super::screen::View;
 pub fn queries(model: &Model) -> Vec<Query> {
     match &model.who {
         // An operator may do everything.
-        Some(who) if who.kind == "user" && !model.read_only => {
+        Some(who) if who.kind == "user" => {
             let read = Read::Abilities(AbilitiesRequest::default());
             vec![Query::read(QueryKey::Abilities, read, Fresh::OnChange)]
         }
         _ => Vec::new(),
     }
+}
+
+/// Whether a view has anything to show to the user.
+pub fn may_open(model: &Model, view: View) -> bool {
+    let views = |module| reported(model).is_none_or(|abilities| abilities.views(module));
+    match view {
+        View::Cluster => may_operate(model),
+        View::Orgs | View::Lint | View::Directories => model.sees_all(),
+        View::Allocate | View::Tills | View::Followers | View::ZoneMatrix => {
+            views(AdminModule::Stores)
+        }
+        View::Tree => views(AdminModule::Places) || views(AdminModule::Stores),
+        View::Zones | View::Concepts => views(AdminModule::Places),
+        View::UserGroups | View::LimitMatrix => views(AdminModule::UserGroups),
+        View::Applications => views(AdminModule::Applications),
+        View::Groups | View::GroupMatrix => views(AdminModule::AccessGroups),
+        View::Sets | View::SetMatrix | View::Exclusions => views(AdminModule::PermissionSets),
+        View::Controls | View::ControlMatrix => views(AdminModule::AccessControls),
+        View::Roles | View::RoleMatrix => views(AdminModule::Roles),
+        View::Scopes | View::Entities => views(AdminModule::ScopesAndEntities),
+        View::Resources => views(AdminModule::Catalogue),
+        View::UserMatrix => views(AdminModule::Users),
+        View::Audit => views(AdminModule::Audit),
+        // Users always see themselves, their own credentials, and the work that awaits them.
+        _ => true,
+    }
+}
+
+/// Whether the caller is a platform operator, or is not known yet.
+pub fn may_operate(model: &Model) -> bool {
+    model.who.as_ref().is_none_or(|who| who.kind == "operator")
 }
 
 /// Whether the user may perform an action of a view that changes something.

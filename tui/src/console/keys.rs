@@ -91,6 +91,8 @@ pub struct Binding {
     /// Whether the action works without a row under the cursor, so that it doesn't wait for a list
     /// that is loading.
     pub rowless: bool,
+    /// Whether the user has the permission for an action that changes nothing.
+    is_permitted: fn(&Model) -> bool,
     /// Whether the action is available now; the error says why not.
     can: fn(&Model) -> Result<(), &'static str>,
     pub run: Run,
@@ -115,6 +117,7 @@ impl Binding {
             writes: false,
             moves: false,
             rowless: false,
+            is_permitted: |_| true,
             can: |_| Ok(()),
             run,
         }
@@ -169,6 +172,11 @@ impl Binding {
         Self { can, ..self }
     }
 
+    /// Hides the action from users without a permission.
+    pub const fn offered_if(self, is_permitted: fn(&Model) -> bool) -> Self {
+        Self { is_permitted, ..self }
+    }
+
     pub const fn rowless(self) -> Self {
         Self { rowless: true, ..self }
     }
@@ -185,6 +193,7 @@ impl Binding {
             true if !self.is_offered(model, model.view) => {
                 Err("you have no permission to make this change")
             }
+            false if !(self.is_permitted)(model) => Err("you have no permission to do this"),
             _ => (self.can)(model),
         }
     }
@@ -192,7 +201,11 @@ impl Binding {
     /// Whether the user may perform the action in a view at all, whatever is selected. Other
     /// actions are left out of the key bar, the help and the palette.
     pub fn is_offered(&self, model: &Model, view: View) -> bool {
-        !self.writes || (!model.read_only && abilities::allows(model, view, self.name))
+        if self.writes {
+            !model.read_only && abilities::allows(model, view, self.name)
+        } else {
+            (self.is_permitted)(model)
+        }
     }
 
     /// Performs the action, or shows why it isn't available.
@@ -225,6 +238,18 @@ static FILTER: Binding = Binding::new(
     },
 )
 .rowless();
+
+/// A binding that opens a tab, or another of its section if the user may not open that one.
+macro_rules! go_to {
+    ($name:literal, $keys:literal, $help:literal, $view:path) => {
+        Binding::lead($name, $keys, "", $help, |model, _| {
+            if let Some(view) = nearest_tab(model, $view) {
+                open_tab(model, view);
+            }
+        })
+        .offered_if(|model| nearest_tab(model, $view).is_some())
+    };
+}
 
 /// The keys that work everywhere, unless a screen binds the same key.
 pub static EVERYWHERE: &[Binding] = &[
@@ -264,46 +289,21 @@ pub static EVERYWHERE: &[Binding] = &[
         }
     }),
     // Released profiles bind these actions by name, so the names differ from the sections.
-    Binding::lead("go-pulse", "1", "", "Home", |model, _| open_tab(model, View::Home)),
-    Binding::lead(
-        "go-allocate",
-        "2",
-        "",
-        "Stores: allocation, places, offline shops",
-        |model, _| open_tab(model, View::Allocate),
-    ),
-    Binding::lead("go-users", "3", "", "People: users, groups, applications", |model, _| {
-        open_tab(model, View::Users)
-    }),
-    Binding::lead(
+    go_to!("go-pulse", "1", "Home", View::Home),
+    go_to!("go-allocate", "2", "Stores: allocation, places, offline shops", View::Allocate),
+    go_to!("go-users", "3", "People: users, groups, applications", View::Users),
+    go_to!(
         "go-groups",
         "4",
-        "",
         "Access: access groups, permission sets, controls, roles",
-        |model, _| open_tab(model, View::Groups),
+        View::Groups
     ),
-    Binding::lead("go-matrices", "5", "", "Matrix: permissions and limits", |model, _| {
-        open_tab(model, View::GroupMatrix)
-    }),
-    Binding::lead("go-denials", "6", "", "Checks: denials, explain, who can", |model, _| {
-        open_tab(model, View::Denies)
-    }),
-    Binding::lead(
-        "go-audit",
-        "7",
-        "",
-        "Changes: audit log, proposals, schedules, reviews",
-        |model, _| open_tab(model, View::Audit),
-    ),
-    Binding::lead("go-cluster", "8", "", "Cluster: nodes, organisations", |model, _| {
-        open_tab(model, View::Cluster)
-    }),
-    Binding::lead("go-bundles", "", "", "Show the permission sets", |model, _| {
-        open_tab(model, View::Sets)
-    }),
-    Binding::lead("go-proposals", "", "", "Show the proposals", |model, _| {
-        open_tab(model, View::Proposals)
-    }),
+    go_to!("go-matrices", "5", "Matrix: permissions and limits", View::GroupMatrix),
+    go_to!("go-denials", "6", "Checks: denials, explain, who can", View::Denies),
+    go_to!("go-audit", "7", "Changes: audit log, proposals, schedules, reviews", View::Audit),
+    go_to!("go-cluster", "8", "Cluster: nodes, organisations", View::Cluster),
+    go_to!("go-bundles", "", "Show the permission sets", View::Sets),
+    go_to!("go-proposals", "", "Show the proposals", View::Proposals),
     Binding::lead("go-explain", "", "", "Show the last explanation", |model, _| {
         go(model, View::Explain)
     }),

@@ -3,6 +3,7 @@
 use bailiwick_policy::report::list::Item;
 use ratatui::buffer::Buffer;
 
+use super::abilities;
 use super::effect::{Effect, Effects};
 use super::model::{Model, WAIT_CANCEL_MS};
 use super::query::{self, QueryKey};
@@ -56,10 +57,25 @@ fn scroll_lines(model: &Model) -> (usize, (usize, usize)) {
     (canvas.scroll_end, canvas.scroll_chosen)
 }
 
-/// The tabs of a section. An unlisted view has one while it is open.
+/// The tabs of a section that the user may open. Any other view has a tab while it is open.
 pub fn tabs_of(model: &Model, section: &Section) -> Vec<View> {
+    let listed = section.views.iter().filter(|view| has_tab(model, **view) || **view == model.view);
     let unlisted = section.unlisted.iter().filter(|view| **view == model.view);
-    section.views.iter().chain(unlisted).copied().collect()
+    listed.chain(unlisted).copied().collect()
+}
+
+/// The view itself if it has a tab, or else the first tab of its section.
+pub fn nearest_tab(model: &Model, view: View) -> Option<View> {
+    let others = view.section()?.views.iter().copied();
+    std::iter::once(view).chain(others).find(|view| has_tab(model, *view))
+}
+
+fn has_tab(model: &Model, view: View) -> bool {
+    match view {
+        // An owner has only one organisation, and opens its settings from the palette.
+        View::Orgs => abilities::may_operate(model),
+        _ => abilities::may_open(model, view),
+    }
 }
 
 /// Tab: moves along the tabs that are in focus. These are the tabs of an open record, or else the

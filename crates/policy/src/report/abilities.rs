@@ -1,5 +1,5 @@
-//! What a viewer may change anywhere in their organisation, so that a user interface can leave out
-//! the rest. The answer is advisory: every command is still authorized when it is applied.
+//! What a viewer may see or change anywhere in their organisation, so that a user interface can
+//! omit the rest. The answer is advisory: every command is still authorized when it is applied.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::authority::authorize::may_somewhere;
 use crate::authority::delegation::Giver;
-use crate::authority::rights::AdminRights;
+use crate::authority::rights::{AdminModule, AdminRights};
 use crate::authority::visibility::{Viewer, visible};
 use crate::model::command::{Command, PutMode, StoreRow, UserRow, Verb, ZoneRow};
 use crate::model::credential::Principal;
@@ -16,6 +16,7 @@ use crate::model::ids::{ObjectId, UserId};
 use crate::model::mutation::Mutation;
 use crate::model::name::Name;
 use crate::model::object::{ApplicationType, CredentialKind, Secret};
+use crate::model::permission::Action;
 use crate::model::place::Place;
 use crate::model::state::State;
 
@@ -86,7 +87,8 @@ abilities! {
 #[serde(default)]
 pub struct Abilities {
     /// The names of the abilities that the viewer has nowhere. A name that a node doesn't know is
-    /// absent, so a newer client offers that change.
+    /// absent, so a newer client offers that change. The sub-modules of *Administration* in which
+    /// the viewer sees nothing are listed too, by their IDs.
     pub refused: BTreeSet<String>,
     /// What the viewer may assign to others; `None` if that is everything.
     pub assignable: Option<Assignable>,
@@ -109,6 +111,12 @@ impl Abilities {
     pub fn has(&self, ability: Ability) -> bool {
         !self.refused.contains(ability.as_str())
     }
+
+    /// Whether the viewer may see a sub-module's objects at any place.
+    #[doc(hidden)]
+    pub fn views(&self, module: AdminModule) -> bool {
+        !self.refused.contains(module.module())
+    }
 }
 
 /// Returns the abilities of a viewer.
@@ -124,13 +132,27 @@ pub fn abilities(state: &State, viewer: &Viewer) -> Abilities {
         })
     };
     let refused = Ability::ALL.iter().filter(|ability| !is_allowed(**ability));
+    let hidden = AdminModule::ALL
+        .into_iter()
+        .filter(|module| !rights.is_some_and(|rights| views_somewhere(&rights, *module)));
+    let names = refused.map(|ability| ability.as_str()).chain(hidden.map(AdminModule::module));
+
     Abilities {
-        refused: refused.map(|ability| ability.as_str().to_owned()).collect(),
+        refused: names.map(str::to_owned).collect(),
         assignable: match rights {
             Some(rights) if rights.is_owner() => None,
             Some(rights) => Some(assignable(viewer, &rights)),
             None => Some(Assignable::default()),
         },
+    }
+}
+
+fn views_somewhere(rights: &AdminRights<'_>, module: AdminModule) -> bool {
+    match module {
+        _ if rights.is_owner() => true,
+        AdminModule::Applications => rights.holds(module, Action::View, &Place::Org),
+        AdminModule::Catalogue => rights.holds_anywhere(module, Action::View),
+        _ => rights.is_admin() || rights.holds_anywhere(module, Action::View),
     }
 }
 

@@ -260,25 +260,8 @@ fn staleness(theme: &Theme, node: &NodeStatus) -> Cell {
     Cell::new(if ms < 1_000 { format!("{ms} ms") } else { span_of(ms) }, style)
 }
 
-fn health(model: &Model, node: &NodeStatus) -> Cell {
-    let theme = &model.theme;
-    match node.state.as_str() {
-        _ if is_outdated(model) => Cell::new("◌ unknown", theme.dim),
-        "shutdown" => Cell::new("✗ stopped", theme.bad),
-        "leader" | "follower" | "learner" if node.alarms.is_empty() => {
-            Cell::new("✓ running", theme.good)
-        }
-        _ => Cell::new("▲ degraded", theme.warn),
-    }
-}
-
-const NODE: FieldOf<NodeStatus> = (text("node", 4, 5, 0), |_, node| format!("n{}", node.id).into());
-
-/// The columns for everybody but platform operators.
-const HEALTH_FIELDS: &[FieldOf<NodeStatus>] = &[NODE, (text("health", 12, 15, 0), health)];
-
 const FIELDS: &[FieldOf<NodeStatus>] = &[
-    NODE,
+    (text("node", 4, 5, 0), |_, node| format!("n{}", node.id).into()),
     (text("state", 12, 15, 0), state),
     (text("role", 7, 8, 8), |_, node| node.role.as_str().into()),
     (figure("term", 5, 5), |_, node| node.term.to_string().into()),
@@ -321,7 +304,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let border_rows = frame.rows() - 1;
     let rest = area.height.saturating_sub(node_rows + notice_rows + border_rows);
     let mut chart_rows = rest.saturating_sub(node::ROWS + frame.rows());
-    if chart_rows < 3 || is_operator(model).is_err() {
+    if chart_rows < 3 {
         chart_rows = 0;
     }
     let detail_rows = (rest - chart_rows).min(node::ROWS + frame.rows());
@@ -343,7 +326,7 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         Rect { x: nodes.x + 3, width: nodes.width.saturating_sub(3), height: notice_rows, ..below },
         &notices,
     );
-    if let Some(current) = current(model).filter(|_| is_operator(model).is_ok()) {
+    if let Some(current) = current(model) {
         node::draw(model, canvas, (details, frame), status, current);
     }
     if chart_rows > 0 {
@@ -373,18 +356,11 @@ fn notices(model: &Model, status: &ClusterStatus) -> Vec<TextLine> {
     for alarm in current(model).into_iter().flat_map(|node| &node.alarms) {
         lines.push((format!("✗ alarm: {alarm}"), theme.bad));
     }
-    if model.who.is_some() && is_operator(model).is_err() {
-        lines.push((
-            "The details of the nodes are for platform operators only.".to_owned(),
-            theme.dim,
-        ));
-    }
     lines
 }
 
 fn draw_nodes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &ClusterStatus) {
-    let fields = if is_operator(model).is_ok() { FIELDS } else { HEALTH_FIELDS };
-    let columns: Vec<Column> = fields.iter().map(|(column, _)| *column).collect();
+    let columns: Vec<Column> = FIELDS.iter().map(|(column, _)| *column).collect();
     let version = cluster_version(model).map(|version| format!("cluster version {version} · "));
     let note = format!("{}reported by node {}", version.unwrap_or_default(), status.answered_by);
     let table = Table { note, ..Table::new("Nodes", &columns, true) };
@@ -395,7 +371,7 @@ fn draw_nodes(model: &Model, canvas: &mut Canvas<'_>, area: Rect, status: &Clust
                 let text = format!("n{:<5} ✗ unreachable", node.id);
                 vec![Cell::new(text, model.theme.bad)].into()
             }
-            None => fields.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
+            None => FIELDS.iter().map(|(_, cell)| cell(model, node)).collect::<Vec<_>>().into(),
         }
     });
 }

@@ -7,8 +7,11 @@ use bailiwick_rpc::api::OverviewPart;
 
 use super::driver::Driver;
 use super::records::id;
+use super::who_can::assert_shows;
 use super::world::{ORG, retailer};
+use crate::console::abilities::may_open;
 use crate::console::effect::{Effect, Read};
+use crate::console::screen::View;
 
 /// The console of somebody who administers a place. In zone `north` lies zone `dales`, with the
 /// store `north-4`.
@@ -70,8 +73,6 @@ fn how_much_all_organisations_ask_is_not_shown_as_nothing() {
         "{}",
         driver.screen()
     );
-    driver.press("8");
-    assert!(driver.screen().contains("operators only"), "{}", driver.screen());
 }
 
 #[test]
@@ -93,7 +94,7 @@ fn explain_does_not_say_nobody_where_it_is_not_told_who() {
 #[test]
 fn a_list_that_is_empty_to_somebody_may_not_be_so_to_others() {
     let mut driver = admin_of("zone:dales");
-    driver.press(":resources").seconds(1);
+    driver.press(":concepts").seconds(1);
     assert!(driver.screen().contains("No items are visible to you"), "{}", driver.screen());
 }
 
@@ -110,10 +111,29 @@ fn another_org_than_ones_own_is_named() {
 }
 
 #[test]
-fn an_admin_is_shown_only_the_health_of_the_nodes() {
-    let screen = admin_of("zone:dales").press("8").seconds(1).screen();
-    assert!(screen.contains("✓ running"), "{screen}");
-    assert!(!screen.contains("applied") && !screen.contains("peers"), "{screen}");
+fn an_admin_is_offered_no_screen_that_they_may_not_open() {
+    let mut driver = admin_of("zone:dales");
+    assert_shows(driver.press("3"), &["7 Changes", "[Users]"], &["Cluster", "Applications"]);
+    assert_eq!(driver.press("8").model.view, View::Users);
+    assert_eq!(driver.press("tab tab").model.view, View::Users);
+
+    for title in ["Lint", "Directories", "Resources", "Cluster"] {
+        driver.press(":").type_text(&title.to_lowercase());
+        assert_shows(&driver, &[], &[title]);
+        driver.press("esc");
+    }
+}
+
+#[test]
+fn no_screen_that_an_admin_is_offered_refuses_them() {
+    let mut driver = admin_of("zone:dales");
+    for &view in View::ALL {
+        if view.section().is_some() && may_open(&driver.model, view) {
+            let model = &driver.open(view).model;
+            let error = model.shown.iter().find_map(|key| model.requests.error(*key));
+            assert_eq!(error, None, "{view:?}");
+        }
+    }
 }
 
 #[test]

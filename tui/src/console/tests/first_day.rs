@@ -818,7 +818,8 @@ fn case_magento2_25881_whoever_signs_in_sees_what_is_theirs_and_whom_to_ask() {
     let screen = driver.screen();
     assert!(screen.contains("tess") && screen.contains("Ines, 0191 555 0100"), "{screen}");
     assert!(!screen.contains("Create an organisation"), "{screen}");
-    for view in ["4", "2", "3", "4 tab"] {
+    assert!(screen.contains("1 Home  3 People  6 Checks  7 Changes"), "{screen}");
+    for view in ["1", "3"] {
         driver.press(view);
         let screen = driver.screen();
         assert!(

@@ -8,6 +8,7 @@ use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, width};
 use super::dialog::{Overlay, boxed, field};
+use crate::console::abilities::may_open;
 use crate::console::effect::Effects;
 use crate::console::keys::Binding;
 use crate::console::listing::Listing;
@@ -111,10 +112,15 @@ fn first_key(keys: &str) -> &str {
     keys.split_whitespace().next().unwrap_or_default()
 }
 
-fn screens() -> impl Iterator<Item = Entry> {
-    View::ALL.iter().filter_map(|view| {
-        let open = move |model: &mut Model, _: &mut Effects| (view.screen().open)(model, *view);
-        Some(Entry::new(label_of(*view), view.section()?.digit, open))
+/// The views that the palette opens.
+fn views(model: &Model) -> impl Iterator<Item = View> {
+    View::ALL.iter().copied().filter(move |view| view.section().is_some() && may_open(model, *view))
+}
+
+fn screens(model: &Model) -> impl Iterator<Item = Entry> {
+    views(model).map(|view| {
+        let open = move |model: &mut Model, _: &mut Effects| (view.screen().open)(model, view);
+        Entry::new(label_of(view), "screen", open)
     })
 }
 
@@ -138,8 +144,7 @@ fn actions_here(model: &Model) -> Vec<Entry> {
 /// The actions of the other screens.
 fn actions_elsewhere(model: &Model) -> Vec<Entry> {
     let mut entries = Vec::new();
-    let views = View::ALL.iter().filter(|view| view.section().is_some());
-    for &view in views.filter(|view| **view != model.view) {
+    for view in views(model).filter(|view| *view != model.view) {
         for (is_own, row, keys) in model.keymap.of_view(view) {
             let is_generic = row.moves || matches!(row.name, "open" | "filter");
             if is_own && !is_generic && row.is_offered(model, view) {
@@ -168,7 +173,7 @@ fn run_in(model: &mut Model, view: View, action: &'static Binding, fx: &mut Effe
 
 /// The screens and actions whose labels contain the text, and those that match it loosely.
 fn actions(model: &Model, text: &str) -> (Vec<Entry>, Vec<Entry>) {
-    let mut found: Vec<Entry> = screens().chain(actions_here(model)).collect();
+    let mut found: Vec<Entry> = screens(model).chain(actions_here(model)).collect();
     found.retain(|entry| is_found(text, &entry.label));
     found.sort_by_key(|entry| entry.place(text));
     let (mut exact, mut loose): (Vec<_>, Vec<_>) =

@@ -33,32 +33,32 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, tabs: &[(&str, Target)], active
     x - area.x
 }
 
-/// Draws the sections. In a narrow terminal they lose their spacing, and then the names of all but
-/// the current one.
+/// Draws the sections that the user may open. In a narrow terminal they lose their spacing.
 pub fn sections(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if area.height == 0 {
         return;
     }
+
     let theme = canvas.theme;
     let current = current_section(model);
-    let tight: u16 = View::SECTIONS.iter().map(|section| width(section.name) + 2).sum();
-    let is_roomy = tight + 2 * View::SECTIONS.len() as u16 <= area.width;
-    let mut x = area.x + u16::from(!is_roomy);
-    for section in View::SECTIONS {
-        let is_current = current == Some(section);
-        let name = if is_current || tight < area.width { section.name } else { "" };
-        let (digit, name) = if is_roomy {
-            (format!(" {} ", section.digit), format!("{name} "))
-        } else {
-            (section.digit.to_owned(), name.to_owned())
-        };
+    let shown: Vec<(&Section, View)> = View::SECTIONS
+        .iter()
+        .filter_map(|section| Some((section, *tabs_of(model, section).first()?)))
+        .collect();
+    let spaced_width: u16 = shown.iter().map(|(section, _)| width(section.name) + 4).sum();
+    let gap = if spaced_width <= area.width { " " } else { "" };
+
+    let mut x = area.x;
+    for (section, first_tab) in shown {
+        let digit = format!("{gap}{}{gap}", section.digit);
+        let name = format!("{} ", section.name);
         let label = Rect { x, width: width(&digit) + width(&name), ..area }.intersection(area);
-        let styles = if is_current { [theme.cursor; 2] } else { [theme.key, theme.text] };
+        let styles =
+            if current == Some(section) { [theme.cursor; 2] } else { [theme.key, theme.text] };
+
         canvas.spans(label, vec![Span::styled(digit, styles[0]), Span::styled(name, styles[1])]);
-        if let Some(view) = section.views.first() {
-            canvas.target(label, Target::View(*view));
-        }
-        x += label.width + u16::from(!is_roomy);
+        canvas.target(label, Target::View(first_tab));
+        x += label.width;
     }
 }
 
