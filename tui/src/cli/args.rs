@@ -392,27 +392,23 @@ Examples:
     /// Run access reviews, in which managers confirm or revoke their people's rights
     #[command(subcommand, arg_required_else_help = true)]
     Review(ReviewVerb),
-    /// List the proposals awaiting approval
-    #[command(after_help = "Example:\n  bailiwick --dev proposals --json")]
-    Proposals(Listing),
-    /// Inspect a proposal
+    /// List, show, approve, decline and withdraw proposals
     #[command(subcommand, arg_required_else_help = true)]
     Proposal(ProposalVerb),
-    /// Approve and apply another person's proposal
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev preview approve 01JD3ZK5V8ABCDEFGHJKMNPQRS\n  bailiwick --dev approve 01JD3ZK5V8ABCDEFGHJKMNPQRS --expect 3f2a9c"
-    )]
+    /// Alias of `proposal list`
+    #[command(hide = true)]
+    Proposals(Listing),
+    /// Alias of `proposal approve`
+    #[command(hide = true)]
     Approve(Approve),
-    /// Decline another person's proposal (requires --reason)
-    #[command(
-        after_help = "Example:\n  bailiwick --dev decline 01JD3ZK5V8ABCDEFGHJKMNPQRS --reason 'not before the sale'"
-    )]
+    /// Alias of `proposal decline`
+    #[command(hide = true)]
     Decline {
         /// Proposal ID
         id: RequestId,
     },
-    /// Withdraw your own proposal
-    #[command(after_help = "Example:\n  bailiwick --dev withdraw 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
+    /// Alias of `proposal withdraw`
+    #[command(hide = true)]
     Withdraw {
         /// Proposal ID
         id: RequestId,

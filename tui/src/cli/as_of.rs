@@ -4,7 +4,7 @@ use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{ApiError, At, AuditQuery, RevisionAtRequest};
 
 use super::action::{Action, Download};
-use super::args::{Common, Subcommand};
+use super::args::{Common, ProposalVerb, Subcommand};
 use super::context::Context;
 use super::dispatch;
 use super::exit::CliError;
@@ -133,7 +133,7 @@ fn ensure_reads_the_past<A: Api>(
         Subcommand::Cluster(_)
         | Subcommand::Jobs { .. }
         | Subcommand::Lint(_)
-        | Subcommand::Proposal(_)
+        | Subcommand::Proposal(ProposalVerb::Show { .. })
         | Subcommand::Suggest(_)
         | Subcommand::Usage(_) => refuse(context.common),
         _ => match dispatch::action(context, subcommand) {

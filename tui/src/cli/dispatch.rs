@@ -86,19 +86,25 @@ pub(crate) fn action<'a, A: Api>(
 
         Subcommand::Review(verb) => super::reviews::action(context, verb),
 
-        Subcommand::Proposals(listing) => {
+        Subcommand::Proposal(ProposalVerb::List(listing)) | Subcommand::Proposals(listing) => {
             Action::query(read::list(context, List::Proposals, listing))
         }
         Subcommand::Proposal(ProposalVerb::Show { id }) => {
             Action::query(proposals::show(context, *id))
         }
-        Subcommand::Approve(args) => Action::Change(Change::Approve(args)),
-        Subcommand::Decline { id } => Action::command(async {
-            Ok(Command::Decline { org: context.org().await?, proposal: *id })
-        }),
-        Subcommand::Withdraw { id } => Action::command(async {
-            Ok(Command::Withdraw { org: context.org().await?, proposal: *id })
-        }),
+        Subcommand::Proposal(ProposalVerb::Approve(args)) | Subcommand::Approve(args) => {
+            Action::Change(Change::Approve(args))
+        }
+        Subcommand::Proposal(ProposalVerb::Decline { id }) | Subcommand::Decline { id } => {
+            Action::command(async {
+                Ok(Command::Decline { org: context.org().await?, proposal: *id })
+            })
+        }
+        Subcommand::Proposal(ProposalVerb::Withdraw { id }) | Subcommand::Withdraw { id } => {
+            Action::command(async {
+                Ok(Command::Withdraw { org: context.org().await?, proposal: *id })
+            })
+        }
 
         Subcommand::Schedules(verb) => schedules::action(context, verb),
 

@@ -20,7 +20,7 @@ const GROUPS: [(&str, &str); 12] = [
     ),
     ("Application", "application role endpoint-privilege"),
     ("Authentication", "login logout whoami credential issuer directory"),
-    ("Change control", "preview schedule undo propose proposals proposal approve decline withdraw"),
+    ("Change control", "preview schedule undo propose proposal"),
     ("File", "import jobs export apply test lint"),
     ("Audit", "audit diff review denies usage watch notify"),
     ("Cluster", "cluster follower catalogue"),
@@ -29,13 +29,13 @@ const GROUPS: [(&str, &str); 12] = [
 
 /// The queries and the sign-in commands, by their name at any depth.
 const QUERIES: &str = "check compare denies diff explain export jobs lint list login logout matrix \
-    modules notify privileges proposal proposals report scopes show status stores test usage \
+    modules notify privileges report scopes show status stores test usage \
     verify watch what-can who-can whoami zones";
 
 /// The changes that cannot be proposed or scheduled, by their path.
-const IMMEDIATE: &str = "approve audit catalogue cluster credential/create/audit \
+const IMMEDIATE: &str = "audit catalogue cluster credential/create/audit \
     credential/create/backup credential/create/metrics credential/create/operator \
-    credential/revoke decline follower/revoke org/create withdraw";
+    credential/revoke follower/revoke org/create proposal";
 
 /// The other changes that cannot be scheduled.
 const UNSCHEDULABLE: &str = "application/rotate-key break-glass credential/create \

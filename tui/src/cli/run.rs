@@ -128,9 +128,7 @@ pub(crate) async fn propose<A: Api>(
     let exit = subcommand(&context, &args.subcommand, out).await?;
     let is_import = matches!(&*args.subcommand, Subcommand::Import(Import { dry_run: false, .. }));
     if is_import && exit == Exit::Done && !out.json {
-        out.note(
-            "each batch is a proposal awaiting approval: run `bailiwick proposals` to list them",
-        )?;
+        out.note("each batch is a proposal awaiting approval: see `bailiwick proposal list`")?;
     }
     Ok(exit)
 }

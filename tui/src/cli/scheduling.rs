@@ -108,7 +108,7 @@ async fn schedule<A: Api>(
     let has_batches = matches!(subcommand, Subcommand::Import(Import { dry_run: false, .. }));
     if has_batches && exit == Exit::Done && !out.json {
         out.note(if args.propose {
-            "each batch is a proposal awaiting approval: run `bailiwick proposals` to list them"
+            "each batch is a proposal awaiting approval: see `bailiwick proposal list`"
         } else {
             "each batch is a schedule: run `bailiwick schedule list` to list them"
         })?;

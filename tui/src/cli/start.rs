@@ -180,7 +180,7 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
     if cli.common.wait_for_followers.is_some() && !matches!(verb, Verb::Subcommand(_)) {
         return Err(CliError::Usage(
             "--wait-for-followers needs a change that applies at once: omit it, or pass it to \
-             `approve`"
+             `proposal approve`"
                 .to_owned(),
         ));
     }

@@ -252,7 +252,6 @@ pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<
         _ => (noun, Vec::new()),
     };
     let mut words = match list {
-        List::Proposals => of_org(model.org.as_ref(), &["proposals"]),
         // Those of operators belong to no org.
         List::Credentials => ["credential", "list"].map(str::to_owned).to_vec(),
         _ => of_org(model.org.as_ref(), &[noun, "list"]),

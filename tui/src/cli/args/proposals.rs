@@ -5,7 +5,7 @@ use std::time::Duration;
 use bailiwick_policy::ids::RequestId;
 use clap::Args;
 
-use super::Subcommand;
+use super::{Listing, Subcommand};
 use crate::parse::parse_lifetime;
 
 /// Arguments of `propose`.
@@ -25,18 +25,43 @@ pub struct Propose {
 /// Subcommands of `proposal`.
 #[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ProposalVerb {
+    /// List the proposals awaiting approval
+    #[command(after_help = "Example:\n  bailiwick --dev proposal list --json")]
+    List(Listing),
     /// Show a proposal's changes, impact and digest, evaluated against the current policy
     #[command(after_help = "Example:\n  bailiwick --dev proposal show 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
     Show {
         /// Proposal ID
         id: RequestId,
     },
+    /// Approve and apply another person's proposal
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev preview proposal approve 01JD3ZK5V8ABCDEFGHJKMNPQRS
+  bailiwick --dev proposal approve 01JD3ZK5V8ABCDEFGHJKMNPQRS --expect 3f2a9c")]
+    Approve(Approve),
+    /// Decline another person's proposal (requires --reason)
+    #[command(after_help = "\
+Example:
+  bailiwick --dev proposal decline 01JD3ZK5V8ABCDEFGHJKMNPQRS --reason 'not before the sale'")]
+    Decline {
+        /// Proposal ID
+        id: RequestId,
+    },
+    /// Withdraw your own proposal
+    #[command(
+        after_help = "Example:\n  bailiwick --dev proposal withdraw 01JD3ZK5V8ABCDEFGHJKMNPQRS"
+    )]
+    Withdraw {
+        /// Proposal ID
+        id: RequestId,
+    },
 }
 
-/// Arguments of `approve`.
+/// Arguments of `proposal approve`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Approve {
-    /// Proposal ID, as listed by `proposals`
+    /// Proposal ID, as listed by `proposal list`
     pub id: RequestId,
     /// Approve only if the impact still matches this digest from `proposal show`
     #[arg(long, value_name = "DIGEST")]

@@ -164,7 +164,9 @@ fn leaves(command: &Command, path: &str, found: &mut Vec<(String, String)>) {
         let after = command.get_after_help().map(ToString::to_string).unwrap_or_default();
         found.push((path.to_owned(), after));
     }
-    for sub in below {
+    let is_alias =
+        |sub: &&Command| sub.get_about().is_some_and(|it| it.to_string().starts_with("Alias of"));
+    for sub in below.filter(|sub| !is_alias(sub)) {
         leaves(sub, &format!("{path} {}", sub.get_name()), found);
     }
 }

@@ -74,7 +74,7 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
         "{}",
         dry.stdout
     );
-    let none = bailiwick(&fake, "proposals");
+    let none = bailiwick(&fake, "proposal list");
     assert_eq!((none.exit, none.stderr.as_str()), (Exit::Done, "no results\n"));
 
     let proposed =
@@ -83,12 +83,12 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
     assert_eq!(proposed.exit, Exit::Done, "{}", proposed.stderr);
     assert!(
         proposed.stdout.contains(&format!("proposal {id} is awaiting approval"))
-            && proposed.stdout.contains(&format!("bailiwick approve {id}")),
+            && proposed.stdout.contains(&format!("bailiwick proposal approve {id}")),
         "{}",
         proposed.stdout
     );
     assert_eq!(group_of(&fake, "north-7"), None);
-    let listed = bailiwick(&fake, "proposals");
+    let listed = bailiwick(&fake, "proposal list");
     assert!(
         listed.stdout.contains("allocate")
             && listed.stdout.contains("user:ada")
@@ -105,7 +105,7 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
         own.stdout,
         own.stderr
     );
-    refused(&bailiwick(&fake, &format!("approve {id} --json")), "self_approval");
+    refused(&bailiwick(&fake, &format!("proposal approve {id} --json")), "self_approval");
 
     let fake = as_(fake, "bob-key");
     let shown = bailiwick(&fake, &format!("proposal show {id} --json"));
@@ -124,8 +124,8 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
         "{}",
         words.stdout
     );
-    refused(&bailiwick(&fake, &format!("approve {id} --expect stale --json")), "conflict");
-    let approved = bailiwick(&fake, &format!("approve {id} --expect {digest} --json"));
+    refused(&bailiwick(&fake, &format!("proposal approve {id} --expect stale --json")), "conflict");
+    let approved = bailiwick(&fake, &format!("proposal approve {id} --expect {digest} --json"));
     assert_eq!(
         (approved.exit, approved.field("proposal")),
         (Exit::Done, id.clone()),
@@ -133,7 +133,7 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
         approved.stdout
     );
     assert_eq!(group_of(&fake, "north-7"), Some("Instore".to_owned()));
-    refused(&bailiwick(&fake, &format!("approve {id} --json")), "proposal_unknown");
+    refused(&bailiwick(&fake, &format!("proposal approve {id} --json")), "proposal_unknown");
 
     // The audit names both.
     let revision = fake.state.borrow().revision;
@@ -175,7 +175,7 @@ fn the_first_approver_of_a_request_sees_what_it_grants() {
     assert!(shown.contains("change    give Kim Care at Hexham until"), "{shown}");
     assert!(shown.contains("gains permission Member Care/Customer Profile:edit"), "{shown}");
 
-    let approved = done(&fake, &format!("approve {id}")).stderr;
+    let approved = done(&fake, &format!("proposal approve {id}")).stderr;
     assert!(approved.contains("gains permission"), "{approved}");
     assert!(approved.contains("a second person must approve"), "{approved}");
 }
@@ -186,15 +186,15 @@ fn a_proposal_is_declined_for_a_reason_or_withdrawn_by_its_maker() {
     assert_eq!(bailiwick(&fake, "propose default set Instore").exit, Exit::Done);
     let id = waiting(&fake);
     let fake = as_(fake, "bob-key");
-    refused(&bailiwick(&fake, &format!("decline {id} --json")), "reason_required");
-    refused(&bailiwick(&fake, &format!("withdraw {id} --json")), "forbidden");
-    let declined = bailiwick(&fake, &format!("decline {id} --reason not_now"));
+    refused(&bailiwick(&fake, &format!("proposal decline {id} --json")), "reason_required");
+    refused(&bailiwick(&fake, &format!("proposal withdraw {id} --json")), "forbidden");
+    let declined = bailiwick(&fake, &format!("proposal decline {id} --reason not_now"));
     assert_eq!(declined.exit, Exit::Done, "{}", declined.stderr);
     let fake = as_(fake, "ada-key");
     assert_eq!(bailiwick(&fake, "propose default set Instore").exit, Exit::Done);
     let id = waiting(&fake);
-    assert_eq!(bailiwick(&fake, &format!("withdraw {id}")).exit, Exit::Done);
-    assert_eq!(bailiwick(&fake, "proposals").stderr, "no results\n");
+    assert_eq!(bailiwick(&fake, &format!("proposal withdraw {id}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, "proposal list").stderr, "no results\n");
     let gone = bailiwick(&fake, &format!("proposal show {id}"));
     assert!(gone.exit == Exit::Failed && gone.stdout.is_empty(), "{}", gone.stdout);
 }
@@ -252,7 +252,7 @@ fn secrets_undo_and_files_are_proposed_as_well() {
     std::fs::write(&path, "code,name\nwest,West\n").expect("written");
     let imported = bailiwick(&fake, &format!("propose import zones {}", path.display()));
     assert!(
-        imported.exit == Exit::Done && imported.stderr.contains("bailiwick proposals"),
+        imported.exit == Exit::Done && imported.stderr.contains("bailiwick proposal list"),
         "{}",
         imported.stderr
     );

@@ -168,8 +168,8 @@ impl Render for WriteResult {
         let proposals = self.proposals.as_deref().unwrap_or_default();
         for id in proposals {
             text.line(format!(
-                "proposal {id} is awaiting approval: another user must run `bailiwick approve \
-                 {id}`"
+                "proposal {id} is awaiting approval: another user must run \
+                 `bailiwick proposal approve {id}`"
             ));
         }
         if proposals.len() > 1 {

@@ -62,10 +62,11 @@ fn remedy(code: &str) -> Option<&'static str> {
         "request_expired" => Some("run the command without --request-id"),
         "approval_required" => Some(
             "put `propose` before the command, as in `bailiwick propose default set POS`, or \
-             add --propose to a `schedule` command; then ask another user to run `bailiwick approve`",
+             add --propose to a `schedule` command; then ask another user to run \
+             `bailiwick proposal approve`",
         ),
-        "proposal_unknown" => Some("run `bailiwick proposals` to list pending proposals"),
-        "self_approval" => Some("to cancel your own proposal, run `bailiwick withdraw`"),
+        "proposal_unknown" => Some("run `bailiwick proposal list` to list pending proposals"),
+        "self_approval" => Some("to cancel your own proposal, run `bailiwick proposal withdraw`"),
         "approvers_required" => Some(
             "add another owner with `bailiwick user edit USER --type owner`, then invite them to \
              sign in with `bailiwick user invite USER`",

@@ -8,7 +8,7 @@ use bailiwick_rpc::api::{PreviewReply, PreviewRequest};
 
 use super::prelude::*;
 use super::{home, pending};
-use crate::cli::args::Approve;
+use crate::cli::args::{Approve, ProposalVerb};
 use crate::console::stage::summary;
 use crate::sentence::{self, Names, capitalised};
 
@@ -175,18 +175,32 @@ fn proposal_id(item: &Item) -> Option<RequestId> {
 
 fn approve(model: &mut Model) {
     let Some(id) = record(model).and_then(proposal_id) else { return };
-    ask(model, &["approve", IT], |_| Subcommand::Approve(Approve { id, expect: None }));
+    ask(model, &["proposal", "approve", IT], |_| {
+        Subcommand::Proposal(ProposalVerb::Approve(Approve { id, expect: None }))
+    });
 }
 
 fn decline(model: &mut Model) {
     let Some(id) = record(model).and_then(proposal_id) else { return };
     let note = "The proposer can read the reason in the audit log.";
-    fill(model, "Decline", note, &["decline", IT], [("--reason", "")], move |_, [reason]| {
-        Ok(Invocation::with_reason(reason.text, Subcommand::Decline { id }))
-    });
+    fill(
+        model,
+        "Decline",
+        note,
+        &["proposal", "decline", IT],
+        [("--reason", "")],
+        move |_, [reason]| {
+            Ok(Invocation::with_reason(
+                reason.text,
+                Subcommand::Proposal(ProposalVerb::Decline { id }),
+            ))
+        },
+    );
 }
 
 fn withdraw(model: &mut Model) {
     let Some(id) = record(model).and_then(proposal_id) else { return };
-    ask(model, &["withdraw", IT], |_| Subcommand::Withdraw { id });
+    ask(model, &["proposal", "withdraw", IT], |_| {
+        Subcommand::Proposal(ProposalVerb::Withdraw { id })
+    });
 }
