@@ -66,8 +66,10 @@ pub fn observe(release: &Release, mut cli: Command, mut node: Command) -> Transc
 }
 
 async fn help(sandbox: &Sandbox, program: &Path, path: &[String]) -> String {
-    let output = output(sandbox.command(program).args(path).arg("-h")).await;
-    assert!(output.status.success(), "`{} -h` failed", path.join(" "));
+    // At the top level, `-h` may list only the everyday commands.
+    let flag = if path.is_empty() { "--help" } else { "-h" };
+    let output = output(sandbox.command(program).args(path).arg(flag)).await;
+    assert!(output.status.success(), "`{} {flag}` failed", path.join(" "));
     String::from_utf8(output.stdout).expect("UTF-8")
 }
 

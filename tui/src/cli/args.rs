@@ -114,7 +114,7 @@ impl Cli {
     pub(crate) fn from_args(args: &[OsString]) -> Result<Self, clap::Error> {
         Self::try_parse_from(args).map_err(|error| match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-                super::help::grouped().try_get_matches_from(args).err().unwrap_or(error)
+                super::help::for_args(args).try_get_matches_from(args).err().unwrap_or(error)
             }
             _ => error,
         })

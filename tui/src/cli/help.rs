@@ -1,12 +1,39 @@
 //! Arranges the commands for `--help`: grouped by task, and with only changes under `preview`,
 //! `propose` and `schedule`.
 
+use std::ffi::OsString;
+
 use clap::{Command, CommandFactory};
 
 use super::args::Cli;
 
 /// The commands that take another command as their argument.
 pub(super) const WRAPPERS: [&str; 3] = ["preview", "propose", "schedule"];
+
+/// The output of `bailiwick -h`, which fits a terminal of 80 × 24 characters.
+const SHORT_HELP: &str = "\
+{about}
+
+{usage-heading} {usage}
+
+Everyday commands:
+  login     Sign in with an invitation code or by single sign-on
+  check     Check whether a person, till or application has access
+  explain   Explain why a request is permitted or denied
+  who-can   List who has a given access
+  store     Manage stores
+  allocate  Allocate an access group to stores
+  user      Manage users
+  rule      Manage rules, such as a refund limit
+  import    Import stores, users and more from a file
+  preview   Show what a command would change, without applying it
+  proposal  List, approve and decline proposed changes
+  audit     Search and export the audit log
+  undo      Undo a change
+
+Run `bailiwick` without a command to open the console.
+Run `bailiwick --help` for all commands and options.
+";
 
 /// The headings, each with its commands in the order in which they are listed.
 const GROUPS: [(&str, &str); 12] = [
@@ -72,6 +99,11 @@ pub(super) fn grouped() -> Command {
         program.mut_subcommand(name, |wrapper| group(wrapper.override_usage(usage)))
     });
     group(program.override_usage("bailiwick [OPTIONS] [COMMAND]"))
+}
+
+/// The definition whose help a command line asks for. Only the top level has a short form.
+pub(super) fn for_args(args: &[OsString]) -> Command {
+    if args.iter().any(|arg| arg == "-h") { grouped().help_template(SHORT_HELP) } else { grouped() }
 }
 
 fn hide_queries(command: Command) -> Command {

@@ -30,6 +30,19 @@ fn the_help_of_the_top_level() {
 }
 
 #[test]
+fn the_short_help_fits_one_screen_and_names_existing_commands() {
+    let help_for = |line: &str| Cli::from_words(&shell(line)).expect_err("help").to_string();
+    let short = help_for("-h");
+    assert!(short.lines().count() < 24 && short.lines().all(|line| line.len() <= 80), "{short}");
+
+    let all = listed("");
+    for name in short.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()) {
+        assert!(all.iter().any(|command| command == name), "{name}");
+    }
+    assert!(help_for("proposal -h").contains("Withdraw your own proposal"));
+}
+
+#[test]
 fn every_command_is_in_one_group() {
     let program = help::filtered();
     for path in ["", "preview", "propose", "schedule"] {
