@@ -253,6 +253,11 @@ fn changes_read_as_sentences() {
             give("sam", "store:south-2", 9),
             "gave MemberCare Authorise at York Market Place to Sam Downs for 9 days",
         ),
+        (
+            give("sam", "store:south-2", 20),
+            "changed the period of MemberCare Authorise at York Market Place for Sam Downs, now for \
+             20 days",
+        ),
         (take, "took MemberCare Authorise at Norwich Church Street from Kit Arden"),
         (Command::Suspend { target: store("south-2") }, "suspended York Market Place"),
         (remove, "removed Leeds Quayside"),

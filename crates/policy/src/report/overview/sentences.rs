@@ -286,15 +286,23 @@ fn grant_phrase(
     at: Tick,
 ) -> Option<Phrase> {
     let (gained, bounds): (Vec<String>, Vec<Bounds>) = gained.into_iter().unzip();
-    let lost = lost.into_iter().map(|(what, _)| what);
+    let lost: Vec<String> = lost.into_iter().map(|(what, _)| what).collect();
+    let is_new_period = gained == lost;
     let duration = match bounds.as_slice() {
         [first, rest @ ..] if rest.iter().all(|other| other == first) => duration(*first, at),
         _ => String::new(),
     };
-    match (first_of(gained), first_of(lost.collect())) {
+    let new_duration = if duration.is_empty() { String::new() } else { format!(", now{duration}") };
+
+    match (first_of(gained), first_of(lost)) {
         (Some(gained), None) => Some(Phrase(format!("gave {gained} to"), duration)),
         (None, Some(lost)) => Some(Phrase::verb(&format!("took {lost} from"))),
-        (Some(_), Some(_)) => Some(Phrase::verb("changed the access of")),
+        (Some(kept), Some(_)) if is_new_period => {
+            Some(Phrase(format!("changed the period of {kept} for"), new_duration))
+        }
+        (Some(gained), Some(lost)) => {
+            Some(Phrase(format!("replaced {lost} with {gained} for"), new_duration))
+        }
         (None, None) => None,
     }
 }
