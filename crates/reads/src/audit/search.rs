@@ -11,9 +11,9 @@ use bailiwick_policy::name::fold;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::attachments::attachment_ids;
 use bailiwick_policy::report::history::audit_part;
-use bailiwick_policy::report::relations::ObjectHistory;
+use bailiwick_policy::report::relations::{ObjectHistory, related_objects};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Delta;
+use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::*;
 
 use super::entry::find_undo;
@@ -144,6 +144,7 @@ impl Search {
             && (self.text.is_empty()
                 || AuditEntry::from_row(&row, state)
                     .mentions(&codec::changes(row.changes.clone()), &self.text)
+                || row.changes.iter().any(|change| refers_to(change, &self.text))
                 || events.iter().any(|event| fold(&event.text).contains(&self.text)));
         truncate_events(&mut events, row.revision);
         is_match.then_some(Found { row, listed, events })
@@ -285,6 +286,20 @@ struct Found {
     /// The first few changes that concern the query's object.
     listed: Vec<Delta>,
     events: Vec<HistoryEvent>,
+}
+
+/// Whether a case-folded text occurs in the name of a changed user or store, in a rule's action, or
+/// in the ID of an object that the change assigns or takes away.
+fn refers_to(change: &Delta, text: &str) -> bool {
+    let has_text = |field: &str| fold(field).contains(text);
+    let is_named = match change.object() {
+        Some(Stored::User(user)) => has_text(user.name.as_str()),
+        Some(Stored::Store(store)) => has_text(store.name.as_str()),
+        Some(Stored::Rule(rule)) => has_text(&rule.terms.allow.to_string()),
+        _ => false,
+    };
+
+    is_named || related_objects(change).iter().any(|id| has_text(&id.to_string()))
 }
 
 /// Resolves the `actor` filter: a credential ID, or `user:` for all current and former credentials

@@ -47,7 +47,7 @@ pub enum AuditVerb {
         /// The filter.
         #[command(flatten)]
         filter: AuditFilter,
-        /// Filter by text in the command, actor, reason or object
+        /// Filter by text in the command, actor, reason or object, or in what was assigned
         #[arg(
             long,
             value_name = "TEXT",

@@ -36,7 +36,7 @@ fn allocate(stores: &[&str], group: Option<&str>) -> Command {
 }
 
 /// A retailer with an admin of the north, and things to report both there and in the south.
-fn busy() -> Fake {
+pub(super) fn busy() -> Fake {
     let world = retailer();
     let users = [
         ("nell", "Nell Dale", UserType::Admin, "zone:north"),

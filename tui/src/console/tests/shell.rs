@@ -3,6 +3,8 @@
 use crossterm::event::{Event, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 
 use super::driver::{Driver, STORES};
+use super::home::busy;
+use super::who_can::assert_shows;
 use crate::console::effect::Msg;
 use crate::console::model::Tone;
 use crate::console::screen::View;
@@ -148,4 +150,15 @@ fn the_mouse_runs_a_palette_entry() {
     click(&mut driver, "Matrix › Access groups");
     click(&mut driver, "Matrix › Access groups");
     assert_eq!(driver.model.view, View::GroupMatrix);
+}
+
+#[test]
+fn an_audit_search_finds_recipients_and_names() {
+    let mut driver = Driver::over(busy());
+    driver.size(240, 45);
+    driver.press("7 /").type_text("membercare").press("enter");
+    assert_shows(&driver, &["Kit Arden", "Nell Dale"], &["212 stores"]);
+
+    driver.press("/").type_text("kit arden").press("enter");
+    assert_shows(&driver, &["gave MemberCare", "created 3 users"], &["Nell Dale"]);
 }
