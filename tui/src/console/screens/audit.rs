@@ -1,6 +1,8 @@
 //! Audit: who changed what, the newest first, with the details of the entry under the cursor, and
 //! undo.
 
+mod evidence;
+
 use std::collections::BTreeMap;
 
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
@@ -85,6 +87,8 @@ const KEYS: &[Binding] = &[
     .when(can_open),
     Binding::change("undo", "z", "Undo", "Undo the selected change, with a preview", undo_entry)
         .when(can_undo),
+    evidence::EXPORT,
+    evidence::VERIFY,
 ];
 
 fn awaits(model: &Model) -> Option<QueryKey> {

@@ -187,21 +187,6 @@ fn a_zone_admin_sees_their_part_and_no_raft_terms() {
 }
 
 #[test]
-fn job_a_node_is_down() {
-    for (world, warning) in
-        [(busy(), "node 3 is unreachable"), (busy().acting_as(id("nell-1")), "not responding")]
-    {
-        let mut driver = console(world, (160, 45));
-        assert!(!driver.screen().contains(warning), "{}", driver.screen());
-        driver.world.dead.set(vec![3]);
-        assert_shows(driver.seconds(2), &[warning]);
-        driver.press("3 /").type_text("kit").press("enter t enter enter");
-        super::reports::apply(&mut driver);
-        assert!(driver.world.org(ORG).users["kit"].more().sets.is_empty(), "{}", driver.screen());
-    }
-}
-
-#[test]
 fn what_a_zone_admin_cannot_see_does_not_affect_their_overview() {
     let with_audit = || {
         let world = busy();

@@ -20,6 +20,7 @@ mod labels;
 mod limits;
 mod looped;
 mod matrices;
+mod oversight_jobs;
 mod people;
 mod preview_jobs;
 mod races;
