@@ -14,6 +14,7 @@ mod command_line;
 mod effect;
 mod filter;
 mod keys;
+mod links;
 mod listing;
 mod model;
 mod mouse;

@@ -45,12 +45,26 @@ pub static SCREEN: Screen = Screen {
         Focus::Rows(model.cluster.status.as_ref().map_or(0, |status| status.nodes.len()))
     },
     copied: |model| current(model).map(|node| node.client.clone()),
+    pane: |model| (pane_mut(model), 1),
+    close: |model| std::mem::take(pane_mut(model)) > 0,
     draw,
     command_line: |_| Some(["cluster", "status"].map(str::to_owned).to_vec()),
     ..BLANK
 };
 
 const KEYS: &[Binding] = &[
+    Binding::new(
+        "open",
+        "enter",
+        "Details",
+        "Show the node's figures and decisions",
+        |model, _| {
+            *pane_mut(model) = 1;
+        },
+    )
+    .when(|model| {
+        if pane(model) > 0 { Err("the node is already open") } else { role(model).map(drop) }
+    }),
     Binding::change(
         "add-member",
         "n",
@@ -295,6 +309,10 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         return absent(canvas, area, &model.load(QueryKey::Status), false, ("", ""));
     };
     let frame = Frame::fitting(area);
+    if let Some(current) = current(model).filter(|_| pane(model) > 0) {
+        return node::draw(model, canvas, (area, frame), status, current);
+    }
+
     let notices = folded(notices(model, status), usize::from(area.width.saturating_sub(5)));
     let notice_rows = u16::try_from(notices.len()).unwrap_or(u16::MAX).min(area.height / 2);
     let node_rows = u16::try_from(status.nodes.len())

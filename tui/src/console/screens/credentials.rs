@@ -21,6 +21,7 @@ pub static SCREEN: Screen = Screen {
     needs_org: false,
     noun: "credential",
     keys: &[
+        OPEN,
         Binding::create(
             "new-credential",
             "n",

@@ -5,7 +5,7 @@ use bailiwick_policy::name::fold;
 
 use super::answers::sheet::padded;
 use super::prelude::*;
-use crate::console::{built_ins, names};
+use crate::console::{built_ins, links, names};
 use crate::sentence::capitalised;
 
 const FINDINGS: QueryKey = QueryKey::Data(View::Lint, 0);
@@ -14,14 +14,18 @@ const DETAIL_LINES: u16 = 4;
 
 pub static SCREEN: Screen = Screen {
     title: "Lint",
-    keys: &[built_ins::TOGGLE],
+    keys: &[OPEN_OBJECT, built_ins::TOGGLE],
     filter: Some("any text in a row"),
     age_query: Some(FINDINGS),
     queries: |model| {
         Ok(vec![Query::read(FINDINGS, Read::Lint(model.org.clone()), Fresh::OnChange)])
     },
     prose: |model| {
-        findings(model).0.iter().map(|it| (it.text.to_string(), model.theme.text)).collect()
+        findings(model)
+            .0
+            .iter()
+            .map(|it| (format!("{} {}", it.place, it.text), model.theme.text))
+            .collect()
     },
     focus: |model| Focus::Rows(findings(model).0.len()),
     draw,
@@ -35,6 +39,19 @@ pub static SCREEN: Screen = Screen {
     },
     ..BLANK
 };
+
+const OPEN_OBJECT: Binding =
+    Binding::new("open", "enter", "Open", "Show the object of the finding", |model, _| {
+        if let Some(object) = selected_object(model) {
+            links::show_object(model, &object);
+        }
+    })
+    .when(|model| selected_object(model).map(drop).ok_or("no finding selected"));
+
+fn selected_object(model: &Model) -> Option<String> {
+    let (findings, _) = findings(model);
+    findings.get(model.cursor(View::Lint).at).map(|finding| finding.place.clone())
+}
 
 /// The loaded findings that pass the filter, and the number of all findings.
 fn findings(model: &Model) -> (Vec<&Finding>, u64) {
@@ -75,6 +92,8 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         Some(cursor),
         |_, finding| {
             let (kind, object) = finding.place.split_once(':').unwrap_or(("", &finding.place));
+            let name = names::in_text(model, &finding.place);
+            let object = if name == finding.place { object } else { name.as_str() };
             vec![
                 Cell::new(kind.replace('-', " "), theme.dim),
                 object.into(),

@@ -7,7 +7,7 @@ use super::home::busy;
 use super::who_can::assert_shows;
 use crate::console::effect::Msg;
 use crate::console::model::Tone;
-use crate::console::screen::View;
+use crate::console::screen::{Focus, View};
 use crate::console::screens::records;
 use crate::console::widgets::dialog::Overlay;
 
@@ -161,4 +161,28 @@ fn an_audit_search_finds_recipients_and_names() {
 
     driver.press("/").type_text("kit arden").press("enter");
     assert_shows(&driver, &["gave MemberCare", "created 3 users"], &["Nell Dale"]);
+}
+
+#[test]
+fn enter_leads_somewhere_in_every_list() {
+    let world = busy();
+    let mut dead_ends = Vec::new();
+    for &view in View::ALL.iter().filter(|view| view.section().is_some()) {
+        let mut driver = Driver::over(world.copy());
+        driver.size(80, 24);
+        let model = &driver.open(view).model;
+        let has_rows = match (view.screen().focus)(model) {
+            Focus::Text => continue,
+            Focus::List(key) => model.row(key).is_some(),
+            Focus::Rows(rows) | Focus::RowsOverText(rows) => rows > 0,
+        };
+        let is_bound = model.keymap.binding(view, "enter").is_some();
+
+        let before = driver.screen();
+        driver.press("enter").model.toast = None;
+        if !is_bound || has_rows && driver.screen() == before {
+            dead_ends.push(view);
+        }
+    }
+    assert!(dead_ends.is_empty(), "{dead_ends:?}");
 }

@@ -34,7 +34,12 @@ pub fn draw(
         let lines = [(error.clone(), model.theme.bad), (advice.to_owned(), model.theme.dim)];
         return canvas.lines(inner, &folded(lines, inner.width.into()));
     }
-    let shares: &[u16] = if area.width >= 140 { &[3, 3, 4] } else { &[1, 1] };
+
+    // The decisions go below the facts if there is room, or else beside them.
+    let heights = [Constraint::Length(ROWS + frame.rows()), Constraint::Fill(1)];
+    let [area, below] = Layout::vertical(heights).areas(area);
+    let below = (below.height > frame.rows()).then_some(below);
+    let shares: &[u16] = if area.width >= 140 && below.is_none() { &[3, 3, 4] } else { &[1, 1] };
     let areas = Layout::horizontal(shares.iter().copied().map(Constraint::Fill))
         .spacing(frame.gap())
         .split(area);
@@ -49,7 +54,8 @@ pub fn draw(
             canvas.text((inner.x + LABEL_COLUMNS, y), room, &value, model.theme.text);
         }
     }
-    if let Some(area) = areas.get(2) {
+
+    if let Some(area) = below.as_ref().or(areas.get(2)) {
         let inner = padded(frame.draw(canvas, *area, (&title("decisions"), "since start"), false));
         draw_decisions(model, canvas, inner, node);
     }

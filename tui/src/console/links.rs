@@ -1,0 +1,58 @@
+//! Leads from a row that refers to an object to the screen that shows it.
+
+use bailiwick_policy::ids::Tick;
+
+use super::abilities::may_open;
+use super::model::Model;
+use super::screen::View;
+use super::screens::records::show_filtered;
+use crate::parse::parse_object;
+use crate::time::moment;
+
+/// Shows an object, given as `KIND:ID`, in its list. One that has no list is shown by its history.
+pub fn show_object(model: &mut Model, object: &str) {
+    let (kind, key) = object.split_once(':').unwrap_or((object, ""));
+    match list_of(kind).filter(|view| may_open(model, *view)) {
+        // The matrix is filtered by actions and places, not by the IDs of rules.
+        Some(View::LimitMatrix) => show_filtered(model, View::LimitMatrix, ""),
+        Some(view) => show_filtered(model, view, key),
+        None if parse_object(object, model.org.as_ref()).is_ok() => {
+            show_filtered(model, View::Audit, &format!("object:\"{object}\""));
+        }
+        None => show_filtered(model, View::Audit, key),
+    }
+}
+
+/// Shows the audit log of an object, starting with the change that was made at a time.
+pub fn show_change(model: &mut Model, object: &str, at: Tick) {
+    // The filter has whole seconds, and excludes its end.
+    let until = moment(Tick((at.0 + 1).next_multiple_of(1_000)));
+    show_filtered(model, View::Audit, &format!("object:\"{object}\" until:{until}"));
+}
+
+fn list_of(kind: &str) -> Option<View> {
+    Some(match kind {
+        "org" | "settings" => View::Orgs,
+        "zone" => View::Zones,
+        "concept" => View::Concepts,
+        "store" | "break-glass" => View::Allocate,
+        "till" => View::Tills,
+        "user" => View::Users,
+        "user-group" => View::UserGroups,
+        "application" => View::Applications,
+        "credential" => View::Credentials,
+        "follower" => View::Followers,
+        "access-group" => View::Groups,
+        "permission-set" => View::Sets,
+        "access-control" => View::Controls,
+        "role" => View::Roles,
+        "resource" => View::Resources,
+        "scope" => View::Scopes,
+        "entity" => View::Entities,
+        "exclusion" => View::Exclusions,
+        "rule" => View::LimitMatrix,
+        "schedule" => View::Schedules,
+        "review" => View::Reviews,
+        _ => return None,
+    })
+}
