@@ -12,6 +12,9 @@ use crate::cli::args::{Approve, ProposalVerb};
 use crate::console::stage::summary;
 use crate::sentence::{self, Names, capitalised};
 
+/// The query of the Preview tab, whose answer is also shown below the list.
+const PREVIEW: QueryKey = QueryKey::Data(View::Proposals, 1);
+
 pub static SCREEN: Screen = Screen {
     title: "Proposals",
     noun: "proposal",
@@ -54,22 +57,23 @@ pub static SCREEN: Screen = Screen {
         "A change that requires approval becomes a proposal when you apply it.",
     ),
     fields: &[
-        own(text("change", 30, 90, 0), |model, item| at(item, |it| change(model, it).into())),
+        own(text("change", 48, 120, 0), |model, item| at(item, |it| change(model, it).into())),
         own(text("by", 10, 20, 1), |model, item| proposer(model, item).into()),
         WHEN,
         UNTIL,
-        field("reason", 12, 60, 2),
     ],
     tabs: &[Tab::Text { name: "Preview", read: read_preview, lines: preview_lines }, ABOUT],
     queries,
     trail,
+    prose: |model| if pane(model) > 0 { (RECORDS.prose)(model) } else { selected_preview(model) },
+    draw,
     ..RECORDS
 };
 
-const WHEN: Field = own(text("created", 8, 12, 3), |model, item| {
+const WHEN: Field = own(text("created", 10, 12, 3), |model, item| {
     at(item, |proposal| Cell::age(model, proposal.meta.created_at.0))
 });
-const UNTIL: Field = own(text("expires", 7, 8, 4), |model, item| {
+const UNTIL: Field = own(text("expires", 7, 8, 2), |model, item| {
     at(item, |proposal| Cell::time_left(model, proposal.until.0))
 });
 
@@ -80,7 +84,43 @@ fn at(item: &Item, moment: impl FnOnce(&Proposal) -> Cell) -> Cell {
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = (RECORDS.queries)(model)?;
     queries.extend(home::summary_query(model));
+    if pane(model) == 0 {
+        let read = record(model).and_then(|item| read_preview(model, item));
+        queries.extend(read.map(|read| Query::read(PREVIEW, read, Fresh::OnChange)));
+    }
     Ok(queries)
+}
+
+/// Draws the list above the start of the selected proposal's preview, or the open proposal.
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    if pane(model) > 0 || record(model).is_none() {
+        return (RECORDS.draw)(model, canvas, area);
+    }
+
+    // The list has a title, column headings and a blank line below.
+    let rows = model.rows(QueryKey::Rows(View::Proposals, 0)).len() + 3;
+    let height = u16::try_from(rows).unwrap_or(u16::MAX).min(area.height / 2);
+    let [list, below] =
+        Layout::vertical([Constraint::Length(height), Constraint::Fill(1)]).areas(area);
+    draw_rows(model, canvas, list, 0, "Proposals");
+
+    let inner = styled::padded(canvas.titled(below, "If approved", "enter shows all", false), 2);
+    let lines = names::in_lines(model, selected_preview(model));
+    canvas.lines(inner, &folded(lines, inner.width.into()));
+}
+
+fn selected_preview(model: &Model) -> Vec<TextLine> {
+    let Some(item) = record(model) else { return Vec::new() };
+    if let Some(error) = model.requests.error(PREVIEW) {
+        return vec![(format!("▲ preview failed: {error}"), model.theme.warn)];
+    }
+
+    match model.requests.reply(PREVIEW) {
+        Some((read, response)) if read_preview(model, item).as_ref() == Some(read) => {
+            preview_lines(model, item, response)
+        }
+        _ => vec![("◌ Loading the preview…".to_owned(), model.theme.dim)],
+    }
 }
 
 fn trail(model: &Model) -> Vec<String> {

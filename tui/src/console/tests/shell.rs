@@ -186,3 +186,10 @@ fn enter_leads_somewhere_in_every_list() {
     }
     assert!(dead_ends.is_empty(), "{dead_ends:?}");
 }
+
+#[test]
+fn the_list_of_proposals_shows_the_impact_of_the_selected_one() {
+    let mut driver = Driver::over(busy());
+    driver.size(80, 24);
+    assert_shows(driver.press("7 tab"), &["If approved", "3 tills lose"], &[]);
+}
