@@ -3,19 +3,40 @@
 use bailiwick_policy::ids::Tick;
 
 use super::abilities::may_open;
-use super::model::Model;
+use super::model::{Model, Tone};
 use super::screen::View;
 use super::screens::records::show_filtered;
+use super::screens::stores::open_record;
 use crate::parse::parse_object;
 use crate::time::moment;
 
-/// Shows an object, given as `KIND:ID`, in its list. One that has no list is shown by its history.
-pub fn show_object(model: &mut Model, object: &str) {
+/// What a row refers to. Objects are given as `KIND:ID`.
+pub enum Link {
+    Object(String),
+    /// The change of an object at a time.
+    Change(String, Tick),
+}
+
+impl Link {
+    pub fn follow(self, model: &mut Model) {
+        match self {
+            Self::Object(object) => show_object(model, &object),
+            Self::Change(object, at) => show_change(model, &object, at),
+        }
+    }
+}
+
+/// Opens an object. One that has no screen is shown by its history.
+fn show_object(model: &mut Model, object: &str) {
     let (kind, key) = object.split_once(':').unwrap_or((object, ""));
     match list_of(kind).filter(|view| may_open(model, *view)) {
         // The matrix is filtered by actions and places, not by the IDs of rules.
         Some(View::LimitMatrix) => show_filtered(model, View::LimitMatrix, ""),
-        Some(view) => show_filtered(model, view, key),
+        Some(view) if view.screen().tabs.is_empty() => show_filtered(model, view, key),
+        Some(view) => open_record(model, view, key),
+        None if !may_open(model, View::Audit) => {
+            model.notify(Tone::Warn, format!("you have no permission to open {object}"));
+        }
         None if parse_object(object, model.org.as_ref()).is_ok() => {
             show_filtered(model, View::Audit, &format!("object:\"{object}\""));
         }
@@ -24,7 +45,7 @@ pub fn show_object(model: &mut Model, object: &str) {
 }
 
 /// Shows the audit log of an object, starting with the change that was made at a time.
-pub fn show_change(model: &mut Model, object: &str, at: Tick) {
+fn show_change(model: &mut Model, object: &str, at: Tick) {
     // The filter has whole seconds, and excludes its end.
     let until = moment(Tick((at.0 + 1).next_multiple_of(1_000)));
     show_filtered(model, View::Audit, &format!("object:\"{object}\" until:{until}"));

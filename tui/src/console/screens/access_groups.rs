@@ -156,7 +156,9 @@ pub fn as_group(item: &Item) -> Option<&Arc<Group>> {
 fn open(model: &mut Model, _: &mut Effects) {
     if let Some(Item::Store { .. }) = model.item() {
         *pane_mut(model) += 1;
-    } else if let Some(group) = record(model).cloned() {
+    } else if !follow_row(model)
+        && let Some(group) = record(model).cloned()
+    {
         grants::open_item(model, &group);
     }
 }

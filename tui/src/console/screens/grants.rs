@@ -220,7 +220,9 @@ fn has_levels(model: &Model) -> Result<(), &'static str> {
 
 pub const OPEN: Binding =
     Binding::new("open", "enter", "Grants", "View or edit the grants", |model, _| {
-        open_in_force(model)
+        if !follow_row(model) {
+            open_in_force(model);
+        }
     })
     .when(has_item);
 

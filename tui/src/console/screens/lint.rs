@@ -5,7 +5,8 @@ use bailiwick_policy::name::fold;
 
 use super::answers::sheet::padded;
 use super::prelude::*;
-use crate::console::{built_ins, links, names};
+use crate::console::links::Link;
+use crate::console::{built_ins, names};
 use crate::sentence::capitalised;
 
 const FINDINGS: QueryKey = QueryKey::Data(View::Lint, 0);
@@ -43,7 +44,7 @@ pub static SCREEN: Screen = Screen {
 const OPEN_OBJECT: Binding =
     Binding::new("open", "enter", "Open", "Show the object of the finding", |model, _| {
         if let Some(object) = selected_object(model) {
-            links::show_object(model, &object);
+            Link::Object(object).follow(model);
         }
     })
     .when(|model| selected_object(model).map(drop).ok_or("no finding selected"));

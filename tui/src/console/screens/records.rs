@@ -28,6 +28,7 @@ use super::prelude::*;
 use super::rights;
 use crate::console::effect::Effects;
 use crate::console::filter::{split, status};
+use crate::console::links::Link;
 use crate::console::listing::Listing;
 use crate::show;
 
@@ -188,7 +189,7 @@ pub fn has_record(model: &Model) -> Result<(), &'static str> {
 }
 
 pub const OPEN: Binding =
-    Binding::new("open", "enter", "Open", "Open the record, or fold a group of its rights", open)
+    Binding::new("open", "enter", "Open", "Open the selected row, or fold a group of rights", open)
         .when(can_open);
 
 pub const NEW: Binding = Binding::create("new", "n", "Create", "Create an item", |model, _| {
@@ -220,14 +221,51 @@ fn can_open(model: &Model) -> Result<(), &'static str> {
     match shown_tab(model) {
         None => has_item(model),
         Some(Tab::Rights) => rights::can_fold(model),
+        Some(Tab::Rows { .. }) => has_item(model),
+        Some(Tab::Report(_)) if focus(model) == Focus::Rows(0) => Err("no row selected"),
+        Some(Tab::Report(_)) => Ok(()),
         Some(_) => Err("the record is already open"),
     }
 }
 
 fn open(model: &mut Model, fx: &mut Effects) {
+    if follow_row(model) {
+        return;
+    }
+
     match shown_tab(model) {
         Some(Tab::Rights) => rights::fold(model, fx),
+        // A row of Usage is a grant, and Rights shows what the grants permit.
+        Some(Tab::Report(_)) => {
+            let mut tabs = model.view.screen().tabs.iter().zip(1..);
+            let rights = tabs.find(|(tab, _)| matches!(tab, Tab::Rights));
+            *pane_mut(model) = rights.map_or(1, |(_, pane)| pane);
+        }
         _ => *pane_mut(model) = 1,
+    }
+}
+
+/// Shows the object or the change that the selected row of the open tab refers to. Returns false
+/// if there is none.
+pub fn follow_row(model: &mut Model) -> bool {
+    let Some(link) = row_link(model) else { return false };
+    link.follow(model);
+    true
+}
+
+fn row_link(model: &Model) -> Option<Link> {
+    let object = selected_item(model).and_then(id)?.to_string();
+    let at = model.cursor(model.view).at;
+    match (shown_tab(model)?, tab_response(model)) {
+        (Tab::Rows { .. }, _) => Some(Link::Object(object)),
+        (_, Some(Response::History(reply))) => {
+            let (entry, _) = reply.lines().nth(at)?;
+            Some(Link::Change(object, entry.at))
+        }
+        (_, Some(Response::WhoCan(reply))) => {
+            Some(Link::Object(reply.rows.get(at)?.subject.clone()))
+        }
+        _ => None,
     }
 }
 

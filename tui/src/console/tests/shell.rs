@@ -193,3 +193,13 @@ fn the_list_of_proposals_shows_the_impact_of_the_selected_one() {
     driver.size(80, 24);
     assert_shows(driver.press("7 tab"), &["If approved", "3 tills lose"], &[]);
 }
+
+#[test]
+fn enter_follows_the_rows_of_a_record() {
+    let mut driver = Driver::over(busy());
+    driver.press("3 /").type_text("kit").press("enter enter backtab enter");
+    assert_shows(&driver, &["[Audit]", "MemberCare Authorise"], &["212 stores"]);
+
+    driver.press("4 tab /").type_text("membercare authorise").press("enter right tab enter");
+    assert_shows(&driver, &["Users › Kit Arden"], &["Sam Downs"]);
+}
