@@ -58,6 +58,10 @@ const STEPS: &[Step] = &[
         is_done: |model| model.view == View::Users && records::pane(model) > 1,
     },
     Step {
+        text: "Press 5, then tab for the limits: how much each user group may refund, and where.",
+        is_done: |model| model.view == View::LimitMatrix,
+    },
+    Step {
         text: "Finally, : finds any screen, action or object. Press ? to list a screen's keys and \
                end the tour.",
         is_done: |model| matches!(model.overlay, Some(Overlay::Help { .. })),
@@ -101,6 +105,7 @@ mod tests {
             "p d",
             "x",
             "3 enter tab",
+            "5 tab",
             "?",
         ];
         for (at, keys) in steps.into_iter().enumerate() {
