@@ -10,6 +10,7 @@ mod api;
 mod built_ins;
 mod irreversible;
 mod last_change;
+mod limit_table;
 mod remote;
 mod sentence;
 mod show;

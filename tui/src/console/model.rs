@@ -131,7 +131,7 @@ pub struct Model {
     pub matrices: matrices::Matrices,
     /// The position in the matrix of zones.
     pub zone_groups: super::widgets::grid::Viewport,
-    pub limits: super::widgets::grid::Viewport,
+    pub limits: limits::Limits,
     pub who_can: who_can::WhoCan,
     pub rights: rights::RightsGrid,
     pub review: reviews::rights::OpenReview,

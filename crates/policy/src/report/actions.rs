@@ -4,6 +4,8 @@
 //! Rules are listed only on request. A released console would take one for a row of a table, and
 //! offer to edit that row.
 
+mod places;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
@@ -11,14 +13,16 @@ use std::sync::Arc;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
+pub use self::places::LimitPlace;
+use self::places::VisiblePlaces;
 use super::entitlements::Held;
 use super::limit::Limit;
 use super::split::places_of_rule;
 use crate::authority::visibility::{Viewer, visible};
 use crate::decide::evaluate::people::named_place;
 use crate::decide::request::{Obligations, Subject};
-use crate::model::access_rule::{AccessRule, RuleTerms};
-use crate::model::condition::{Clause, RuleTest, Test};
+use crate::model::access_rule::{AccessRule, RuleAction, RuleTerms};
+use crate::model::action_table::STAND_IN_PREFIX;
 use crate::model::ids::{EntityId, ObjectId, RuleId, ScopeId, Tick};
 use crate::model::object::{User, UserGroup};
 use crate::model::place::{Bounds, Place, cover};
@@ -36,7 +40,7 @@ pub struct ActionRight {
     pub row: usize,
     /// The tests, joined with `and`. Empty if there are none.
     pub conditions: String,
-    /// The conditions in short: the bounds of numbers, and how many other tests there are.
+    /// The conditions in words, for released clients. Others use [`Self::words`].
     pub limit: String,
     /// Whether the table selects a row by `when`, and so cannot have other conditions.
     pub is_first_match: bool,
@@ -48,6 +52,12 @@ pub struct ActionRight {
     /// The period in which a rule is held. The periods of a row are those of its scopes.
     #[serde(default, skip_serializing_if = "Bounds::is_always")]
     pub bounds: Bounds,
+    /// In a matrix with rules: where the right is granted, before its exceptions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub at: Vec<Place>,
+    /// In a matrix with rules: the exceptions of a rule.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub except: Vec<Place>,
 }
 
 /// Actions × user groups.
@@ -58,6 +68,12 @@ pub struct ActionMatrix {
     pub actions: Vec<(EntityId, Arc<str>)>,
     /// The user groups that have any of them.
     pub groups: Vec<GroupActions>,
+    /// The places that the rights name in `at` and `except`, sorted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub places: Vec<LimitPlace>,
+    /// The rules that have expired or start later.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub dormant_rules: Vec<RuleId>,
 }
 
 /// A user group, and the rows and rules that it gives to its members.
@@ -104,7 +120,9 @@ pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) 
         actions.extend(table.rows.iter().map(|row| (entity.clone(), row.action.clone())));
     }
 
+    let visible_places = VisiblePlaces { state, org, viewer };
     let mut groups = Vec::new();
+    let mut dormant_rules = Vec::new();
     for group in org.user_groups.values() {
         // Whoever sees a user group also sees its rules.
         if !sees(ObjectId::UserGroup(code.clone(), group.id.clone())) {
@@ -114,11 +132,18 @@ pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) 
         let mut rights = rights(org, &|scope| group_extents(state, org, group, scope));
         rights.retain(|right| sees_entity(&right.entity));
         if with_rules {
-            rights.extend(rules_of_group(org, group, state.clock));
+            rights.iter_mut().for_each(|row| row.at = visible_places.parts_of(&row.places));
+            for rule in org.rules.of_group(&group.id) {
+                if rule.terms.bounds.hold(state.clock) {
+                    rights.extend(rule_in_matrix(rule, &visible_places));
+                } else {
+                    dormant_rules.push(rule.id.clone());
+                }
+            }
         }
 
         for ActionRight { entity, action, places, .. } in &mut rights {
-            places.retain(|it| *it == Place::Org || viewer.knows_place(state, &it.to_string()));
+            places.retain(|it| visible_places.contains(it));
             actions.insert((entity.clone(), action.clone()));
         }
         if !rights.is_empty() {
@@ -129,7 +154,11 @@ pub fn matrix(state: &State, org: &OrgState, viewer: &Viewer, with_rules: bool) 
             });
         }
     }
-    ActionMatrix { actions: actions.into_iter().collect(), groups }
+
+    let rights = groups.iter().flat_map(|group| &group.rights);
+    let named = BTreeSet::from_iter(rights.flat_map(|it| it.at.iter().chain(&it.except)));
+    let places = named.into_iter().filter_map(|place| visible_places.describe(place)).collect();
+    ActionMatrix { actions: actions.into_iter().collect(), groups, places, dormant_rules }
 }
 
 /// The tests of a rule as its author wrote them, joined with `and`.
@@ -142,14 +171,16 @@ impl GroupActions {
     pub fn rows(&self, (entity, action): &(EntityId, Arc<str>)) -> Vec<&ActionRight> {
         self.rights.iter().filter(|it| it.entity == *entity && it.action == *action).collect()
     }
-
-    /// The limits of one action, such as `<= 50 +2` or `any`. Empty if the group lacks it.
-    pub fn cell(&self, action: &(EntityId, Arc<str>)) -> String {
-        Vec::from_iter(self.rows(action).into_iter().map(|it| it.limit.as_str())).join(", ")
-    }
 }
 
 impl ActionRight {
+    /// The action as requests and rules name it. A table can stand in for a built-in entity.
+    pub fn rule_action(&self) -> RuleAction {
+        let id = self.entity.as_str();
+        let stood_in_for = id.strip_prefix(STAND_IN_PREFIX).filter(|_| self.rule.is_none());
+        RuleAction { entity: stood_in_for.unwrap_or(id).into(), action: self.action.clone() }
+    }
+
     /// The conditions as a person would say them.
     pub fn words(&self) -> Limit {
         let mut limit = Limit::of_conditions(&self.conditions);
@@ -177,19 +208,22 @@ fn rules_of_user(org: &OrgState, user: &User, clock: Tick) -> Vec<ActionRight> {
         places.extend(Reach::of_member(user, held.member_at()).places(org));
     }
 
-    let mut rights = Vec::new();
+    let mut rights: Vec<ActionRight> = Vec::new();
     for ((.., bounds), (rule, places)) in reached {
         rights.extend(rule_right(org, rule, &Reach::of_places(&places), bounds));
     }
+    rights.retain(|right| !right.places.is_empty());
     rights
 }
 
-fn rules_of_group(org: &OrgState, group: &UserGroup, clock: Tick) -> Vec<ActionRight> {
-    let in_force = org.rules.of_group(&group.id).filter(|rule| rule.terms.bounds.hold(clock));
-    in_force.filter_map(|it| rule_right(org, it, &Reach::Everywhere, it.terms.bounds)).collect()
+fn rule_in_matrix(rule: &AccessRule, visible: &VisiblePlaces<'_>) -> Option<ActionRight> {
+    let terms = &rule.terms;
+    let right = rule_right(visible.org, rule, &Reach::Everywhere, terms.bounds)?;
+    let at = if terms.at.is_empty() { vec![Place::Org] } else { visible.parts_of(&terms.at) };
+    Some(ActionRight { at, except: visible.parts_of(&terms.except), ..right })
 }
 
-/// Describes a rule within a reach. `None` if it applies nowhere there.
+/// Describes a rule within a reach.
 fn rule_right(
     org: &OrgState,
     rule: &AccessRule,
@@ -198,52 +232,21 @@ fn rule_right(
 ) -> Option<ActionRight> {
     let terms = &rule.terms;
     let places = places_of_rule(org, terms, within);
-    if places.is_empty() {
-        return None;
-    }
 
     Some(ActionRight {
         entity: terms.allow.entity.parse().ok()?,
         action: terms.allow.action.clone(),
         row: 0,
         conditions: written_tests(terms),
-        limit: rule_limit(terms),
+        limit: Limit::of_tests(terms.lowered()).to_string(),
         is_first_match: false,
         own_only: false,
         places,
         rule: Some(rule.id.clone()),
         bounds,
+        at: Vec::new(),
+        except: Vec::new(),
     })
-}
-
-fn rule_limit(terms: &RuleTerms) -> String {
-    limit(terms.tests.iter().map(RuleTest::lowered), 0)
-}
-
-fn row_limit(clause: &Clause) -> String {
-    limit(clause.tests.chunks(1), clause.unless.len())
-}
-
-/// The bounds and ranges among some tests, and the number of other tests.
-fn limit<'a>(tests: impl Iterator<Item = &'a [Test]>, mut others: usize) -> String {
-    let mut bounds = Vec::new();
-    for test in tests {
-        match test {
-            [Test::Compare(_, comparison, bound)] => {
-                bounds.push(format!("{} {bound}", comparison.as_str()))
-            }
-            [Test::Compare(_, _, low), Test::Compare(_, _, high)] => {
-                bounds.push(format!("{low}..{high}"))
-            }
-            [Test::Pair(_, comparison, right)] => {
-                bounds.push(format!("{} {}", comparison.as_str(), right.name))
-            }
-            _other => others += 1,
-        }
-    }
-
-    let text = if bounds.is_empty() { "any".to_owned() } else { bounds.join(" ") };
-    if others == 0 { text } else { format!("{text} +{others}") }
 }
 
 /// The places at which a scope is held, each with whether it covers only own instances there.
@@ -282,6 +285,7 @@ fn rights(org: &OrgState, extents: Extents<'_>) -> Vec<ActionRight> {
     for (entity, table) in org.tables() {
         let is_first_match = table.rows.iter().any(|row| row.when.is_some());
         for (number, (row, clause)) in (1..).zip(table.clauses()) {
+            let limit = Limit::of_conditions(&clause.to_string());
             let held = Vec::from_iter(row.scopes.iter().flat_map(extents));
             for (own_only, places) in places_by_ownership(org, &held) {
                 if places.is_empty() {
@@ -293,11 +297,13 @@ fn rights(org: &OrgState, extents: Extents<'_>) -> Vec<ActionRight> {
                     row: number,
                     is_first_match,
                     conditions: clause.to_string(),
-                    limit: row_limit(&clause) + if own_only { " own" } else { "" },
+                    limit: limit.to_string() + if own_only { ", own" } else { "" },
                     own_only,
                     places,
                     rule: None,
                     bounds: Bounds::ALWAYS,
+                    at: Vec::new(),
+                    except: Vec::new(),
                 });
             }
         }

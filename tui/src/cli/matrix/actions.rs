@@ -1,7 +1,6 @@
 //! `matrix actions`: the limits of each user group.
 
 use bailiwick_admin::results::actions::GroupActionReport;
-use bailiwick_policy::impact::among;
 use bailiwick_policy::report::actions::{ActionMatrix, GroupActions};
 use bailiwick_rpc::call::ActionMatrixRequest;
 use serde::Serialize;
@@ -10,6 +9,7 @@ use crate::api::Api;
 use crate::cli::context::Context;
 use crate::cli::exit::CliError;
 use crate::cli::render::{Render, Text};
+use crate::limit_table::{self, Line};
 
 #[derive(Serialize)]
 pub(crate) struct ActionMatrixView {
@@ -27,43 +27,37 @@ pub(crate) async fn read<A: Api>(context: &Context<'_, A>) -> Result<ActionMatri
 
 impl Render for ActionMatrixView {
     fn render(&self, text: &mut Text) {
-        let ActionMatrix { actions, groups, .. } = &self.matrix;
+        let groups = &self.matrix.groups;
         if groups.is_empty() {
-            return text.note("no user group has an action of an action table");
+            return text.note("no user group has a limit: create one with `bailiwick rule set`");
         }
-        let header =
-            Vec::from_iter(["action"].into_iter().chain(groups.iter().map(|it| it.name.as_str())));
-        let rows = actions.iter().map(|key @ (entity, action)| {
-            [format!("{action} {entity}")]
-                .into_iter()
-                .chain(groups.iter().map(|it| it.cell(key)))
-                .collect()
-        });
-        text.table(&header, rows);
 
-        let rules = Vec::from_iter(groups.iter().flat_map(rule_rows));
-        if rules.is_empty() {
-            return text
-                .note("+N counts further tests, which --json and `entity actions show` list");
-        }
+        let mut header = vec!["action", "place"];
+        header.extend(groups.iter().map(|group| group.name.as_str()));
+        text.table(&header, limit_table::lines(&self.matrix).into_iter().map(matrix_row));
+
         text.line("");
-        text.table(&["rule", "group", "action", "limit", "places"], rules);
-        text.note("+N counts further tests, which --json and `rule list` show");
+        text.table(&["group", "action", "from", "limit"], groups.iter().flat_map(limit_rows));
     }
 }
 
-/// A row for each rule of a group, which says where its limit applies.
-fn rule_rows(group: &GroupActions) -> Vec<Vec<String>> {
+fn matrix_row(line: Line) -> Vec<String> {
+    let (entity, action) = line.action;
+    let mut row = vec![format!("{action} {entity}"), line.place.name];
+    row.extend(line.cells.into_iter().map(|cell| cell.map(|it| it.text).unwrap_or_default()));
+    row
+}
+
+/// A row for each limit of a group, with the conditions that its cell omits.
+fn limit_rows(group: &GroupActions) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
     for right in &group.rights {
-        let Some(rule) = &right.rule else { continue };
-        rows.push(vec![
-            rule.to_string(),
-            group.name.clone(),
-            format!("{} {}", right.action, right.entity),
-            right.limit.clone(),
-            among(&right.places, right.places.len() as u64),
-        ]);
+        let origin = match &right.rule {
+            Some(rule) => rule.to_string(),
+            None => format!("table row {}", right.row),
+        };
+        let action = format!("{} {}", right.action, right.entity);
+        rows.push(vec![group.name.clone(), action, origin, right.words().to_string()]);
     }
     rows
 }

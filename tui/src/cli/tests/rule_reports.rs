@@ -29,7 +29,7 @@ fn every_report_names_the_rule_and_the_place_of_a_loan() {
             "compare user:kim user:max",
             ["issue refund if resource.amount in 0..50", "store:east-1 until"],
         ),
-        ("matrix actions", ["till-refund", "0..50"]),
+        ("matrix actions", ["till-refund", "up to 50"]),
     ] {
         let seen = done(&fake, line);
         expected.iter().for_each(|text| assert_has(&seen.stdout, text));

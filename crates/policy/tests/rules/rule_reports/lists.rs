@@ -75,7 +75,7 @@ fn the_matrix_shows_a_rule_outside_its_exceptions() {
     let found = matrix(&world, "acme-ann", true);
 
     let [group] = found.groups.as_slice() else { panic!("{found:?}") };
-    assert_eq!(group.cell(&found.actions[0]), "0..50 +1");
+    assert_eq!(group.rights[0].words().to_string(), "up to 50, not their own");
     assert_eq!(group.rights[0].rule, Some(id("till")));
     assert_eq!(group.rights[0].places, places(&["zone:south", "store:deal"]));
     assert_eq!(matrix(&world, "beta-ann", true), ActionMatrix::default());

@@ -1,0 +1,184 @@
+//! Works out the changes of rules that give a user group another highest amount at one place.
+//!
+//! Rules only permit. A higher amount takes a rule for the place, and a lower one must also remove
+//! the place from each rule that permits more.
+
+use std::collections::BTreeSet;
+
+use bailiwick_policy::condition::{Comparison, Decimal, Property, RuleTest, Test};
+use bailiwick_policy::ids::RuleId;
+use bailiwick_policy::model::access_rule::{RuleCommand, RuleEdit, RuleTerms};
+use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::report::actions::{ActionMatrix, ActionRight};
+
+use super::Selection;
+use crate::limit_table::{applies_at, find_place, granted_at, parse_tests};
+
+/// The tests of a limit, divided into its highest amount and the others.
+pub(super) struct Ceiling {
+    pub amount: Decimal,
+    property: Property,
+    comparison: Comparison,
+    others: BTreeSet<String>,
+    written: Vec<RuleTest>,
+}
+
+pub(super) struct AmountChange {
+    /// The highest amount that applies at the place now.
+    pub before: Option<Decimal>,
+    pub rules: Vec<(RuleId, RuleCommand)>,
+}
+
+/// Plans the change. A new rule gets `new_id`.
+pub(super) fn plan(
+    matrix: &ActionMatrix,
+    selection: &Selection,
+    amount: Decimal,
+    new_id: RuleId,
+) -> Result<AmountChange, String> {
+    let Selection { group, right, place, .. } = selection;
+    let ceiling = Ceiling::of(right).ok_or("this limit has no highest amount")?;
+    let tests = ceiling.tests_up_to(amount)?;
+    let variants = find_variants(matrix, selection, &ceiling);
+    let applying = Vec::from_iter(variants.iter().filter(|(it, _)| applies_at(it, place)));
+
+    let before = applying.iter().map(|(_, own)| *own).max();
+    if before == Some(amount) {
+        return Err(format!("the limit is already {amount}"));
+    }
+
+    let mut rules = Vec::new();
+    let mut has_own_rule = false;
+    for (variant, own_amount) in applying {
+        if let Some(id) = &variant.rule
+            && variant.at == std::slice::from_ref(&place.place)
+        {
+            let edit = RuleEdit { tests: Some(tests.clone()), ..RuleEdit::default() };
+            rules.push((id.clone(), RuleCommand::Edit(edit)));
+            has_own_rule |= variant.bounds.not_after == right.bounds.not_after;
+        } else if *own_amount > amount {
+            rules.push(withdraw(variant, &place.place)?);
+        }
+    }
+
+    if !has_own_rule {
+        let terms = RuleTerms {
+            group: group.as_str().into(),
+            allow: right.rule_action(),
+            tests,
+            at: vec![place.place.clone()],
+            except: inherited_exceptions(matrix, selection, &variants),
+            bounds: Bounds { not_before: None, ..right.bounds },
+        };
+        rules.push((new_id, RuleCommand::Set(terms)));
+    }
+    Ok(AmountChange { before, rules })
+}
+
+impl Ceiling {
+    /// Returns `None` unless the right has exactly one upper bound, and a rule could express it.
+    pub fn of(right: &ActionRight) -> Option<Self> {
+        if right.own_only || right.is_first_match {
+            return None;
+        }
+
+        let written = parse_tests(&right.conditions).ok()?;
+        let (bounds, others): (Vec<Test>, Vec<Test>) =
+            written.iter().flat_map(RuleTest::lowered).cloned().partition(is_upper_bound);
+        let [Test::Compare(property, comparison, amount)] = bounds.as_slice() else { return None };
+
+        Some(Self {
+            amount: *amount,
+            property: property.clone(),
+            comparison: *comparison,
+            others: others.iter().map(Test::to_string).collect(),
+            written,
+        })
+    }
+
+    fn tests_up_to(&self, amount: Decimal) -> Result<Vec<RuleTest>, String> {
+        let property = &self.property;
+        let mut tests = Vec::new();
+        for test in &self.written {
+            tests.push(match test.lowered() {
+                [Test::Compare(_, _, low), _] if *low > amount => {
+                    return Err(format!("the amount must be at least {low}"));
+                }
+                [Test::Compare(_, _, low), _] => {
+                    format!("{property} in {low}..{amount}").parse()?
+                }
+                [bound] if is_upper_bound(bound) => {
+                    format!("{property} {} {amount}", self.comparison.as_str()).parse()?
+                }
+                _other => test.clone(),
+            });
+        }
+        Ok(tests)
+    }
+}
+
+fn is_upper_bound(test: &Test) -> bool {
+    matches!(test, Test::Compare(_, Comparison::AtMost | Comparison::Below, _))
+}
+
+/// The group's limits that differ from the selected one only in amount and places, with their
+/// amounts. A limit for another currency is none of them.
+fn find_variants<'a>(
+    matrix: &'a ActionMatrix,
+    Selection { group, right, .. }: &Selection,
+    ceiling: &Ceiling,
+) -> Vec<(&'a ActionRight, Decimal)> {
+    let mut variants = Vec::new();
+    for other in matrix.groups.iter().filter(|it| it.id == *group).flat_map(|it| &it.rights) {
+        if other.rule_action() == right.rule_action()
+            && !outlasts(other, right)
+            && let Some(own) = Ceiling::of(other)
+            && own.property == ceiling.property
+            && own.others == ceiling.others
+        {
+            variants.push((other, own.amount));
+        }
+    }
+    variants
+}
+
+/// A place that is excepted from such a limit would have none once its own rule expires.
+fn outlasts(one: &ActionRight, other: &ActionRight) -> bool {
+    other.bounds.not_after.is_some_and(|end| one.bounds.not_after.is_none_or(|own| own > end))
+}
+
+/// Stops a limit from applying at a place.
+fn withdraw(right: &ActionRight, place: &Place) -> Result<(RuleId, RuleCommand), String> {
+    let id = right.rule.clone().ok_or(
+        "a row of an action table permits more, and cannot except a place: lower the row itself, \
+         then raise the limit at the other places",
+    )?;
+
+    let mut edit = RuleEdit::default();
+    if right.at.contains(place) {
+        edit.at = Some(right.at.iter().filter(|it| *it != place).cloned().collect());
+    } else {
+        edit.except = Some(right.except.iter().chain([place]).cloned().collect());
+    }
+    Ok((id, RuleCommand::Edit(edit)))
+}
+
+/// The parts of the place that wider rules except. Without them, a rule for a zone would lift the
+/// lower limit of one of its stores.
+fn inherited_exceptions(
+    matrix: &ActionMatrix,
+    Selection { place, .. }: &Selection,
+    variants: &[(&ActionRight, Decimal)],
+) -> Vec<Place> {
+    let wider = variants.iter().filter(|(it, _)| place.is_in(granted_at(it)));
+    let exceptions = wider.flat_map(|(it, _)| &it.except);
+    exceptions.filter(|it| is_part_of(matrix, it, &place.place)).cloned().collect()
+}
+
+/// Whether a place can have some of the stores of another, without enclosing it.
+fn is_part_of(matrix: &ActionMatrix, part: &Place, whole: &Place) -> bool {
+    match (part, whole) {
+        (Place::Zone(_), Place::Concept(_)) | (Place::Concept(_), Place::Zone(_)) => true,
+        _same_tree => find_place(matrix, part).within.contains(whole),
+    }
+}
