@@ -1,7 +1,9 @@
 //! Denials: the requests that were denied, or would have been, as the nodes count them. Equal
 //! requests share a row.
 
+use bailiwick_policy::action_resource::failed_test;
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::report::limit::Limit;
 use bailiwick_rpc::api::{Denial, DenialsReply, DenialsRequest};
 
 use super::answers::sheet::padded;
@@ -186,7 +188,10 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 
 fn cells(model: &Model, row: &Denial) -> Row {
     let theme = &model.theme;
-    let reason = reasons::describe(&row.reason).unwrap_or(&row.reason);
+    let reason = match failed_test(&row.path) {
+        Some(test) => format!("failed \"{}\"", Limit::of_conditions(test)),
+        None => reasons::describe(&row.reason).unwrap_or(&row.reason).to_owned(),
+    };
     let reason = if row.observed {
         Cell::new(format!("◑ observed: {reason}"), theme.warn)
     } else {

@@ -3,6 +3,7 @@
 //! changed since.
 
 mod draw;
+mod limit;
 
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::decide::request::Subject;
@@ -67,13 +68,28 @@ pub static SCREEN: Screen = Screen {
     awaits,
     focus: |model| Focus::RowsOverText(remedies(model).len()),
     open,
+    prose: limit::prose,
     draw: draw::draw,
     command_line,
     ..BLANK
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new("open", "enter", "", "Preview the selected fix, or enter a request", fix_or_edit),
+    Binding::new(
+        "open",
+        "enter",
+        "",
+        "Preview the selected fix, try an amount, or enter a request",
+        fix_or_edit,
+    ),
+    Binding::new(
+        "try-amount",
+        "=",
+        "Try amount",
+        "Compare an amount with the limits, and list who could approve it",
+        limit::ask_amount,
+    )
+    .when(limit::has_amount),
     Binding::change(
         "stage-fix",
         "a",
@@ -149,9 +165,8 @@ pub fn describe_access(action: &str, resource: &str) -> String {
     if let Ok(Some(ActionResource { entity, action, properties, .. })) =
         ActionResource::parse(resource)
     {
-        let given = properties.iter().map(|(name, value)| format!(", {name} = {value}"));
-        let failed = resource.split_once('#').map(|(_, test)| format!(" (requires {test})"));
-        return format!("{action} {entity}{}", String::from_iter(given.chain(failed)));
+        let given = properties.iter().map(|(it, value)| format!(", {} {value}", it.name));
+        return format!("{action} {entity}{}", String::from_iter(given));
     }
     match resource.split_once(':') {
         Some(("module", module)) if action == "approval" => format!("approve {module}"),
@@ -209,6 +224,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
         queries.push(Query::read(PAST, Read::Explain(past_request(model, revision)), Fresh::Once));
         queries.push(Query::read(HISTORY_SINCE, history, Fresh::Once));
     }
+    queries.extend(limit::queries(model));
     Ok(queries)
 }
 
@@ -268,6 +284,10 @@ fn history(model: &Model) -> Option<&DecisionHistoryReply> {
 }
 
 fn remedies(model: &Model) -> &[Remedy] {
+    // A fix for the request without its values would grant far more than the failed test withheld.
+    if limit::failure(model).is_some() {
+        return &[];
+    }
     let explanation = reply(model).and_then(|reply| reply.explanation.as_ref());
     explanation.map_or(&[][..], |explanation| &explanation.remedies)
 }
@@ -320,6 +340,8 @@ fn toggle_as_if(model: &mut Model, _: &mut Effects) {
 fn fix_or_edit(model: &mut Model, fx: &mut Effects) {
     if has_fix(model).is_ok() && !model.read_only {
         stage_fix(model, fx);
+    } else if limit::has_amount(model).is_ok() {
+        limit::ask_amount(model, fx);
     } else {
         open_form(model);
     }
@@ -340,7 +362,7 @@ fn stage_fix(model: &mut Model, _: &mut Effects) {
 }
 
 fn pick_place(model: &mut Model, _: &mut Effects) {
-    let lists = [View::Stores, View::Zones, View::Concepts];
+    let lists = [View::Allocate, View::Zones, View::Concepts];
     Picker::open(model, "Where is the request made?", &lists, |model, place| {
         set_place(model, id(place).map(|id| id.to_string()));
     });
@@ -363,7 +385,7 @@ fn open_form(model: &mut Model) {
     let CheckRequest { subject, action, resource, .. } = model.explain.question.clone();
     let fields = [("Subject", &*subject), ("Action", &*action), ("Resource", &*resource)];
     let note = "Enter who wants to do what. For example, till:north-7/t1 may want to POST \
-        /v2/customers, or user:bob to view Member Care/Customer PII.";
+        /v2/customers, or user:bob to view Member Care/Customer PII, or to issue refund.";
     Form::new("Explain a request", note, &fields, submit).open(model);
 }
 
@@ -381,6 +403,8 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
         (action.to_uppercase(), resource.to_owned())
     } else if !resource.contains(':') && action.parse::<Action>().is_ok() {
         (action.to_owned(), format!("module:{resource}"))
+    } else if !resource.contains([':', '/']) {
+        ("use".to_owned(), ActionResource::new(resource, action).to_string())
     } else {
         (action.to_owned(), resource.to_owned())
     };

@@ -4,15 +4,14 @@ use std::ops::Range;
 
 use bailiwick_admin::results::denies::CurrentDecision;
 use bailiwick_policy::explain::Explanation;
-use bailiwick_rpc::api::{CheckReply, CheckRequest, Denial, ExplainReply};
+use bailiwick_rpc::api::{CheckReply, CheckRequest, ExplainReply};
 use ratatui::style::Style;
 
 use super::{
-    ANSWER, HISTORY_SINCE, OTHERS, PAST, describe_access, history, is_loading_past, past_reply,
-    remedies, reply,
+    ANSWER, HISTORY_SINCE, OTHERS, PAST, describe_access, history, is_loading_past, limit,
+    past_reply, remedies, reply,
 };
 use crate::cli::check::freshness;
-use crate::cli::denies::describe_failed_test;
 use crate::console::reasons;
 use crate::console::screens::answers::sheet::{Sheet, output_style, padded};
 use crate::console::screens::prelude::*;
@@ -43,7 +42,7 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 fn title(model: &Model) -> String {
-    if !model.explain.is_asked() {
+    if !model.explain.is_asked() || limit::failure(model).is_some() {
         return "Explain".to_owned();
     }
     let CheckRequest { subject, action, resource, context, .. } = &model.explain.question;
@@ -56,33 +55,24 @@ fn draw_answer(model: &Model, canvas: &mut Canvas<'_>, area: Rect, current: &Exp
     let past = past_reply(model).filter(|past| past.reply.decision != "indeterminate");
     let shown = past.unwrap_or(current);
     let mut sheet = Sheet::new(area.width);
-    let recorded = model.explain.denial.as_ref().filter(|_| !model.explain.as_if);
-    let failure = recorded.and_then(|denial| Some((denial, describe_failed_test(&denial.path)?)));
-    if let Some((denial, sentence)) = &failure {
-        add_failed_condition(model, &mut sheet, denial, sentence);
-    } else {
-        add_decision(model, &mut sheet, shown, past.is_some());
-        add_present(model, &mut sheet, past, current);
+    if limit::failure(model).is_some() {
+        limit::add_failure(model, &mut sheet);
+        limit::add_limits(model, &mut sheet);
+        return sheet.draw(canvas, area, model.cursor(View::Explain).scroll);
     }
+
+    add_decision(model, &mut sheet, shown, past.is_some());
+    add_present(model, &mut sheet, past, current);
+    limit::add_limits(model, &mut sheet);
     let selected = add_fixes(model, &mut sheet);
-    if failure.is_none() {
-        add_facts(model, &mut sheet, shown);
-    }
+    add_facts(model, &mut sheet, shown);
+
     sheet.draw(canvas, area, model.cursor(View::Explain).scroll);
     if let Some(lines) = selected {
         // The last row may say that more lines follow.
         let first = (lines.end + 1).saturating_sub(usize::from(area.height));
         canvas.scroll_chosen = (first.min(canvas.scroll_end), lines.start);
     }
-}
-
-/// Shows a denial as it was recorded. The answer to the same request without its properties would
-/// name another cause.
-fn add_failed_condition(model: &Model, sheet: &mut Sheet, denial: &Denial, sentence: &str) {
-    let theme = &model.theme;
-    let age = ago(model.wall_ms, denial.last.0);
-    sheet.line(format!("✗ DENY, {age} · {}", describe(&denial.reason)), theme.bad);
-    sheet.line(format!("  {sentence}"), theme.text);
 }
 
 /// Relates a request about the past to the current decision.

@@ -1,0 +1,238 @@
+//! Explains an action that has limits: the test that failed, whether another amount would pass,
+//! and who else could do it there.
+//!
+//! A denial records none of the request's values. Deciding it again would blame a missing one, so
+//! an amount is compared with the limits, and the tests that it leaves open are named.
+
+use bailiwick_policy::action_resource::{ActionResource, failed_rule, failed_test};
+use bailiwick_policy::condition::{Property, RuleTest, Test, Value, split_tests};
+use bailiwick_policy::model::access_rule::RuleAction;
+use bailiwick_policy::report::actions::ActionRight;
+use bailiwick_policy::report::holders::Holder;
+use bailiwick_policy::report::limit::Limit;
+use bailiwick_rpc::api::{CheckRequest, Denial, HoldersReply, HoldersRequest};
+use bailiwick_rpc::call::ActionsRequest;
+
+use crate::console::effect::Effects;
+use crate::console::screens::answers::sheet::Sheet;
+use crate::console::screens::limits::parse_amount;
+use crate::console::screens::prelude::*;
+use crate::limit_table::clause;
+
+/// The subject's limits at the request's place.
+const LIMITS: QueryKey = QueryKey::Data(View::Explain, 4);
+/// The users who have the action there.
+const HOLDERS: QueryKey = QueryKey::Data(View::Explain, 5);
+const HOLDERS_READ: usize = 200;
+const HOLDERS_SHOWN: usize = 4;
+const AMOUNT: &str = "Amount";
+
+pub(super) fn queries(model: &Model) -> Vec<Query> {
+    if asked_action(model).is_none() {
+        return Vec::new();
+    }
+
+    let CheckRequest { subject, action, resource, context, .. } = model.explain.question.clone();
+    let org = model.org.clone();
+    let limits = ActionsRequest::new(org.clone(), subject, context.place.clone(), model.at());
+    let holders = HoldersRequest {
+        org,
+        action,
+        resource,
+        context,
+        kind: Some("user".to_owned()),
+        max: HOLDERS_READ,
+        at: model.at(),
+        ..HoldersRequest::default()
+    };
+    vec![
+        Query::read(LIMITS, Read::Actions(limits.with_rules()), Fresh::OnChange),
+        Query::read(HOLDERS, Read::Holders(holders), Fresh::OnChange),
+    ]
+}
+
+/// The recorded denial that is being explained, if a test caused it, and that test.
+pub(super) fn failure(model: &Model) -> Option<(&Denial, &str)> {
+    let denial = model.explain.denial.as_ref().filter(|_| !model.explain.as_if)?;
+    Some((denial, failed_test(&denial.path)?))
+}
+
+/// Says who failed which test, before names replace the IDs.
+pub(super) fn prose(model: &Model) -> Vec<TextLine> {
+    let (Some((denial, test)), Some(asked)) = (failure(model), asked_action(model)) else {
+        return Vec::new();
+    };
+    let ActionResource { entity, action, .. } = asked;
+    let place = denial.place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
+    let age = ago(model.wall_ms, denial.last.0);
+    let rule = failed_rule(&denial.path).map(|id| format!(" (rule {id})")).unwrap_or_default();
+
+    let denied = format!("✗ {} could not {action} {entity}{place}", denial.subject);
+    let cause = format!("  The request failed \"{}\"{rule}, {age}.", Limit::of_conditions(test));
+    vec![(denied, model.theme.bad), (cause, model.theme.text)]
+}
+
+pub(super) fn has_amount(model: &Model) -> Result<(), &'static str> {
+    amount_property(model).map(drop).ok_or("no limit of this request has an amount")
+}
+
+pub(super) fn ask_amount(model: &mut Model, _: &mut Effects) {
+    let note = "Compares an amount with the limits that apply now. Nothing is changed.";
+    Form::new("Try an amount", note, &[(AMOUNT, "")], submit_amount).open(model);
+}
+
+pub(super) fn add_failure(model: &Model, sheet: &mut Sheet) {
+    for (line, style) in names::in_lines(model, prose(model)) {
+        sheet.line(line, style);
+    }
+
+    let mut note = "  Its values are not recorded.".to_owned();
+    if has_amount(model).is_ok() {
+        note += " Press enter to try an amount.";
+    }
+    sheet.line(note, model.theme.dim);
+}
+
+/// Adds the subject's limits, and who else has the action. Neither reflects pending changes.
+pub(super) fn add_limits(model: &Model, sheet: &mut Sheet) {
+    let Some(asked) = asked_action(model).filter(|_| !model.explain.as_if) else { return };
+    let theme = &model.theme;
+    let amount = amount_property(model).and_then(|it| asked.properties.get(&it));
+    let of_amount = amount.map(|amount| format!(" for {amount}")).unwrap_or_default();
+    let here = if model.explain.question.context.place.is_some() { " here" } else { "" };
+
+    let rights = own_rights(model);
+    if !rights.is_empty() {
+        sheet.heading(theme, &format!("Their limits{here} now"));
+    }
+    for right in rights {
+        let (line, style) = compare(model, right, &asked, amount);
+        sheet.line(line, style);
+    }
+
+    sheet.heading(theme, &format!("Who else can do it{of_amount}{here}"));
+    match (holders(model), model.requests.error(HOLDERS)) {
+        (_, Some(error)) => sheet.line(format!("▲ {error}"), theme.warn),
+        (Some(reply), None) => add_holders(model, sheet, reply, amount.is_some()),
+        (None, None) => sheet.line("  Loading…", theme.dim),
+    }
+}
+
+/// Words a limit, and says whether the tried amount is within it.
+fn compare(
+    model: &Model,
+    right: &ActionRight,
+    asked: &ActionResource,
+    amount: Option<&Value>,
+) -> TextLine {
+    let theme = &model.theme;
+    let limit = right.words();
+    let (Some(amount), Some(clause)) = (amount, clause(right)) else {
+        return (format!("  {limit}"), theme.text);
+    };
+
+    let mut bounds = clause.tests.iter().filter(|test| bounded_property(test).is_some());
+    if bounds.any(|test| test.result(&asked.properties) == Some(false)) {
+        (format!("✗ {amount} is outside: {limit}"), theme.bad)
+    } else {
+        (format!("✓ {amount} is within: {limit}"), theme.good)
+    }
+}
+
+fn add_holders(model: &Model, sheet: &mut Sheet, reply: &HoldersReply, is_tried: bool) {
+    let theme = &model.theme;
+    // Whoever has the bound that failed would have been denied too.
+    let failed = failure(model).map(|(_, test)| test);
+    let failed = failed.filter(|test| !is_tried && property_of_bound(test).is_some());
+
+    let others = reply.rows.iter().filter(|it| it.subject != model.explain.question.subject);
+    let mut able = Vec::from_iter(others.filter_map(|it| Some((it, open_tests(it, failed)?))));
+    able.sort_by_key(|(holder, tests)| (is_owner(holder), split_tests(tests).len()));
+    for (holder, tests) in able.iter().take(HOLDERS_SHOWN) {
+        let mut line = format!("  {}", holder.name);
+        if !tests.is_empty() {
+            line += &format!(" · {}", Limit::of_conditions(tests));
+        }
+        sheet.line(line, theme.text);
+    }
+
+    let more = able.len().saturating_sub(HOLDERS_SHOWN);
+    let key = model.keymap.key(None, "who-can");
+    if reply.next.is_some() {
+        sheet.line(format!("  There may be more: press {key} to list everyone."), theme.dim);
+    } else if more > 0 {
+        sheet.line(format!("  {more} more: press {key} to list everyone."), theme.dim);
+    } else if able.is_empty() {
+        let nobody = if reply.visible_only { "  Nobody in your scope" } else { "  Nobody" };
+        sheet.line(nobody, theme.text);
+    }
+}
+
+/// The tests of a holder's simplest grant that lacks the failed test.
+fn open_tests<'a>(holder: &'a Holder, failed: Option<&str>) -> Option<&'a str> {
+    let all = holder.grants.iter().map(|grant| {
+        grant.obligations.iter().find_map(|it| it.strip_prefix("if ")).unwrap_or_default()
+    });
+    all.filter(|tests| failed.is_none_or(|failed| !split_tests(tests).contains(&failed)))
+        .min_by_key(|tests| tests.len())
+}
+
+fn is_owner(holder: &Holder) -> bool {
+    holder.grants.iter().flat_map(|grant| &grant.through).any(|source| source.kind == "owner")
+}
+
+fn submit_amount(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let amount = form.entry_named(AMOUNT).parse_required(parse_amount)?;
+    let (mut asked, property) =
+        asked_action(model).zip(amount_property(model)).ok_or("the request has no amount")?;
+
+    asked.properties.insert(property, Value::Number(amount.into()));
+    model.explain.question.resource = asked.to_string();
+    Ok(())
+}
+
+fn asked_action(model: &Model) -> Option<ActionResource> {
+    ActionResource::parse(&model.explain.question.resource).ok()?
+}
+
+/// The number that the failed test bounds, or else one that the subject's limits bound.
+fn amount_property(model: &Model) -> Option<Property> {
+    let failed = failure(model).map(|(_, test)| test);
+    let own = own_rights(model).into_iter().flat_map(|right| split_tests(&right.conditions));
+    failed.into_iter().chain(own).find_map(property_of_bound)
+}
+
+fn property_of_bound(test: &str) -> Option<Property> {
+    let test: RuleTest = test.parse().ok()?;
+    test.lowered().iter().find_map(bounded_property).cloned()
+}
+
+fn bounded_property(test: &Test) -> Option<&Property> {
+    if let Test::Compare(property, ..) = test { Some(property) } else { None }
+}
+
+/// The subject's rules and rows for the action.
+fn own_rights(model: &Model) -> Vec<&ActionRight> {
+    let question = &model.explain.question;
+    if let Some((Read::Actions(request), Response::Actions(rights))) = model.requests.reply(LIMITS)
+        && request.subject == question.subject
+        && request.place == question.context.place
+        && let Some(ActionResource { entity, action, .. }) = asked_action(model)
+    {
+        let asked = RuleAction { entity: entity.into(), action: action.into() };
+        return rights.iter().filter(|right| right.rule_action() == asked).collect();
+    }
+    Vec::new()
+}
+
+fn holders(model: &Model) -> Option<&HoldersReply> {
+    let question = &model.explain.question;
+    match model.requests.reply(HOLDERS)? {
+        (Read::Holders(asked), Response::Holders(reply))
+            if asked.resource == question.resource && asked.context == question.context =>
+        {
+            Some(reply)
+        }
+        _other => None,
+    }
+}
