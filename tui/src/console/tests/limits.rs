@@ -15,7 +15,7 @@ pub(super) fn shop() -> Driver {
     with_policy(ClusterVersion::V3, include_bytes!("../../../../tests/data/refund-table.yaml"))
 }
 
-fn with_policy(version: ClusterVersion, policy: &[u8]) -> Driver {
+pub(super) fn with_policy(version: ClusterVersion, policy: &[u8]) -> Driver {
     let world = Driver::settled().world.copy();
     world.state.borrow_mut().cluster_version = version;
     let file = load(policy, Budget::LOCAL).unwrap();
@@ -31,10 +31,11 @@ fn a_limit_is_edited_in_its_cell() {
     assert_shows(
         &driver,
         &[
-            ">= 0 <= 50 +2",
-            ">= 0 <= 500 +2",
-            "any own",
-            "Cashiers may issue payback if resource.amount >= 0 and resource.amount <= 20",
+            "up to 50",
+            "up to 500",
+            "no limit, if…",
+            "Cashiers may issue payback: up to 20",
+            "Also: not their own · Fri-Sat 22:00-06:00",
         ],
         &[],
     );
@@ -42,24 +43,37 @@ fn a_limit_is_edited_in_its_cell() {
     assert_shows(&driver, &["invalid test"], &[]);
     driver.press("backtab ctrl-u").type_text("resource.amount <= 30").press("enter enter enter");
     apply(&mut driver);
-    assert_shows(&driver, &[">= 0 <= 50 +2", ">= 0 <= 30 +2"], &["<= 20"]);
-    driver.press("W").type_text("issue payback").press("enter");
-    assert_shows(&driver, &["Cashier", "resource.amount"], &[]);
+    assert_shows(&driver, &["up to 50", "up to 30"], &["up to 20"]);
+    driver.press("enter");
+    assert_shows(&driver, &["Cashier", "up to 30"], &[]);
 }
 
 #[test]
-fn a_rule_is_shown_but_never_edited_as_a_row() {
+fn a_row_of_a_table_can_be_raised_for_a_zone_but_not_lowered() {
+    let table = include_bytes!("../../../../tests/data/refund-table.yaml");
+    let mut driver = with_policy(ClusterVersion::V4, table);
+    driver.press("5 tab f").type_text("coast").press("enter").type_text("40").press("enter");
+    assert_shows(&driver, &["a row of an action table permits more"], &[]);
+
+    driver.press("ctrl-u").type_text("75").press("enter");
+    apply(&mut driver);
+    assert_shows(&driver, &["Coast │ up to 75"], &[]);
+}
+
+#[test]
+fn each_place_shows_the_limits_that_apply_there() {
     let mut driver =
         with_policy(ClusterVersion::V4, include_bytes!("../../../../examples/refunds.yaml"));
-    driver.press(":").type_text("limits").press("enter down");
+    driver.press("5 tab");
     assert_shows(
         &driver,
-        &["0..50 +3", "0..30 +3", "Rule north-refund · zone north"],
-        &["table row"],
+        &[
+            "Coast │ up to 60 EUR (up to 500) or │ (up to 50 GBP) ·",
+            "North │ up to 30 GBP (up to 500) Override refund",
+            "Rule till-refund · everywhere except North",
+        ],
+        &[],
     );
-
-    driver.press("e");
-    assert_shows(&driver, &["bailiwick rule edit"], &["Limits of"]);
 }
 
 #[test]
@@ -79,7 +93,7 @@ fn a_denial_by_a_condition_is_explained_by_its_recorded_test() {
     driver.press("6");
     assert_shows(&driver, &["(condition_failed)"], &["scope_missing"]);
     driver.press("x");
-    assert_shows(&driver, &["failed the test `creator != subject`"], &["is missing"]);
+    assert_shows(&driver, &["failed \"not their own\""], &["is missing"]);
 }
 
 #[test]

@@ -17,6 +17,7 @@ mod home;
 mod import_wizard;
 mod jobs;
 mod labels;
+mod limit_jobs;
 mod limits;
 mod looped;
 mod matrices;
