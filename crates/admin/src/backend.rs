@@ -4,7 +4,7 @@
 //! Implementations authorize every call and return only what the caller may see.
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
@@ -30,6 +30,9 @@ pub trait Reader {
 
     /// Returns the opening hours of all places.
     fn hours(&self, org: &OrgCode) -> impl Future<Output = Result<Vec<Hours>, CallError>>;
+
+    /// Returns the cluster's current time.
+    fn time(&self) -> impl Future<Output = Result<Tick, CallError>>;
 
     /// Returns whether the cluster supports attachments and compound changes.
     fn has_version_2(&self) -> impl Future<Output = Result<bool, CallError>>;

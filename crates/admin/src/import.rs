@@ -6,6 +6,7 @@
 
 mod allocations;
 mod batch;
+mod dates;
 pub mod degrees;
 mod error;
 mod header;
@@ -37,6 +38,7 @@ mod workbook;
 use bailiwick_policy::ids::OrgCode;
 
 pub use self::batch::{Batch, batches};
+pub use self::dates::DateOrder;
 pub use self::error::{ImportError, RowError, RowErrorCode};
 pub use self::labels::LabelOptions;
 pub use self::layout::{Layout, OptionSyntax, UserOptions};

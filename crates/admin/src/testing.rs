@@ -190,6 +190,10 @@ impl Reader for TestBackend {
         Ok(self.cluster().state.orgs[org].hours.values().map(|hours| (**hours).clone()).collect())
     }
 
+    async fn time(&self) -> Result<Tick, CallError> {
+        Ok(self.cluster().state.tick)
+    }
+
     async fn has_version_2(&self) -> Result<bool, CallError> {
         Ok(self.cluster().state.cluster_version >= ClusterVersion::V2)
     }

@@ -3,7 +3,7 @@
 use bailiwick_admin::backend::{CallError, Reader};
 use bailiwick_admin::import::{self, ImportKind, Layout, ParsedFile};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
@@ -42,6 +42,10 @@ impl Reader for EmptyOrg {
 
     async fn hours(&self, _: &OrgCode) -> Result<Vec<Hours>, CallError> {
         Ok(Vec::new())
+    }
+
+    async fn time(&self) -> Result<Tick, CallError> {
+        Ok(Tick(0))
     }
 
     async fn has_version_2(&self) -> Result<bool, CallError> {

@@ -313,7 +313,9 @@ Columns (* = required):
   allocations  store* access_group* via
              If access_group is blank or via is `default`, the store inherits the default group.
   users      email* id name userRole groupName title firstName middleName lastName mobile
-             accessibleEntities userType audience active externalId
+             accessibleEntities userType audience active externalId startDate endDate
+             A staff list can have Name, Email, Store, Group, Start date and End date instead,
+             with a store's code or name. The dates limit the memberships that a row adds.
              Either email or id is required. userRole is NAME:LEVEL. accessibleEntities lists
              places such as zone:north, separated by `;`. Places and groups are added to those
              that the user already has. If active is `false`, the user is suspended. Files from

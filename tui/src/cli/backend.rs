@@ -3,7 +3,7 @@
 use bailiwick_admin::backend::{CallError, Reader, SubmitOutcome, Writer};
 use bailiwick_admin::policy_tests::Checker;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
@@ -38,6 +38,10 @@ impl<A: Api> Reader for Context<'_, A> {
 
     async fn hours(&self, org: &OrgCode) -> Result<Vec<Hours>, CallError> {
         super::export::read_hours(self.api, org, self.at_for_change()).await
+    }
+
+    async fn time(&self) -> Result<Tick, CallError> {
+        self.now().await.map_err(call_error)
     }
 
     async fn has_version_2(&self) -> Result<bool, CallError> {

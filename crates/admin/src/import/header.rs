@@ -5,7 +5,9 @@ use bailiwick_policy::name::abbreviate;
 use super::error::{RowError, RowErrorCode};
 use super::layout::{Layout, OptionSyntax};
 use super::providers::{self, FOREIGN, OBJECT_ID, Provider};
-use super::rows::users::{ACTIVE, EXTERNAL_ID, SIGN_IN_NAME, is_user_file};
+use super::rows::users::{
+    ACTIVE, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME, START_DATE, is_user_file,
+};
 use super::spelling::{closest, did_you_mean, have_same_letters, letters};
 use super::survey;
 use super::table::Column;
@@ -17,6 +19,14 @@ const STATUS_HEADERS: [&str; 6] =
 
 /// Headers that probably hold a store's weekly hours.
 const HOURS_HEADERS: [&str; 4] = ["hours", "openinghours", "openingtimes", "storehours"];
+
+/// What a staff list calls the columns of a user import, in order of preference.
+const STAFF_LIST_HEADERS: [(&str, &[&str]); 4] = [
+    (PLACES, &["Store code", "Store no", "Store", "Stores", "Store name", "Shop", "Branch"]),
+    (GROUPS, &["User group", "Group", "Groups"]),
+    (START_DATE, &["Start date", "Start", "First day"]),
+    (END_DATE, &["End date", "End", "Last day", "Leaving date", "Until"]),
+];
 
 /// A row, read as the header.
 #[derive(Clone, Debug, Default)]
@@ -67,6 +77,23 @@ impl Header {
     /// The file's name for one of Bailiwick's columns.
     pub fn name_of(&self, column: &str) -> Option<&str> {
         self.names.get(self.index_of(column)?).map(String::as_str)
+    }
+
+    /// Whether a column is read from one of the headers of a staff list.
+    pub fn is_from_staff_list(&self, column: &str) -> bool {
+        self.name_of(column).is_some_and(|name| is_staff_list_header(column, name))
+    }
+
+    /// Whether only a column such as `Store` says where the users work. Any other import worked in
+    /// released versions, which ignored the headers of a staff list, so it must not read them.
+    fn is_staff_list(&self, layout: &Layout) -> bool {
+        let has_other_places = layout.mapping(PLACES).is_some()
+            || layout.default_of(PLACES).is_some()
+            || self.names.iter().any(|name| have_same_letters(name, PLACES));
+        let has_stores = self.names.iter().any(|name| is_staff_list_header(PLACES, name));
+
+        // A person checks the guesses of a survey.
+        self.provider.is_none() && (layout.survey.is_some() || (has_stores && !has_other_places))
     }
 
     /// The named columns that are not read.
@@ -152,7 +179,10 @@ impl Header {
         if !theirs.is_empty() || is_foreign || is_external_id {
             return theirs;
         }
+        let usual = staff_list_headers(column.name);
+        let usual = if !usual.is_empty() && self.is_staff_list(layout) { usual } else { &[] };
         let names = [column.name].into_iter().chain(column.alias).filter(|_| !column.needs_mapping);
+        let names = names.chain(usual.iter().copied());
         let guess =
             layout.survey.map(|kind| Vec::from_iter(survey::guess(kind, column.name, &self.names)));
         first_readable(names.map(|name| find_column(&self.names, name)).chain(guess), ignored)
@@ -216,6 +246,15 @@ impl Header {
             names => text + &did_you_mean(wanted, names.iter().map(String::as_str)),
         }
     }
+}
+
+pub(super) fn staff_list_headers(column: &str) -> &'static [&'static str] {
+    let found = STAFF_LIST_HEADERS.into_iter().find(|(ours, _)| *ours == column);
+    found.map(|(_, headers)| headers).unwrap_or_default()
+}
+
+fn is_staff_list_header(column: &str, name: &str) -> bool {
+    staff_list_headers(column).iter().any(|header| have_same_letters(header, name))
 }
 
 /// Whether a cell has an email address, other than the example in a header of Entra ID's templates.

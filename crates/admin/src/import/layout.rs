@@ -5,6 +5,7 @@ use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
 
 use super::ImportKind;
+use super::dates::DateOrder;
 use super::error::ImportError;
 use super::labels::LabelOptions;
 use super::limits::Limits;
@@ -50,6 +51,9 @@ pub struct UserOptions {
     pub provider: Option<Provider>,
     /// Whether to resume the suspended users that the file lists as active.
     pub reactivate: bool,
+    /// Inferred from the dates if absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub date_order: Option<DateOrder>,
 }
 
 /// How the caller passes options, so that a message can show the remedy in that form.
@@ -70,6 +74,7 @@ impl OptionSyntax {
             Self::QueryParameters => flag.replace('-', "_"),
             Self::Form => match flag {
                 "map" | "ignore" | "label" => "Columns".to_owned(),
+                "date-order" => "Date order".to_owned(),
                 "default" => "Defaults".to_owned(),
                 _ => {
                     flag.get(..1).unwrap_or_default().to_uppercase()
@@ -120,7 +125,8 @@ impl Layout {
         match self.users {
             UserOptions { provider: Some(_), .. } => invalid("provider", only_users()),
             UserOptions { reactivate: true, .. } => invalid("reactivate", only_users()),
-            UserOptions { provider: None, reactivate: false } => Ok(()),
+            UserOptions { date_order: Some(_), .. } => invalid("date-order", only_users()),
+            UserOptions { provider: None, reactivate: false, date_order: None } => Ok(()),
         }
     }
 

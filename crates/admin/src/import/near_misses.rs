@@ -78,6 +78,6 @@ fn code_of(item: &Item) -> Option<String> {
     }
 }
 
-fn simplified(code: &str) -> String {
+pub(super) fn simplified(code: &str) -> String {
     code.trim_start_matches('0').trim_end_matches('.').to_lowercase()
 }

@@ -32,6 +32,9 @@ pub enum UserNote {
     AddressKept,
     AddressChanged,
     ExternalIdSkipped,
+    DatesUnused,
+    PeriodKept,
+    PeriodOver,
 }
 
 impl UserNote {
@@ -45,6 +48,9 @@ impl UserNote {
             Self::AddressKept => "address_kept",
             Self::AddressChanged => "address_changed",
             Self::ExternalIdSkipped => "external_id_skipped",
+            Self::DatesUnused => "dates_unused",
+            Self::PeriodKept => "period_kept",
+            Self::PeriodOver => "period_over",
         }
     }
 
@@ -58,6 +64,9 @@ impl UserNote {
             Self::AddressKept => "known by their sign-in name, which stays their address",
             Self::AddressChanged => "known by their external ID, and given a new address",
             Self::ExternalIdSkipped => "external ID skipped, as it needs cluster version 2",
+            Self::DatesUnused => "dates not applied, because the row names no group",
+            Self::PeriodKept => "dates not applied, because they are already in the group",
+            Self::PeriodOver => "not added to the group, because the end date has passed",
         }
     }
 }

@@ -182,6 +182,11 @@ fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &La
     notes.hints = header.hints(columns, layout);
     let read = header.indexes.iter().map(|(column, _)| *column);
     notes.columns = read.filter_map(|it| Some((it, header.name_of(it)?.to_owned()))).collect();
+    for (column, name) in &notes.columns {
+        if header.is_from_staff_list(column) && layout.mapping(column).is_none() {
+            notes.assumed.push(format!("`{}` is read as {column}", abbreviate(name)));
+        }
+    }
     let default = |(column, value): &(&'static str, String)| DefaultNote {
         column,
         value: value.clone(),

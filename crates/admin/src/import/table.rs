@@ -25,7 +25,7 @@ pub struct Column {
     pub alternative: Option<&'static str>,
     /// Another name that the header may use.
     pub alias: Option<&'static str>,
-    /// Whether its cells are numbers, which a spreadsheet may reformat without harm.
+    /// Whether its cells are numbers or dates, which a spreadsheet may reformat without harm.
     pub numeric: bool,
     /// Whether it is read only if it is mapped. Released versions ignore a header of this name.
     pub needs_mapping: bool,
@@ -49,7 +49,7 @@ impl Column {
         Self { required: false, ..Self::required(name) }
     }
 
-    /// An optional column of numbers.
+    /// An optional column of numbers or dates.
     pub const fn numeric(name: &'static str) -> Self {
         Self { numeric: true, ..Self::optional(name) }
     }

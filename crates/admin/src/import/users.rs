@@ -5,7 +5,9 @@ mod external_ids;
 mod groups;
 mod identify;
 mod linked;
+mod periods;
 pub(super) mod status;
+mod stores;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,7 +15,7 @@ use std::sync::Arc;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::directory::Link;
-use bailiwick_policy::ids::{ExternalId, ObjectId, OrgCode, UserGroupId, UserId};
+use bailiwick_policy::ids::{ExternalId, ObjectId, OrgCode, Tick, UserGroupId, UserId};
 use bailiwick_policy::name::fold;
 use bailiwick_policy::object::User;
 use bailiwick_policy::report::list::{Item, List};
@@ -64,8 +66,28 @@ pub(super) async fn resolve(
         }
     }
     rows.iter().for_each(|row| linked::check(row, &existing, &mut findings));
+    resolve_stores_and_groups(reader, org, rows, &existing, &mut findings).await
+}
+
+/// Reads only what the rows refer to.
+async fn resolve_stores_and_groups(
+    reader: &impl Reader,
+    org: &OrgCode,
+    rows: &mut [UserImport],
+    existing: &Existing,
+    findings: &mut Findings<'_>,
+) -> Result<(), CallError> {
+    if rows.iter().any(|row| !row.store_cells.is_empty()) {
+        let all =
+            List::Stores { zone: None, concept: None, group: None, active: None, below: false };
+        stores::resolve(rows, &reader.list(org, all).await?, findings);
+    }
+
+    let now = if rows.iter().any(UserImport::has_dates) { reader.time().await? } else { Tick(0) };
+    periods::resolve(rows, now, findings);
+
     if rows.iter().any(|row| !row.group_cells.is_empty()) {
-        groups::resolve(rows, &reader.list(org, List::UserGroups).await?, &existing, &mut findings);
+        groups::resolve(rows, &reader.list(org, List::UserGroups).await?, existing, now, findings);
     }
     Ok(())
 }

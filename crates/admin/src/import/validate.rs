@@ -78,7 +78,8 @@ async fn rejected_rows(
         for mut rejection in reader.validate_rows(&request.command).await? {
             let offset = usize::try_from(rejection.row).unwrap_or(usize::MAX);
             let row = offset.saturating_add(request.rows.start);
-            if is_parent_in_file(file, row, &rejection) {
+            if is_parent_in_file(file, row, &rejection) || has_unknown_store(file, row, &rejection)
+            {
                 continue;
             }
             if let Some(meant) = near_misses.find(reader, org, file, row, &rejection.code).await? {
@@ -97,6 +98,13 @@ fn is_parent_in_file(file: &ParsedFile, row: usize, rejection: &RowFault) -> boo
     rejection.column == "parent"
         && unknown.iter().any(|code| rejection.code == code.as_str())
         && file.rows.parent(row).is_some_and(|parent| file.keys.contains(parent))
+}
+
+/// Whether a user lacks a place only because their store was not found, which is already reported.
+fn has_unknown_store(file: &ParsedFile, row: usize, rejection: &RowFault) -> bool {
+    let Rows::Users(users) = &file.rows else { return false };
+    rejection.code == RejectionCode::PlaceRequired.as_str()
+        && users.get(row).is_some_and(|user| !user.store_cells.is_empty())
 }
 
 fn row_error(file: &ParsedFile, row: usize, rejection: RowFault) -> RowError {

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use bailiwick_admin::backend::{CallError, Reader};
 use bailiwick_pdp::Error;
+use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::authority::visibility::{Viewer, reduced};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::attachments::visible_attachments;
@@ -91,6 +92,10 @@ impl Reader for OrgView {
 
     async fn hours(&self, _: &OrgCode) -> Result<Vec<Hours>, CallError> {
         Ok(self.visible_hours())
+    }
+
+    async fn time(&self) -> Result<Tick, CallError> {
+        Ok(wall_clock())
     }
 
     async fn has_version_2(&self) -> Result<bool, CallError> {

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use bailiwick_admin::import::openapi::{parse_path, parse_prefix};
-use bailiwick_admin::import::{ImportKind, LabelOptions, Layout, Provider, UserOptions, openapi};
+use bailiwick_admin::import::{
+    DateOrder, ImportKind, LabelOptions, Layout, Provider, UserOptions, openapi,
+};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::selector::Selector;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -55,11 +57,15 @@ pub struct UserImportFlags {
     /// Users: resume the suspended users that the file lists as active
     #[arg(long, conflicts_with = "resume")]
     pub reactivate: bool,
+    /// Users: whether the day or the month comes first in a date such as 01/02/2027 [default:
+    /// inferred from the other dates]
+    #[arg(long, value_name = "ORDER", value_parser = date_order_parser(), conflicts_with = "resume")]
+    pub date_order: Option<DateOrder>,
 }
 
 impl From<UserImportFlags> for UserOptions {
-    fn from(UserImportFlags { provider, reactivate }: UserImportFlags) -> Self {
-        Self { provider, reactivate }
+    fn from(UserImportFlags { provider, reactivate, date_order }: UserImportFlags) -> Self {
+        Self { provider, reactivate, date_order }
     }
 }
 
@@ -83,6 +89,12 @@ impl From<&LabelFlags> for LabelOptions {
 fn provider_parser() -> impl TypedValueParser<Value = Provider> {
     PossibleValuesParser::new(Provider::ALL.map(Provider::name)).try_map(|name| {
         Provider::ALL.into_iter().find(|it| it.name() == name).ok_or("unknown provider")
+    })
+}
+
+fn date_order_parser() -> impl TypedValueParser<Value = DateOrder> {
+    PossibleValuesParser::new(DateOrder::ALL.map(DateOrder::name)).try_map(|name| {
+        DateOrder::ALL.into_iter().find(|it| it.name() == name).ok_or("unknown date order")
     })
 }
 

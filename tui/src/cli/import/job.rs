@@ -180,7 +180,7 @@ mod tests {
             maps: vec!["code=store_id".to_owned()],
             ignored: vec!["zone".to_owned()],
             defaults: vec!["currency=GBP".to_owned()],
-            users: UserOptions { provider: None, reactivate: true },
+            users: UserOptions { reactivate: true, ..UserOptions::default() },
             labels: LabelOptions { named: vec!["zip=Postal Code".to_owned()], all: true },
             delimiter: Some(','),
             encoding: Some("windows-1252".to_owned()),

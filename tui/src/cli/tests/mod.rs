@@ -40,6 +40,7 @@ mod rule_files;
 mod rule_reports;
 mod rules;
 mod schedules;
+mod staff_lists;
 mod store_sheets;
 mod strict_input;
 mod temporary_places;

@@ -3,7 +3,7 @@
 
 mod draw;
 
-use bailiwick_admin::import::{ColumnUse, ImportKind, Provider};
+use bailiwick_admin::import::{ColumnUse, DateOrder, ImportKind, Provider};
 use bailiwick_rpc::api::At;
 
 use super::answers::none_runs;
@@ -101,7 +101,7 @@ pub fn open_form(model: &mut Model, kind: Option<ImportKind>) {
     let mut lines = Vec::from_iter(kind.is_none().then_some(("type", "stores")));
     lines.extend(["file", "--reason", "--default", "--encoding"].map(|label| (label, "")));
     if kind.is_none_or(|kind| kind == ImportKind::Users) {
-        lines.extend([("--provider", ""), ("--reactivate", "")]);
+        lines.extend([("--provider", ""), ("--reactivate", ""), ("--date-order", "")]);
     }
     lines.push(("--sheet", ""));
     let title = format!("Import {}", kind.map_or("a file", ImportKind::name));
@@ -124,6 +124,8 @@ fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> 
         users: UserImportFlags {
             provider: line("--provider").parse(one_of(Provider::ALL.map(|it| (it.name(), it))))?,
             reactivate: line("--reactivate").parse(parse_switch)?.unwrap_or_default(),
+            date_order: line("--date-order")
+                .parse(one_of(DateOrder::ALL.map(|it| (it.name(), it))))?,
         },
         corrections: Some(Vec::new()),
         ..transfer::import_args(kind)

@@ -7,18 +7,21 @@ use bailiwick_policy::ids::{ExternalId, UserId};
 use bailiwick_policy::limits::CODE_CHARS_MAX;
 use bailiwick_policy::name::{Name, abbreviate, fold};
 use bailiwick_policy::object::{Designation, Profile, UserType};
-use bailiwick_policy::place::Place;
+use bailiwick_policy::place::{Bounds, Place};
 use sha2::{Digest, Sha256};
 
 use super::{Cells, Row, differing_columns, optional, required};
+use crate::cell;
 use crate::import::users::status::{self, Status, StatusChange};
-use crate::import::{Column, RowErrorCode};
-use crate::parse::{parse_audience, parse_designation, parse_places};
+use crate::import::{Column, OptionSyntax, RowErrorCode};
+use crate::parse::{ParseError, parse_audience, parse_designation, parse_places};
 
 pub const PLACES: &str = "accessibleEntities";
 pub const GROUPS: &str = "groupName";
 pub const ACTIVE: &str = "active";
 pub const EXTERNAL_ID: &str = "externalId";
+pub const START_DATE: &str = "startDate";
+pub const END_DATE: &str = "endDate";
 /// A column of providers only. It is the user's address if the row has no other.
 pub const SIGN_IN_NAME: &str = "sign-in name";
 
@@ -50,6 +53,13 @@ pub struct UserImport {
     pub sign_in_name: Option<Arc<str>>,
     /// The cells of `PROFILE_COLUMNS`.
     pub parts: [Field<Arc<str>>; 5],
+    /// The bare codes and names of stores, with their lines.
+    pub store_cells: Vec<(u64, Arc<str>)>,
+    /// The dates as they are written. Their meaning can depend on the other rows.
+    pub start: Option<Arc<str>>,
+    pub end: Option<Arc<str>>,
+    /// The period of the memberships in `groups`.
+    pub period: Bounds,
     /// The cells that name user groups, with their lines.
     pub group_cells: Vec<(u64, Arc<str>)>,
     /// The user groups to join. Set by comparison with the state, like `status_change`.
@@ -62,6 +72,10 @@ pub struct UserImport {
 }
 
 impl UserImport {
+    pub fn has_dates(&self) -> bool {
+        self.start.is_some() || self.end.is_some()
+    }
+
     /// Removes the defaults that do not apply to an existing user, and returns their columns.
     pub fn drop_defaults_of_new_users(&mut self) -> Vec<&'static str> {
         let columns = std::mem::take(&mut self.defaulted);
@@ -151,6 +165,8 @@ impl Row for UserImport {
         optional("audience"),
         optional(ACTIVE),
         optional(EXTERNAL_ID),
+        Column { needs_mapping: true, ..Column::numeric(START_DATE) },
+        Column { needs_mapping: true, ..Column::numeric(END_DATE) },
     ];
     const KEY: &'static [&'static str] = &["email"];
     const KEY_COLUMN: &'static str = "email";
@@ -167,7 +183,7 @@ impl Row for UserImport {
             cells.parse_optional("userRole", parse_designation);
         let groups = cells.text(GROUPS).filter(|text| !text.is_empty());
         let parts = PROFILE_COLUMNS.map(|column| cells.name_part(column));
-        let places: Option<Field<Vec<Place>>> = cells.parse_optional(PLACES, parse_places);
+        let places = read_places(cells);
         let user_type = cells.option::<UserType>("userType");
         let audience = cells.parse_optional("audience", parse_audience);
         let (table, record, syntax) = (cells.table, cells.record, cells.layout.syntax);
@@ -206,10 +222,10 @@ impl Row for UserImport {
         row.designation = designation?;
         row.user_type = user_type?;
         // An import only adds: a blank cell removes no place.
-        row.places = match places? {
-            Field::Clear | Field::Keep => Field::Keep,
-            Field::To(places) => Field::To(places),
-        };
+        let PlacesCell { places, stores } = places?;
+        if !places.is_empty() {
+            row.places = Field::To(places);
+        }
         let [Some(title), Some(first), Some(middle), Some(last), Some(mobile)] = parts else {
             return None;
         };
@@ -221,6 +237,10 @@ impl Row for UserImport {
             email: address,
             sign_in_name: cells.text(SIGN_IN_NAME).map(Arc::from),
             parts: [title, first, middle, last, mobile],
+            store_cells: stores.into_iter().map(|store| (record.line, store)).collect(),
+            start: date_text(cells, START_DATE),
+            end: date_text(cells, END_DATE),
+            period: Bounds::ALWAYS,
             group_cells: groups.map(|text| (record.line, Arc::from(text))).into_iter().collect(),
             groups: Vec::new(),
             status: status?.value().copied(),
@@ -251,19 +271,20 @@ impl Row for UserImport {
             ("audience", self.row.audience == other.row.audience),
             (ACTIVE, self.status == other.status),
             (EXTERNAL_ID, self.external_id == other.external_id),
+            (START_DATE, self.start == other.start),
+            (END_DATE, self.end == other.end),
         ])
     }
 
     /// A user gets the groups and places of all their rows. A default place counts only if none of
     /// them has a place.
     fn merge(&mut self, later: Self) -> bool {
-        let mut has_added = false;
-        for (line, text) in later.group_cells {
-            if self.group_cells.iter().all(|(_, known)| *known != text) {
-                self.group_cells.push((line, text));
-                has_added = true;
-            }
+        if !later.store_cells.is_empty() && self.defaulted.contains(&PLACES) {
+            self.row.places = Field::Keep;
         }
+        let mut has_added = add_cells(&mut self.group_cells, later.group_cells);
+        has_added |= add_cells(&mut self.store_cells, later.store_cells);
+
         let places = later.row.places.value().filter(|_| !later.defaulted.contains(&PLACES));
         if let Some(places) = places {
             let own = self.row.places.value().filter(|_| !self.defaulted.contains(&PLACES));
@@ -279,6 +300,61 @@ impl Row for UserImport {
         self.defaulted.retain(|column| later.defaulted.contains(column));
         has_added
     }
+}
+
+/// Adds the cells with a new text. Returns whether there is one.
+fn add_cells(cells: &mut Vec<(u64, Arc<str>)>, later: Vec<(u64, Arc<str>)>) -> bool {
+    let before = cells.len();
+    for (line, text) in later {
+        if cells.iter().all(|(_, known)| *known != text) {
+            cells.push((line, text));
+        }
+    }
+    cells.len() > before
+}
+
+/// The content of a cell of [`PLACES`].
+#[derive(Clone, Default)]
+struct PlacesCell {
+    places: Vec<Place>,
+    /// Bare codes and names, which only the organisation's stores can resolve.
+    stores: Vec<Arc<str>>,
+}
+
+fn read_places(cells: &mut Cells<'_>) -> Option<PlacesCell> {
+    let is_default = cells.table.default_for(cells.record, PLACES).is_some();
+    let is_mapped_by_script =
+        cells.layout.mapping(PLACES).is_some() && cells.layout.syntax != OptionSyntax::Form;
+    // Under `Store`, a branch with the code ORG must not become the whole organisation.
+    let may_be_org = !cells.table.header.is_from_staff_list(PLACES)
+        || (is_mapped_by_script && cells.text(PLACES) == Some("org"));
+
+    let parsed = cells.parse_optional(PLACES, |text| {
+        let mut content = PlacesCell::default();
+        for part in cell::split(text, &[';', '|', '\n']) {
+            match parse_places(&part) {
+                Ok(places) if may_be_org || is_default || !places.contains(&Place::Org) => {
+                    content.places.extend(places);
+                }
+                Err(error) if is_default || starts_with_kind(&part) => return Err(error),
+                Ok(_) | Err(_) => content.stores.push(part.into()),
+            }
+        }
+        Ok::<_, ParseError>(content)
+    })?;
+    Some(parsed.value().cloned().unwrap_or_default())
+}
+
+/// Whether a text starts like `zone:north`, and unlike the name `York: Station`.
+fn starts_with_kind(text: &str) -> bool {
+    text.split_once(':').is_some_and(|(kind, code)| !kind.contains(' ') && !code.starts_with(' '))
+}
+
+/// The text of a date, unless it is blank. Decoding takes a date for a damaged code, so its error
+/// does not apply.
+fn date_text(cells: &Cells<'_>, column: &str) -> Option<Arc<str>> {
+    let text = cells.text(column).filter(|text| !text.is_empty())?;
+    cell::decode(text).unwrap_or(Some(text.into())).map(Arc::from)
 }
 
 /// The column with a row's address. A provider leaves it blank for a user without a mailbox.

@@ -2,11 +2,11 @@
 //!
 //! A group's name may contain a separator, so a cell is split only where that gives known groups.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use bailiwick_policy::command::{Command, Reference, Verb};
-use bailiwick_policy::ids::{OrgCode, UserGroupId, UserId};
+use bailiwick_policy::ids::{OrgCode, Tick, UserGroupId, UserId};
 use bailiwick_policy::limits::{IMPORT_ROWS_MAX, NAME_CHARS_MAX};
 use bailiwick_policy::name::{abbreviate, fold};
 use bailiwick_policy::outcome::RejectionCode;
@@ -14,6 +14,7 @@ use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::list::Item;
 
 use super::linked::DIRECTORY_OWNED;
+use super::periods::{self, Membership};
 use super::{Existing, Findings};
 use crate::cell;
 use crate::import::layout::OptionSyntax;
@@ -30,15 +31,15 @@ pub(super) fn resolve(
     rows: &mut [UserImport],
     listed: &[Item],
     existing: &Existing,
+    now: Tick,
     findings: &mut Findings<'_>,
 ) {
     let known = Groups::new(listed, findings.layout.syntax);
     let mut resolved: HashMap<Arc<str>, Resolved> = HashMap::new();
     for row in rows {
-        // An existing membership keeps its terms, such as an expiry date.
         let memberships = existing.users.get(&row.row.id).map(|user| &user.more().groups);
-        let mut joined: HashSet<&UserGroupId> =
-            memberships.into_iter().flatten().map(|member| &member.group).collect();
+        let mut seen: HashSet<&UserGroupId> = HashSet::new();
+        let mut notes = BTreeSet::new();
         for (line, text) in &row.group_cells {
             let names = match resolved.entry(text.clone()).or_insert_with(|| known.split(text)) {
                 Ok(names) => names,
@@ -51,7 +52,15 @@ pub(super) fn resolve(
                 }
             };
             for name in names.iter() {
-                let Some(id) = known.id(name).filter(|id| joined.insert(id)) else { continue };
+                let Some(id) = known.id(name).filter(|id| seen.insert(id)) else { continue };
+                let held = memberships.into_iter().flatten().find(|held| held.group == *id);
+                if let Membership::Skip(note) =
+                    periods::compare(row.period, held.map(|held| held.bounds), now)
+                {
+                    notes.extend(note);
+                    continue;
+                }
+
                 if let Some(link) = existing.group_links.get(id) {
                     let message = format!(
                         "directory `{}` manages the members of `{}`: add the user there, and \
@@ -64,25 +73,28 @@ pub(super) fn resolve(
                 row.groups.push(name.as_str().into());
             }
         }
+        for note in notes {
+            findings.note(note, row);
+        }
     }
 }
 
 /// The commands that add the imported users to their groups.
 pub fn membership_commands(rows: &[UserImport], org: &OrgCode) -> Vec<Command> {
-    let mut groups: BTreeMap<Arc<str>, Vec<UserId>> = BTreeMap::new();
+    let mut groups: BTreeMap<(Arc<str>, Bounds), Vec<UserId>> = BTreeMap::new();
     for row in rows {
         for group in &row.groups {
-            groups.entry(group.clone()).or_default().push(row.row.id.clone());
+            groups.entry((group.clone(), row.period)).or_default().push(row.row.id.clone());
         }
     }
     let mut commands = Vec::new();
-    for (group, users) in groups {
+    for ((group, bounds), users) in groups {
         commands.extend(users.chunks(IMPORT_ROWS_MAX).map(|users| Command::AssignMembers {
             org: org.clone(),
             group: Reference(group.clone()),
             verb: Verb::Add,
             users: users.to_vec(),
-            bounds: Bounds::ALWAYS,
+            bounds,
             applications: Vec::new(),
         }));
     }

@@ -5,7 +5,7 @@ use axum::response::Response;
 use bailiwick_admin::export::ExportKind;
 use bailiwick_admin::import::openapi::{Options, parse_path, parse_prefix};
 use bailiwick_admin::import::{
-    ImportKind, LabelOptions, Layout, OptionSyntax, Provider, UserOptions,
+    DateOrder, ImportKind, LabelOptions, Layout, OptionSyntax, Provider, UserOptions,
 };
 use bailiwick_policy::ids::GroupId;
 use bailiwick_policy::report::list::GroupFilter;
@@ -60,6 +60,8 @@ struct RowOptions {
     /// Resumes the suspended users that the file lists as active.
     #[serde(default)]
     reactivate: bool,
+    /// For users, the order of day and month. By default it is inferred from the dates.
+    date_order: Option<DateOrder>,
     /// For stores, `HEADER` or `KEY=HEADER` keeps a column as a label.
     #[serde(default)]
     label: Vec<String>,
@@ -146,7 +148,11 @@ async fn import_csv(
         ImportedRows::Allocations => ImportKind::Allocations,
         ImportedRows::Users => ImportKind::Users,
     };
-    let users = UserOptions { provider: options.provider, reactivate: options.reactivate };
+    let users = UserOptions {
+        provider: options.provider,
+        reactivate: options.reactivate,
+        date_order: options.date_order,
+    };
     let labels = LabelOptions { named: options.label, all: options.all_labels };
     let (file, layout) = (call.body().clone(), Layout { users, labels, ..layout.parse()? });
     let plan = call.service().plan_import(call.caller(), org.clone(), kind, file, layout);
