@@ -16,6 +16,7 @@ use crate::console::effect::Effects;
 use crate::console::model::Cursor;
 use crate::console::stage::{Risk, summary};
 use crate::console::widgets::dialog::{Act, Confirm};
+use crate::console::widgets::form::suggest::rank;
 use crate::parse::{parse_default, parse_encoding, parse_switch};
 
 const TRIAL: QueryKey = QueryKey::Data(View::Import, 0);
@@ -35,6 +36,8 @@ pub struct Wizard {
     pane: u8,
     /// While a column's use is being chosen, the cursor in the list of columns.
     picking: Option<Cursor>,
+    /// The text by which the choices were last filtered.
+    search: String,
     /// `None` until the import is confirmed.
     progress: Option<Progress>,
 }
@@ -57,7 +60,6 @@ pub static SCREEN: Screen = Screen {
     refresh_derived,
     focus,
     pane: |model| (pane_mut(model), PREVIEW),
-    close: stop_picking,
     trail: |model| {
         let Some(args) = args(model) else { return vec!["Import".to_owned()] };
         let file = args.file.as_ref().and_then(|path| path.file_name()).unwrap_or_default();
@@ -146,6 +148,7 @@ fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> 
     model.requests.forget(TRIAL);
     model.requests.replies.remove(&TRIAL);
     model.panes.remove(&View::Import);
+    model.filters.remove(&View::Import);
     model.cursors.remove(&View::Import);
     go(model, View::Import);
     Ok(())
@@ -182,8 +185,25 @@ fn refresh_derived(model: &mut Model) {
         *pane_mut(model) = PREVIEW;
     }
     if pane(model) != model.import.pane {
-        (model.import.pane, model.import.picking) = (pane(model), None);
+        stop_picking(model);
+        model.import.pane = pane(model);
         model.cursors.remove(&View::Import);
+    }
+    if model.import.picking.is_some() {
+        follow_filter(model);
+    }
+}
+
+/// The filter takes the keys while the choices are open. Enter ends it, and Esc also removes it.
+fn follow_filter(model: &mut Model) {
+    match model.filters.get(&View::Import).map(|filter| filter.value().to_owned()) {
+        None => stop_picking(model),
+        Some(_) if !model.is_filtering => pick(model),
+        Some(search) if search != model.import.search => {
+            model.import.search = search;
+            model.cursors.remove(&View::Import);
+        }
+        Some(_) => {}
     }
 }
 
@@ -198,12 +218,17 @@ fn focus(model: &Model) -> Focus {
     }
 }
 
-/// What a column can be imported as.
+/// What a column can be imported as, the best match of the search first.
 fn choices(model: &Model) -> Vec<ColumnUse> {
     let Some(args) = args(model) else { return Vec::new() };
     let label = (args.kind == ImportKind::Stores).then_some(ColumnUse::Label);
     let fields = args.kind.columns().iter().map(|column| ColumnUse::Field(column.name));
-    [ColumnUse::Skip].into_iter().chain(label).chain(fields).collect()
+    let all = [ColumnUse::Skip].into_iter().chain(label).chain(fields);
+
+    let rank_of = |choice: &ColumnUse| rank(&model.import.search, &draw::use_name(*choice), "");
+    let mut matches: Vec<ColumnUse> = all.filter(|choice| rank_of(choice).is_some()).collect();
+    matches.sort_by_key(rank_of);
+    matches
 }
 
 fn select(model: &mut Model, _: &mut Effects) {
@@ -215,18 +240,10 @@ fn select(model: &mut Model, _: &mut Effects) {
             let at = choices.iter().position(|choice| Some(choice) == current).unwrap_or_default();
             model.import.picking = Some(cursor);
             model.cursors.insert(View::Import, Cursor { at, ..Cursor::default() });
+            model.filters.entry(View::Import).or_default();
+            model.is_filtering = true;
         }
-        (COLUMNS, Some(column), _) => {
-            let header = trial.columns.get(column.at).map(|(header, _)| header.clone());
-            if let Some(Subcommand::Import(args)) =
-                model.import.command.as_mut().map(|it| &mut *it.subcommand)
-            {
-                args.corrections
-                    .get_or_insert_default()
-                    .extend(header.zip(choices.get(cursor.at).copied()));
-            }
-            stop_picking(model);
-        }
+        (COLUMNS, Some(_), _) => pick(model),
         (_, _, Verdict::Missing(_)) => *pane_mut(model) = COLUMNS,
         (ROWS, _, Verdict::Faulty(..)) => model.notify(
             Tone::Warn,
@@ -238,10 +255,25 @@ fn select(model: &mut Model, _: &mut Effects) {
     }
 }
 
-fn stop_picking(model: &mut Model) -> bool {
-    let Some(cursor) = model.import.picking.take() else { return false };
+/// Imports the column as the selected choice.
+fn pick(model: &mut Model) {
+    let column = model.import.picking.and_then(|cursor| trial(model)?.columns.get(cursor.at));
+    let header = column.map(|(header, _)| header.clone());
+    let choice = choices(model).get(model.cursor(View::Import).at).copied();
+
+    let subcommand = model.import.command.as_mut().map(|command| &mut *command.subcommand);
+    if let Some(Subcommand::Import(args)) = subcommand {
+        args.corrections.get_or_insert_default().extend(header.zip(choice));
+    }
+    stop_picking(model);
+}
+
+fn stop_picking(model: &mut Model) {
+    let Some(cursor) = model.import.picking.take() else { return };
     model.cursors.insert(View::Import, cursor);
-    true
+    model.import.search.clear();
+    model.filters.remove(&View::Import);
+    model.is_filtering = false;
 }
 
 /// The number of objects in the file, as in `30 stores`.

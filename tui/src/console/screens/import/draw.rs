@@ -1,8 +1,9 @@
 //! Draws the steps of the import wizard.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_admin::import::ColumnUse;
+use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Modifier;
 
@@ -18,6 +19,8 @@ use crate::console::widgets::{chart, tabs};
 use crate::sentence::capitalised;
 
 pub(super) const TOO_LARGE: &str = "▲ The file is too large for a preview, so it may remove access";
+const WITHOUT_EMAILS: &str = "▲ To hire into a group whose rights you lack, do not set email \
+    addresses: under Columns, import them as User ID.";
 /// The different values that are shown of a column.
 const SAMPLES: usize = 4;
 /// The lines below the rows, for the selected fault.
@@ -87,10 +90,15 @@ fn status(model: &Model, trial: &Trial) -> TextLine {
     }
 }
 
-fn use_name(column_use: ColumnUse) -> String {
+pub(super) fn use_name(column_use: ColumnUse) -> String {
     match column_use {
         ColumnUse::Skip => "Not imported".to_owned(),
         ColumnUse::Label => "Label".to_owned(),
+        ColumnUse::Field("accessibleEntities") => "Store or place".to_owned(),
+        ColumnUse::Field("groupName") => "User group".to_owned(),
+        ColumnUse::Field("id") => "User ID".to_owned(),
+        ColumnUse::Field("externalId") => "External ID".to_owned(),
+        ColumnUse::Field("userRole") => "Designation".to_owned(),
         ColumnUse::Field(field) => {
             // The fields of users are in camel case.
             let spaced = |it: char| {
@@ -136,7 +144,7 @@ fn draw_choices(model: &Model, canvas: &mut Canvas<'_>, area: Rect, trial: &Tria
     // The tabs are drawn over the first line.
     let below = Rect { y: area.y + 1, height: area.height.saturating_sub(1), ..area };
     let inner = boxed(canvas, below, size, &format!("Import “{header}” as"));
-    Table::new("", TITLES, true).rows(
+    Table::new("Type to search", TITLES, true).rows(
         canvas,
         inner,
         &choices,
@@ -223,7 +231,11 @@ fn draw_preview(model: &Model, canvas: &mut Canvas<'_>, area: Rect, trial: &Tria
     match &valid.preview {
         None => lines.push((TOO_LARGE.to_owned(), theme.warn)),
         Some(PreviewReply { rejected: Some((_, rejection)), .. }) => {
-            lines.push((format!("✗ {}", rejection.message), theme.bad))
+            lines.push((format!("✗ {}", rejection.message), theme.bad));
+            let has_emails = trial.columns.iter().any(|(_, it)| *it == ColumnUse::Field("email"));
+            if has_emails && rejection.code == RejectionCode::DelegationExceedsOwn.as_str() {
+                lines.push((WITHOUT_EMAILS.to_owned(), theme.warn));
+            }
         }
         Some(preview) => {
             lines.push((describe_changes(preview), theme.text));
@@ -252,8 +264,10 @@ fn describe_changes(preview: &PreviewReply) -> String {
         return format!("Makes {}", counted(preview.changes_total, "change"));
     }
     let mut counts: BTreeMap<_, u64> = BTreeMap::new();
+    let mut seen = BTreeSet::new();
     for change in &preview.changes {
-        let Some(id) = change.id() else { continue };
+        // A new user who then joins a group is counted once.
+        let Some(id) = change.id().filter(|id| seen.insert(id.clone())) else { continue };
         let subject = id.clone().subject();
         let verb = match change.before {
             _ if subject != id => "updates the details of",
