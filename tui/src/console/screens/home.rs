@@ -3,6 +3,7 @@
 
 mod attention;
 mod content;
+mod first_steps;
 mod page;
 mod pane;
 
@@ -130,9 +131,10 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let Some(record) = &model.org_record else { return Ok(Vec::new()) };
     let org = Some(record.org.clone());
     let mut queries = Vec::from_iter(summary_query(model));
+    queries.extend(first_steps::queries(model));
+    queries.extend(super::followers::query(model));
     if model.sees_all() {
         queries.push(cluster::traffic_query(TRAFFIC, org.clone()));
-        queries.extend(super::followers::query(model));
         queries.push(Query::read(LINT, Read::Lint(org), Fresh::Every(LINT_EVERY_MS)));
     }
     Ok(queries)
@@ -181,6 +183,7 @@ fn selected(model: &Model) -> Option<Link> {
 fn open(model: &mut Model) {
     match selected(model) {
         Some(Link::Screen(view, filter)) => show_filtered(model, view, &filter),
+        Some(Link::Step(step)) => step.start(model),
         Some(Link::Lint) => {
             go(model, View::Lint);
         }

@@ -215,15 +215,16 @@ pub fn erase(model: &mut Model) {
 }
 
 pub fn new_group(model: &mut Model) {
-    let note = "Add access controls and members afterwards.";
+    let note = "Add members and rules afterwards.";
     let lines = [("name", ""), ("--description", ""), ("--audience", "employee")];
-    create(model, note, lines, |[name, description, audience]| {
+    let build = |[name, description, audience]: [FormEntry; 3]| {
         Ok(Subcommand::UserGroup(UserGroupVerb::Create {
             name: name.required()?,
             description: description.text.unwrap_or_default(),
             audience: audience.parse(parse_audience)?,
         }))
-    });
+    };
+    Form::command("New user group", note, &["user-group", "create"], lines, build).open(model);
 }
 
 pub fn edit_group(model: &mut Model) {

@@ -900,12 +900,7 @@ fn an_empty_cluster_says_what_to_do_first_and_an_org_is_created() {
     assert_eq!(driver.model.org.as_ref().map(|org| org.as_str()), Some("acme"));
     driver.press("1");
     let screen = driver.screen();
-    let steps = [
-        "set a default group: press 4 and B, then ",
-        "`bailiwick import zones FILE`",
-        "add stores: `bailiwick import stores FILE`",
-        "`bailiwick import tills FILE`",
-    ];
+    let steps = ["Import your stores", "Import your staff", "Add a first rule"];
     let places: Vec<_> = steps.iter().map(|step| screen.find(step)).collect();
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{screen}");
 }

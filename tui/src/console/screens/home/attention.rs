@@ -12,7 +12,6 @@ use super::pane::{Line, Link, Pane};
 use super::{LINT, SUMMARY, is_operator, summary};
 use crate::cli::cluster::{faults, quorum};
 use crate::console::screens::followers;
-use crate::console::screens::getting_started::next_steps;
 use crate::console::screens::prelude::*;
 
 type Issue = (Tone, String, Option<Link>);
@@ -38,7 +37,6 @@ pub fn pane(model: &Model) -> Pane {
         issues.extend(overview_issues(model, overview));
         issues.extend(schedule_issues(model, overview));
     }
-    issues.extend(next_steps(model).into_iter().map(|step| (Tone::Plain, step, None)));
     if let Some((_, Response::Lint(lint))) = model.requests.reply(LINT)
         && !lint.counts.is_empty()
     {
@@ -162,7 +160,7 @@ fn overview_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
         let ObjectId::Store(_, store) = &running.holder else { continue };
         let left = span_of(running.until.0.saturating_sub(model.wall_ms));
         let text = format!("break-glass: {store} has {} for another {left}", running.what);
-        warn(text, View::Stores, store.as_str());
+        warn(text, View::Allocate, store.as_str());
     }
     if break_glass.total > break_glass.items.len() as u64 {
         let text = format!("{} stores have break-glass access in all", count(break_glass.total));

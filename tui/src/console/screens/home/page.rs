@@ -4,7 +4,7 @@ use bailiwick_policy::report::overview::Overview;
 use bailiwick_rpc::api::OverviewReply;
 
 use super::pane::{GUTTER, Link, Pane};
-use super::{attention, content, summary};
+use super::{attention, content, first_steps, summary};
 use crate::console::screens::prelude::*;
 use crate::console::widgets::chart::Frame;
 
@@ -24,8 +24,12 @@ impl Page {
     pub fn new(model: &Model, area: Rect) -> Self {
         let mut page = Self { frame: Frame::fitting(area), panes: Vec::new(), charts: None };
         let loaded = summary(model).and_then(|reply| Some((reply, reply.summary.as_ref()?)));
+        let steps = first_steps::pane(model);
+        let is_set_up = steps.is_none();
+
         let rest = page.add_tiles(model, area, loaded.map(|(_, overview)| overview));
-        match (loaded, page.frame) {
+        let rest = steps.map_or(rest, |steps| page.add_first(rest, steps));
+        match (loaded.filter(|_| is_set_up), page.frame) {
             (Some((reply, overview)), Frame::Boxed) => page.add_wide(model, rest, reply, overview),
             (Some((reply, overview)), Frame::Rule) => {
                 page.add_compact(model, rest, reply, overview)
@@ -39,6 +43,14 @@ impl Page {
 
     pub fn links(&self) -> impl Iterator<Item = &Link> {
         self.panes.iter().flat_map(|(_, pane)| pane.links())
+    }
+
+    /// Adds a pane with all its lines, on which the cursor starts. Returns the area below it.
+    fn add_first(&mut self, area: Rect, pane: Pane) -> Rect {
+        let lines = u16::try_from(pane.lines.len()).unwrap_or_default();
+        let [own, rest] = split_top(area, self.frame.rows() + lines);
+        self.panes.insert(0, (own, pane));
+        rest
     }
 
     /// Adds a row of key figures. Returns the area below it.

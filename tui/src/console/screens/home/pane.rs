@@ -2,6 +2,7 @@
 
 use ratatui::style::Style;
 
+use super::first_steps::Step;
 use crate::console::mouse::Target;
 use crate::console::screens::prelude::{Canvas, Rect, TextLine, View};
 use crate::console::widgets::canvas::width;
@@ -20,6 +21,7 @@ pub enum Link {
     /// A screen with a filter.
     Screen(View, String),
     Lint,
+    Step(Step),
 }
 
 impl From<View> for Link {

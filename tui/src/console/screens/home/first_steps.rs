@@ -1,0 +1,134 @@
+//! The pane of Home that leads a new organisation through its stores, its people and a first rule.
+
+use bailiwick_admin::import::ImportKind;
+use bailiwick_policy::report::abilities::Ability;
+use bailiwick_rpc::api::{RowsRequest, RuleFilter};
+
+use super::pane::{Line, Link, Pane};
+use super::summary;
+use crate::console::abilities;
+use crate::console::screens::prelude::*;
+use crate::console::screens::{import, limits, user_forms};
+
+const ENDPOINTS: QueryKey = QueryKey::Data(View::Home, 10);
+const RULES: QueryKey = QueryKey::Data(View::Home, 11);
+const USER_GROUPS: QueryKey = QueryKey::Data(View::Home, 12);
+
+/// How long an organisation with stores counts as new. It may never need a rule.
+const NEW_FOR_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Step {
+    DefaultGroup,
+    Stores,
+    UserGroup,
+    Staff,
+    Rule,
+    OtherFile,
+}
+
+/// Several stores are imported only into an organisation with a default group (AG-26).
+const STEPS: [(Step, &str, &str); 6] = [
+    (Step::DefaultGroup, "Choose the tills' access", "a default access group, such as POS"),
+    (Step::Stores, "Import your stores", "Code, Name, Time zone, Tills"),
+    (Step::UserGroup, "Create a user group", "such as Cashiers"),
+    (Step::Staff, "Import your staff", "Name, Email, Store, Group, End date"),
+    (Step::Rule, "Add a first rule", "such as refunds of up to 50"),
+    (Step::OtherFile, "Import another file", "optional: zones (before stores) or endpoints"),
+];
+
+pub fn queries(model: &Model) -> Vec<Query> {
+    if !is_new(model) {
+        return Vec::new();
+    }
+    let first_row = |key, list| Query::rows(model, key, list, "").with(|query| query.limit = 1);
+    let mut rules = RowsRequest::new(model.org.clone(), RuleFilter::default(), model.at());
+    rules.max = 1;
+
+    vec![
+        first_row(ENDPOINTS, List::Endpoints { resource: None, class: None }),
+        first_row(USER_GROUPS, List::UserGroups),
+        Query::read(RULES, Read::Rules(rules), Fresh::OnChange),
+    ]
+}
+
+/// `None` once the organisation has stores, and a rule or an endpoint to decide on.
+pub fn pane(model: &Model) -> Option<Pane> {
+    let decides_nothing = [RULES, ENDPOINTS].iter().all(|key| has_rows(model, *key) == Some(false));
+    if !is_new(model) || (Step::Stores.is_done(model) && !decides_nothing) {
+        return None;
+    }
+
+    let lines = STEPS.iter().map(|(step, title, hint)| step.line(model, title, hint)).collect();
+    Some(Pane { title: "Getting started", note: "press enter on a step".to_owned(), lines })
+}
+
+impl Step {
+    pub fn start(self, model: &mut Model) {
+        match self {
+            Self::DefaultGroup => {
+                Picker::open(
+                    model,
+                    "Select the default access group",
+                    &[View::Groups],
+                    set_default,
+                );
+            }
+            Self::Stores => import::open_form(model, Some(ImportKind::Stores)),
+            Self::UserGroup => user_forms::new_group(model),
+            Self::Staff => import::open_form(model, Some(ImportKind::Users)),
+            Self::Rule => limits::new_rule(model),
+            Self::OtherFile => import::open_form(model, None),
+        }
+    }
+
+    fn is_done(self, model: &Model) -> bool {
+        match self {
+            Self::DefaultGroup => model.default_group().is_some(),
+            Self::Stores => model.org_counts.0 > 0,
+            Self::UserGroup => has_rows(model, USER_GROUPS) == Some(true),
+            Self::Staff => summary(model)
+                .and_then(|reply| reply.summary.as_ref())
+                .is_some_and(|overview| overview.users.standard > 0),
+            Self::Rule => has_rows(model, RULES) == Some(true),
+            Self::OtherFile => false,
+        }
+    }
+
+    /// A finished step cannot be selected, so the cursor moves on to the next one.
+    fn line(self, model: &Model, title: &str, hint: &str) -> Line {
+        let theme = &model.theme;
+        if self.is_done(model) {
+            return Line { label: (format!("✓ {title}"), theme.good), ..Line::default() };
+        }
+        Line {
+            label: (format!("· {title}"), theme.text),
+            link: Some(Link::Step(self)),
+            ..Line::plain(hint, theme.dim)
+        }
+    }
+}
+
+/// Whether the organisation is new, and the user may set it up.
+fn is_new(model: &Model) -> bool {
+    let Some(org) = &model.org_record else { return false };
+    let is_recent = model.wall_ms.saturating_sub(org.meta.created_at.0) < NEW_FOR_MS;
+    let may_set_up =
+        model.sees_all() && !model.read_only && abilities::has(model, Ability::EditOrg);
+    may_set_up && (is_recent || !Step::Stores.is_done(model))
+}
+
+/// `None` until the query is answered.
+fn has_rows(model: &Model, key: QueryKey) -> Option<bool> {
+    match model.requests.reply(key)? {
+        (_, Response::List(reply)) => Some(!reply.window.items.is_empty()),
+        (_, Response::Rules(reply)) => Some(!reply.rows.is_empty()),
+        _other => None,
+    }
+}
+
+fn set_default(model: &mut Model, item: &Item) {
+    let (Some(org), Item::Group { group, .. }) = (model.org.clone(), item) else { return };
+    let command = Command::SetDefault { org, group: Some(group.id.clone().into()), observe: false };
+    pipeline::stage(model, [Staged::new(format!("set the default to {}", group.name), command)]);
+}
