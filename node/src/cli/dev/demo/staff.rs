@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::UserId;
-use bailiwick_policy::object::UserType;
+use bailiwick_policy::model::memberships::EditMayAssign;
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{Audience, UserType};
 use bailiwick_policy::place::{Bounds, Place};
 
 use super::files;
@@ -93,7 +95,7 @@ pub(super) struct Person {
     pub place: Place,
     pub sets: &'static [&'static str],
     group: Option<&'static str>,
-    /// The user who hires and manages this person.
+    /// The user who manages this person.
     pub manager: &'static str,
 }
 
@@ -128,22 +130,23 @@ pub(super) fn generate() -> Result<Vec<Person>, BoxError> {
     Ok(staff)
 }
 
-/// Adds the zone admins, who then add their staff.
+/// Adds the zone admins and the staff, to whom the admins then assign their sets.
 pub(super) fn add(script: &mut Script, staff: &[Person]) -> Result<(), BoxError> {
     add_admins(script)?;
-    let mut by_manager: BTreeMap<&str, Vec<UserRow>> = BTreeMap::new();
+    let_admins_hire(script)?;
+
+    let mut rows = Vec::new();
     let mut by_group: BTreeMap<&str, Vec<UserId>> = BTreeMap::new();
     for person in staff {
-        let row = row(&person.id, &person.name, UserType::Standard, &person.place)?;
-        by_manager.entry(person.manager).or_default().push(row);
+        rows.push(row(&person.id, &person.name, UserType::Standard, &person.place)?);
         if let Some(group) = person.group {
             by_group.entry(group).or_default().push(person.id.clone());
         }
     }
-    for (manager, rows) in by_manager {
-        let command = Command::PutUsers { org: script.org.clone(), mode: PutMode::Import, rows };
-        script.push(manager, "staff list from payroll", command);
-    }
+    // `may-assign` would not cover a user whose email address an admin has chosen.
+    let import = Command::PutUsers { org: script.org.clone(), mode: PutMode::Import, rows };
+    script.push(OWNER, "staff list from payroll", import);
+
     let reasons = ["induction completed", "new starter", "requested by line manager", "new job"];
     for (person, reason) in staff.iter().zip(reasons.iter().cycle()) {
         let command = script.assign_sets(&person.id, Verb::Add, at(person.sets, &person.place));
@@ -165,6 +168,28 @@ fn add_admins(script: &mut Script) -> Result<(), BoxError> {
         let assign = script.assign_sets(&id, Verb::Add, at(ADMIN_SETS, &place));
         script.push(OWNER, "new zone admin", assign);
         script.sign_in(user, name)?;
+    }
+    Ok(())
+}
+
+fn let_admins_hire(script: &mut Script) -> Result<(), BoxError> {
+    let org = script.org.clone();
+    let create = Command::CreateUserGroup {
+        org: org.clone(),
+        name: "Zone admins".parse()?,
+        description: "Hire the cashiers of their zones".into(),
+        audience: Audience::Employee,
+    };
+
+    let admins = ZONE_ADMINS.iter().map(|(_, user, _)| user.parse::<UserId>());
+    let join = script.add_members("zone-admins", admins.collect::<Result<_, _>>()?, Bounds::ALWAYS);
+
+    let targets = vec!["cashiers".into()];
+    let request = EditMayAssign { group: "zone-admins".into(), verb: Verb::Add, targets };
+    let allow = Mutation::MayAssign { org, request }.into_command();
+
+    for command in [create, join, allow] {
+        script.push(OWNER, "zones hire their own cashiers", command);
     }
     Ok(())
 }

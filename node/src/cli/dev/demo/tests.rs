@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Envelope};
 use bailiwick_policy::decide::evaluate::decide;
 use bailiwick_policy::decide::request::{Ask, Request, Subject, Verdict};
@@ -9,6 +10,9 @@ use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::Outcome;
+use bailiwick_policy::report::built_ins::UnusedBuiltIns;
+use bailiwick_policy::report::lint;
+use bailiwick_policy::report::matrix::Viewpoint;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::CheckRequest;
@@ -82,6 +86,19 @@ fn the_demo_has_the_size_that_its_readme_states() {
 
     let request = Request::call(ORG, Subject::Till("north-7/t1"), "POST", "/v2/customers/42");
     assert_eq!(decide(&state, &request).reason.as_str(), "permit_default_group");
+}
+
+#[test]
+fn lint_finds_only_the_mistakes_that_the_readme_states() {
+    let state = demo();
+    let viewer = Viewer::of_actor(&state, &operator()).unwrap();
+    let viewpoint = Viewpoint { state: &state, viewer: &viewer };
+    let unused = UnusedBuiltIns::new(&ORG.parse().unwrap(), viewpoint, None);
+
+    let findings = lint::all_without(&state, &state.orgs[ORG], &unused);
+    let codes: Vec<&str> = findings.iter().map(|finding| &*finding.code).collect();
+    let unmapped = "endpoint_unmapped";
+    assert_eq!(codes, [unmapped, unmapped, unmapped, "role_inert"], "{findings:#?}");
 }
 
 #[test]
