@@ -205,12 +205,6 @@ pub struct AssignableGroups {
     pub targets: Vec<String>,
 }
 
-impl From<BundlesAddition> for MembersAddition {
-    fn from(addition: BundlesAddition) -> Self {
-        Self { addition, places: Vec::new() }
-    }
-}
-
 impl From<Bundles> for MembersRemoval {
     fn from(assignment: Bundles) -> Self {
         Self { assignment, places: Vec::new() }

@@ -10,8 +10,8 @@ use super::prelude::*;
 use super::records::{group_sets, permanent_places};
 use crate::cli::args::{
     ApplicationRoles, ApplicationVerb, Bundles, BundlesAddition, ControlsVerb, GroupSetsVerb,
-    KeyFlags, MembersVerb, Placed, Places, RolesVerb, SetsAddition, SetsVerb, UserFields,
-    UserGroupVerb, UserVerb, When, WidenWhen,
+    KeyFlags, MembersAddition, MembersRemoval, MembersVerb, Placed, Places, RolesVerb,
+    SetsAddition, SetsVerb, UserFields, UserGroupVerb, UserVerb, When, WidenWhen,
 };
 use crate::console::abilities;
 use crate::console::widgets::form::fields::REVOKE_NOW;
@@ -21,8 +21,8 @@ use crate::time::{parse_ahead, parse_until};
 /// The default of `user invite --ttl`.
 const INVITATION_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
-/// The lines of the forms that give a user a role or a membership.
-const ADDITION: [(&str, &str); 2] = [("--until", ""), ("--widen-to", "")];
+/// The lines of the forms that add a member to a user group.
+const MEMBERSHIP: [(&str, &str); 3] = [("--place", ""), ("--until", ""), ("--from", "")];
 
 pub fn new_user(model: &mut Model) {
     let note = "Assign permission sets and invite the user afterwards.";
@@ -181,19 +181,32 @@ pub fn take_set(model: &mut Model) {
 }
 
 pub fn join_group(model: &mut Model, group: &Item) {
+    let title = format!("Add to {}", name_of(group));
     let group = group.key();
     let words = ["user-group", "members", "add", &group.clone(), IT];
-    fill_for_users(model, "Add to a user group", "", &words, ADDITION, move |user, entries| {
-        let args = addition(group.clone(), &user, entries)?;
-        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args.into()))))
+    fill_for_users(model, &title, "", &words, MEMBERSHIP, move |user, entries| {
+        membership(group.clone(), &user, entries)
+    });
+}
+
+pub fn leave_group(model: &mut Model, group: &Item) {
+    let title = format!("Remove from {}", name_of(group));
+    let group = group.key();
+    let words = ["user-group", "members", "remove", &group.clone(), IT];
+    fill_for_users(model, &title, "", &words, [("--place", "")], move |user, [places]| {
+        let assignment = bundle(group.clone(), &user, None)?;
+        let args = MembersRemoval { assignment, places: places.parse_list(parse_place)? };
+        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Remove(args))))
     });
 }
 
 pub fn give_user_role(model: &mut Model, role: &Item) {
     let role = role.key();
     let words = ["user", "roles", "add", IT, &role.clone()];
-    fill_for_users(model, "Assign a role", "", &words, ADDITION, move |user, entries| {
-        let args = addition(user, &role, entries)?;
+    let lines = [("--until", ""), ("--widen-to", "")];
+    fill_for_users(model, "Assign a role", "", &words, lines, move |user, [until, widen_to]| {
+        let assignment = bundle(user, &role, Some(&until))?;
+        let args = BundlesAddition { assignment, widen_to: widen_to.parse_list(parse_place)? };
         Ok(Subcommand::User(UserVerb::Roles(RolesVerb::Add(args))))
     });
 }
@@ -295,9 +308,8 @@ pub fn take_group_set(model: &mut Model) {
 pub fn add_member(model: &mut Model, user: &Item) {
     let user = user.key();
     let words = ["user-group", "members", "add", IT, &user.clone()];
-    fill(model, "Add a member", "", &words, ADDITION, move |group, entries| {
-        let args = addition(group, &user, entries)?;
-        Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args.into()))))
+    fill(model, "Add a member", "", &words, MEMBERSHIP, move |group, entries| {
+        membership(group, &user, entries)
     });
 }
 
@@ -450,14 +462,18 @@ fn bundle(holder: String, name: &str, until: Option<&FormEntry>) -> Result<Bundl
     Ok(Bundles { holder, bundles: vec![name.to_owned()], when: When { from: None, until } })
 }
 
-/// Like [`bundle`], from the lines of [`ADDITION`].
-fn addition(
-    holder: String,
-    name: &str,
-    [until, widen_to]: [FormEntry; 2],
-) -> Result<BundlesAddition, String> {
-    let assignment = bundle(holder, name, Some(&until))?;
-    Ok(BundlesAddition { assignment, widen_to: widen_to.parse_list(parse_place)? })
+/// The subcommand for the lines of [`MEMBERSHIP`].
+fn membership(
+    group: String,
+    user: &str,
+    [places, until, from]: [FormEntry; 3],
+) -> Result<Subcommand, String> {
+    let mut assignment = bundle(group, user, Some(&until))?;
+    assignment.when.from = from.parse(parse_ahead)?;
+
+    let addition = BundlesAddition { assignment, widen_to: Vec::new() };
+    let args = MembersAddition { addition, places: places.parse_list(parse_place)? };
+    Ok(Subcommand::UserGroup(UserGroupVerb::Members(MembersVerb::Add(args))))
 }
 
 fn parse_widen_when(text: &str) -> Result<WidenWhen, &'static str> {

@@ -61,8 +61,18 @@ pub static USERS: Screen = Screen {
             "join-group",
             "+",
             "Add to group",
-            "Add the user to a user group",
+            "Add the user to a user group, or lend them to another store",
             pick_group,
+        )
+        .when(is_managed),
+        Binding::change(
+            "leave-group",
+            "ctrl-t",
+            "",
+            "Remove the user from a user group, or end a loan",
+            |model, _| {
+                Picker::open(model, "Select a user group", &[View::UserGroups], forms::leave_group)
+            },
         )
         .when(is_managed),
         Binding::change(

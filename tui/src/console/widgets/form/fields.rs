@@ -114,6 +114,14 @@ impl Field {
         if is_group_set && name == "set" {
             return field("Permission set", "The set to take away.", Kind::GroupSet);
         }
+        if name == "place" && words.get(1).is_some_and(|list| list == "members") {
+            let hint = if removes {
+                "Ends only the loan to these places. Empty ends the membership and all loans."
+            } else {
+                "For a loan: stores or zones. Empty means the user's own places."
+            };
+            return field("At", hint, Kind::Place).list();
+        }
         // A group's permission sets take places as a user's do, unlike its access controls.
         let noun = if is_group_set { "user" } else { noun };
         if name == "key ttl" && words.get(1).is_some_and(|verb| verb == "rotate-key") {
@@ -310,6 +318,12 @@ fn choice(noun: &str, name: &str) -> Option<Field> {
             "Reactivate",
             "For suspended users that the file lists as active.",
             &[("off", "they stay suspended"), ("on", "they are resumed")],
+        )
+        .extra(),
+        ("date order", "import") => one_of(
+            "Date order",
+            "For dates such as 01/02/2027. Empty infers it from the other dates.",
+            &[("dmy", "the day comes first"), ("mdy", "the month comes first")],
         )
         .extra(),
         ("with sets", "export") => one_of(

@@ -8,7 +8,7 @@ use super::{Form, suggest};
 use crate::console::model::Model;
 use crate::console::query::{Query, QueryKey};
 use crate::console::text_input::TextInput;
-use crate::time::{Direction, date_of, describe_end, parse_until};
+use crate::time::{Direction, date_of, describe_day, describe_end, parse_ahead, parse_until};
 
 /// The most IDs without a kind that are looked up for one form.
 const LOOKUPS_MAX: usize = 12;
@@ -165,7 +165,11 @@ pub fn problems(model: &Model, form: &Form) -> Vec<Option<String>> {
 pub fn meaning(model: &Model, form: &Form, at: usize) -> Option<String> {
     let text = canonical(model, form, at).ok().filter(|text| !text.is_empty())?;
     let now = Tick(model.wall_ms);
+    let is_start = form.lines.get(at).is_some_and(|(flag, _)| *flag == "--from");
     match form.field(at).kind {
+        Kind::Day(Direction::Future) if is_start => {
+            Some(format!("from {}", describe_day(parse_ahead(&text).ok()?.from(now), now)))
+        }
         Kind::Day(Direction::Future) => {
             Some(format!("until {}", describe_end(parse_until(&text).ok()?.from(now), now)))
         }
