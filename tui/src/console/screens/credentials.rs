@@ -148,7 +148,7 @@ pub(super) fn principal(model: &Model, credential: &Credential) -> Principal {
 
 fn expiry(model: &Model, item: &Item) -> Cell {
     match as_credential(item).and_then(|credential| credential.bounds.not_after) {
-        Some(end) => Cell::sorted_by(styled::date(model.wall_ms, end), end.0),
+        Some(end) => Cell::sorted_by(styled::end_date(model.wall_ms, end), end.0),
         None => Cell::new("·", model.theme.dim),
     }
 }

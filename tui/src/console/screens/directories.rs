@@ -192,9 +192,9 @@ fn key_expiry(model: &Model, item: &Item) -> Cell {
     let Some(row) = reported(model, item) else { return unknown(model) };
     match row.summary.keys.first().map(|newest| newest.until) {
         Some(Some(until)) if styled::is_soon(model.wall_ms, until) => {
-            Cell::new(styled::date(model.wall_ms, until), model.theme.warn)
+            Cell::new(styled::end_date(model.wall_ms, until), model.theme.warn)
         }
-        Some(Some(until)) => Cell::sorted_by(styled::date(model.wall_ms, until), until.0),
+        Some(Some(until)) => Cell::sorted_by(styled::end_date(model.wall_ms, until), until.0),
         Some(None) => Cell::new("never", model.theme.dim),
         None => Cell::new("no valid key", model.theme.warn),
     }

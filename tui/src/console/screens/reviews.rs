@@ -240,7 +240,7 @@ fn cells(model: &Model, summary: &ReviewSummary) -> Row {
         progress_bar(model, summary.progress),
         Cell::from(count(summary.progress.undecided)),
         Cell::from(count(summary.progress.revoked)),
-        Cell::from(review.due.map(|due| styled::date(model.wall_ms, due)).unwrap_or_default()),
+        Cell::from(review.due.map(|due| styled::end_date(model.wall_ms, due)).unwrap_or_default()),
         Cell::from(&*review.name),
     ])
 }

@@ -106,8 +106,13 @@ pub fn date_and_time(tick: Tick) -> String {
     format!("{day} {year} {time} UTC")
 }
 
+/// The date on which a period ends. One that ends at midnight is named by its last day.
+pub fn end_date(now_ms: u64, end: Tick) -> String {
+    date(now_ms, Tick(end.0.saturating_sub(1)))
+}
+
 /// `26 Mar`, with the year if the date is more than half a year away.
-pub fn date(now_ms: u64, tick: Tick) -> String {
+fn date(now_ms: u64, tick: Tick) -> String {
     let (day, year, _) = date_parts(tick);
     if now_ms.abs_diff(tick.0) > 183 * DAY_MS { format!("{day} {year}") } else { day }
 }
@@ -122,7 +127,7 @@ pub fn period(now_ms: u64, bounds: Bounds) -> String {
     let start = bounds.not_before.filter(|start| start.0 > now_ms);
     let start = start.map(|start| format!("from {}", date(now_ms, start)));
     let end = bounds.not_after.map(|end| {
-        format!("{} {}", if end.0 > now_ms { "until" } else { "expired" }, date(now_ms, end))
+        format!("{} {}", if end.0 > now_ms { "until" } else { "expired" }, end_date(now_ms, end))
     });
     start.into_iter().chain(end).collect::<Vec<_>>().join(" ")
 }

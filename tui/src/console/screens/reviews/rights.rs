@@ -393,7 +393,9 @@ fn cells(model: &Model, item: &ReviewItem, staged: Option<&Verdict>) -> Row {
         }),
         last_use,
         decision,
-        Cell::from(right.until.map(|until| styled::date(model.wall_ms, until)).unwrap_or_default()),
+        Cell::from(
+            right.until.map(|until| styled::end_date(model.wall_ms, until)).unwrap_or_default(),
+        ),
         Cell::from(right.decision.as_ref().map_or("", |decision| &*decision.by)),
     ];
     Row { cells, marked: model.review.marks.contains(&mark_of(item)), changed: staged.is_some() }
@@ -417,8 +419,9 @@ fn footer(model: &Model) -> Vec<TextLine> {
     let Some(right) = current(model).map(ReviewRight::from) else { return lines };
     let mut facts = vec![format!("{} of user:{}", right.right_name, right.user)];
     facts.push(right.describe_places());
-    facts
-        .extend(right.until.map(|until| format!("until {}", styled::date(model.wall_ms, until.0))));
+    facts.extend(
+        right.until.map(|until| format!("until {}", styled::end_date(model.wall_ms, until.0))),
+    );
     facts.push(right.details.to_string());
     facts.retain(|fact| !fact.is_empty());
     lines.push((facts.join(" · "), theme.accent));

@@ -1,7 +1,6 @@
 //! Draws the rights grid: a summary of the subject, the outline, and the selected right in full.
 
 use bailiwick_policy::access::Class;
-use bailiwick_policy::ids::Tick;
 use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::permission::Action;
@@ -285,12 +284,11 @@ fn draw_right(model: &Model, canvas: &mut Canvas<'_>, y: u16, columns: &Columns,
 
 fn until(model: &Model, bounds: Bounds) -> TextLine {
     let (theme, now_ms) = (&model.theme, model.wall_ms);
-    // The end is exclusive, so a right that ends at midnight last holds on the day before.
-    match bounds.not_after.map(|end| Tick(end.0.saturating_sub(1))) {
+    match bounds.not_after {
         Some(end) if styled::is_soon(now_ms, end) => {
-            (format!("▲ {}", styled::date(now_ms, end)), theme.warn)
+            (format!("▲ {}", styled::end_date(now_ms, end)), theme.warn)
         }
-        Some(end) => (styled::date(now_ms, end), Style::new()),
+        Some(end) => (styled::end_date(now_ms, end), Style::new()),
         None => ("·".to_owned(), theme.dim),
     }
 }
