@@ -18,6 +18,7 @@ use super::document::reads_stdin;
 use super::exit::{CliError, Exit};
 use super::import::trial::{self, Trial};
 use super::import::{self, Tried};
+pub use super::invitation::Invitation;
 use super::invocation::Invocation;
 use super::out::{Out, to_lines};
 use super::render::Report;
@@ -61,8 +62,27 @@ pub struct Change {
     pub warnings: Vec<String>,
     /// The reason for the audit log.
     pub reason: Option<String>,
-    /// The secret that the change registers, and its description.
-    pub secret: Option<(String, Token)>,
+    /// The secret that the change registers.
+    pub secret: Option<Secret>,
+}
+
+/// A token, key or code that the console shows once.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Secret {
+    pub description: String,
+    pub token: Token,
+    pub is_invitation: bool,
+    /// The message that can deliver an invitation's code.
+    pub mail: Option<Box<Invitation>>,
+}
+
+impl From<NewSecret> for Secret {
+    fn from(secret: NewSecret) -> Self {
+        let description = secret.description();
+        let is_invitation = matches!(secret.purpose, Purpose::Invitation { .. });
+        let mail = if let Purpose::Invitation { mail, .. } = secret.purpose { mail } else { None };
+        Self { description, token: secret.token, is_invitation, mail }
+    }
 }
 
 /// Answers a request without changing anything in the cluster.
@@ -213,15 +233,11 @@ async fn plan_change<A: Api>(api: &A, request: &Request) -> Result<Change, CliEr
     let Invocation { subcommand, common, .. } = &request.command;
     let context = context(api, request, common)?;
     let (Plan { commands, warnings, .. }, secret) = dispatch::plan_of(&context, subcommand).await?;
-    if let Some(NewSecret { purpose: Purpose::Invitation { mail: Some(_), .. }, .. }) = secret {
-        let message = "the console shows the code and cannot mail it: use --send in a shell";
-        return Err(CliError::Usage(message.to_owned()));
-    }
     if let Some(NewSecret { purpose: Purpose::Followers { .. }, .. }) = secret {
         let message = "the console shows one key at a time: run this in a shell";
         return Err(CliError::Usage(message.to_owned()));
     }
-    let secret = secret.map(|secret| (secret.description(), secret.token));
+    let secret = secret.map(Secret::from);
     let mentioned = commands.iter().flat_map(sentence::mentioned).collect();
     let names = sentence::look_up(api, mentioned, &request.at).await;
     Ok(Change { commands, names, warnings, reason: common.reason.clone(), secret })

@@ -9,8 +9,8 @@ use bailiwick_rpc::tls::read_certificates;
 use bailiwick_rpc::token::Token;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use lettre::message::Attachment;
 use lettre::message::header::ContentType;
+use lettre::message::{Attachment, Mailbox};
 
 use super::args::Smtp;
 use super::commands::ms;
@@ -23,9 +23,13 @@ use crate::api::Api;
 const PEM_LINE_BYTES: usize = 48;
 
 /// A message that lacks only the code.
-pub(crate) struct Invitation {
-    mailer: Mailer,
-    mail: Mail,
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Invitation {
+    smtp: Smtp,
+    to: Mailbox,
+    subject: String,
+    lines: Vec<String>,
+    ca_pem: String,
 }
 
 impl Invitation {
@@ -36,7 +40,8 @@ impl Invitation {
         id: UserId,
         lifetime: Duration,
     ) -> Result<Self, CliError> {
-        let (mailer, org) = (Mailer::new(smtp)?, context.org().await?);
+        Mailer::new(smtp)?;
+        let org = context.org().await?;
         let found =
             context.get_at(ObjectId::User(org.clone(), id.clone()), context.at_for_change());
         let Item::User { user } = found.await?.0 else {
@@ -67,22 +72,29 @@ impl Invitation {
                     .to_owned(),
             );
         }
-        let ca = Attachment::new("ca.pem".to_owned())
-            .body(ca_pem(context.api)?, ContentType::TEXT_PLAIN);
-        let mail = Mail {
+        Ok(Self {
+            smtp: smtp.clone(),
             to: mailbox(user.name.as_str(), email).map_err(CliError::Local)?,
             subject: format!("Your invitation to Bailiwick ({org})"),
             lines,
-            attachment: Some(ca),
-        };
-        Ok(Self { mailer, mail })
+            ca_pem: ca_pem(context.api)?,
+        })
+    }
+
+    pub fn address(&self) -> String {
+        self.to.email.to_string()
     }
 
     /// Returns the address to which the code went, or the error's message.
-    pub(super) async fn send(mut self, code: &Token) -> Result<String, String> {
-        let address = self.mail.to.email.to_string();
-        self.mail.lines.extend([String::new(), format!("    {}", code.reveal())]);
-        self.mailer.send(self.mail).await.map_err(|error| error.message().to_owned())?;
+    pub async fn send(self, code: &Token) -> Result<String, String> {
+        let address = self.address();
+        let Self { smtp, to, subject, mut lines, ca_pem } = self;
+        lines.extend([String::new(), format!("    {}", code.reveal())]);
+        let ca = Attachment::new("ca.pem".to_owned()).body(ca_pem, ContentType::TEXT_PLAIN);
+
+        let mailer = Mailer::new(&smtp).map_err(|error| error.to_string())?;
+        let mail = Mail { to, subject, lines, attachment: Some(ca) };
+        mailer.send(mail).await.map_err(|error| error.message().to_owned())?;
         Ok(address)
     }
 }

@@ -25,12 +25,13 @@ use bailiwick_rpc::call::{
     FollowerRequest, FollowersReply, FollowersRequest, ScheduleObjectsReply,
     ScheduleObjectsRequest, SummariesRequest, TenuresReply, ZoneGroupsReply, ZoneGroupsRequest,
 };
+use bailiwick_rpc::token::Token;
 use crossterm::event::Event;
 
 use super::query::Ticket;
 use super::screens::rights::FullRights;
 use crate::api::{CallError, Health, SubmitOutcome};
-use crate::cli::answer::{Answer, Request};
+use crate::cli::answer::{Answer, Invitation, Request};
 use crate::cli::exit::Exit;
 use crate::sentence::Names;
 
@@ -190,6 +191,8 @@ pub enum Effect {
     },
     /// Run a confirmed import or cluster operation. It reports its progress.
     Run(Request),
+    /// Mail an invitation with its code.
+    Mail(Box<Invitation>, Token),
     Copy(String),
     /// Write the screen to a file.
     Dump,
@@ -228,6 +231,8 @@ pub enum Msg {
         result: Result<OutcomeReply, CallError>,
     },
     Health(Health),
+    /// The address to which `Effect::Mail` has sent the code, or why it failed.
+    Mailed(Result<String, String>),
     /// A line of progress from `Effect::Run`.
     Progress(String),
     /// The import of `Effect::Run` has applied this many batches.

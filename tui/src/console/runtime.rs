@@ -252,6 +252,11 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
                         Msg::Ended(ended.map_err(|trouble| trouble.to_string()))
                     }));
                 }
+                Effect::Mail(invitation, code) => {
+                    self.writes.spawn(send_result(answers, async move {
+                        Msg::Mailed(invitation.send(&code).await)
+                    }));
+                }
                 Effect::Copy(text) => self.host.copy(&text),
                 Effect::Dump => {
                     // A dialog with a token may have opened since the key was pressed. The token

@@ -180,13 +180,17 @@ pub fn left_open(model: &Model) -> Vec<String> {
     let mut told: Vec<String> = model
         .secrets
         .iter()
-        .map(|(what, token)| format!("the {what}: {}", token.reveal()))
+        .map(|secret| format!("the {}: {}", secret.description, secret.token.reveal()))
         .collect();
     for staged in &model.stage.edits {
         if let Some(id) = staged.phase.request() {
             told.push(format!("the outcome of request {id} is unknown: {}", staged.title()));
-            told.extend(staged.secret.as_ref().map(|(what, token)| {
-                format!("if the change was applied, the {what}: {}", token.reveal())
+            told.extend(staged.secret.as_ref().map(|secret| {
+                format!(
+                    "if the change was applied, the {}: {}",
+                    secret.description,
+                    secret.token.reveal()
+                )
             }));
         }
     }

@@ -65,6 +65,12 @@ pub fn update(model: &mut Model, msg: Msg) -> Effects {
         Msg::Progress(line) => model.jobs.lines.push((Tone::Plain, line)),
         Msg::Batches(applied) => super::screens::import::on_batches(model, applied),
         Msg::Ended(result) => answers::on_ended(model, result),
+        Msg::Mailed(Ok(address)) => {
+            model.notify(Tone::Good, format!("mailed the code to {address}"))
+        }
+        Msg::Mailed(Err(error)) => {
+            model.notify(Tone::Bad, format!("the code was not mailed: {error}"))
+        }
         Msg::Health(health) => on_health(model, health),
     }
     release(model, &mut fx);

@@ -13,13 +13,11 @@ use crate::cli::args::{
     KeyFlags, MembersAddition, MembersRemoval, MembersVerb, Placed, Places, RolesVerb,
     SetsAddition, SetsVerb, UserFields, UserGroupVerb, UserVerb, When, WidenWhen,
 };
+use crate::cli::invocation::Parsed;
 use crate::console::abilities;
 use crate::console::widgets::form::fields::REVOKE_NOW;
 use crate::parse::{parse_audience, parse_lifetime, parse_place, parse_switch, parse_user_type};
 use crate::time::{parse_ahead, parse_until};
-
-/// The default of `user invite --ttl`.
-const INVITATION_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// The lines of the forms that add a member to a user group.
 const MEMBERSHIP: [(&str, &str); 3] = [("--place", ""), ("--until", ""), ("--from", "")];
@@ -211,16 +209,28 @@ pub fn give_user_role(model: &mut Model, role: &Item) {
     });
 }
 
+/// Also prepares the email, if the user has an address and a mail server is configured.
 pub fn invite(model: &mut Model) {
-    ask(model, &["user", "invite", IT], |id| {
-        Subcommand::User(UserVerb::Invite {
-            id,
-            lasts: INVITATION_LIFETIME,
-            code_out: None,
-            send: false,
-            smtp: Default::default(),
-        })
-    });
+    let Some(item @ Item::User { user }) = record(model) else { return };
+    let about = id(item);
+
+    // The parser reads the mail settings from the environment.
+    let words = ["user", "invite", user.id.as_str()].map(str::to_owned).to_vec();
+    let mut command = match Invocation::parse(words) {
+        Ok(Parsed::Command(command)) => command,
+        Ok(Parsed::Help(_)) => return,
+        Err(error) => return model.notify(Tone::Bad, error.to_string()),
+    };
+
+    if let Subcommand::User(UserVerb::Invite { send, smtp, .. }) = &mut *command.subcommand
+        && smtp.smtp.is_some()
+        && smtp.mail_from.is_some()
+        && user.more().email.is_some()
+    {
+        *send = true;
+        command.words.push("--send".to_owned());
+    }
+    command_line::ask(model, command, about, None);
 }
 
 pub fn erase(model: &mut Model) {

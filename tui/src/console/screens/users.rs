@@ -95,7 +95,7 @@ pub static USERS: Screen = Screen {
             "invite",
             "K",
             "Invite",
-            "Invite the user: create a one-time `bailiwick login` code",
+            "Invite the user: create a one-time `bailiwick login` code to copy or email",
             |model, _| forms::invite(model),
         )
         .when(is_one_managed),

@@ -22,16 +22,12 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, StoreCode, Z
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{PreviewReply, RejectionBody};
-use bailiwick_rpc::token::Token;
 use serde_bytes::ByteBuf;
 
+pub use crate::cli::answer::Secret;
 pub use baseline::Baseline;
 pub use draft::{Bundle, CellEdit, Cells, GroupLabel, Staged};
 pub use risk::Risk;
-
-/// A new token, key or code, with its description. It is shown once and then forgotten; the cluster
-/// knows only its hash.
-pub type Secret = (String, Token);
 
 /// Identifies a staged edit for as long as the console runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -232,6 +232,7 @@ impl Driver {
                 self.send(Msg::Ended(ended.map_err(|trouble| trouble.to_string())));
                 self.wake();
             }
+            Effect::Mail(invitation, _) => self.send(Msg::Mailed(Ok(invitation.address()))),
             Effect::Copy(text) => self.copied.push(text),
             Effect::Dump | Effect::Redraw | Effect::CaptureMouse(_) | Effect::Suspend => {}
         }

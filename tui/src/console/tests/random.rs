@@ -163,6 +163,7 @@ fn carry(driver: &mut Driver, effect: Effect) {
         Effect::Cancel(_)
         | Effect::Copy(_)
         | Effect::Dump
+        | Effect::Mail(..)
         | Effect::Redraw
         | Effect::CaptureMouse(_)
         | Effect::Suspend => {}
