@@ -23,6 +23,7 @@ mod looped;
 mod matrices;
 mod oversight_jobs;
 mod people;
+mod people_jobs;
 mod preview_jobs;
 mod races;
 mod random;

@@ -46,25 +46,6 @@ fn sets(driver: &Driver, user: &str) -> Vec<String> {
 }
 
 #[test]
-fn job_a_manager_moves_next_monday() {
-    for mut driver in owner_and_zone_admin() {
-        find(&mut driver, "tess");
-        driver.press("m enter").type_text("north-8").press("enter p");
-        assert_shows(&driver, &["Move Tess Lowe from"], &["--"]);
-        driver.press("@").type_text("next monday").press("enter enter").seconds(1);
-        assert_shows(&driver, &["Schedule: Move Tess Lowe"], &[]);
-        driver.press("enter y").seconds(1);
-        assert_eq!(driver.world.org(ORG).records.schedules().count(), 1, "{}", driver.screen());
-        assert_eq!(sets(&driver, "tess"), ["store-desk@store:north-4"]);
-
-        find(&mut driver, "tess");
-        driver.press("m enter").type_text("north-8").press("enter");
-        apply(&mut driver);
-        assert_eq!(sets(&driver, "tess"), ["store-desk@store:north-8"]);
-    }
-}
-
-#[test]
 fn a_set_that_an_edit_leaves_behind_is_announced_marked_and_linted() {
     let mut driver = Driver::over(shop());
     driver.press("!").type_text("user edit tess --place store:east-1").press("enter p");
