@@ -136,7 +136,7 @@ pub fn move_users(model: &mut Model) {
 
 pub fn give_set(model: &mut Model, set: &Item) {
     let (title, set) = (format!("Assign {}", name_of(set)), set.key());
-    let (note, places, widen) = if model.marks(View::Users).is_empty() {
+    let (note, places, widen) = if super::marks::in_effect(model).is_empty() {
         ("", permanent_places(model), "auto")
     } else {
         let places: Vec<String> =

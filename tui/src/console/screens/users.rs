@@ -114,7 +114,7 @@ pub static USERS: Screen = Screen {
         UNMARK,
         Binding::change(
             "erase",
-            "Z",
+            "",
             "Erase",
             "Permanently erase the suspended user's personal data, with a preview",
             |model, _| forms::erase(model),
@@ -373,7 +373,7 @@ fn is_managed(model: &Model) -> Result<(), &'static str> {
 }
 
 fn is_one_managed(model: &Model) -> Result<(), &'static str> {
-    if model.marks(View::Users).is_empty() {
+    if marks::in_effect(model).is_empty() {
         is_managed(model)
     } else {
         Err("this applies to one user: press u to clear the marks")

@@ -5,6 +5,7 @@ use bailiwick_rpc::api::OverviewReply;
 
 use super::pane::{GUTTER, Link, Pane};
 use super::{attention, content, first_steps, summary};
+use crate::console::abilities;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::chart::Frame;
 
@@ -38,7 +39,17 @@ impl Page {
                 page.add_column(rest, vec![attention::pane(model), content::recent_changes(model)]);
             }
         }
+        page.unlink_forbidden(model);
         page
+    }
+
+    fn unlink_forbidden(&mut self, model: &Model) {
+        for line in self.panes.iter_mut().flat_map(|(_, pane)| &mut pane.lines) {
+            if matches!(&line.link, Some(Link::Screen(view, _)) if !abilities::may_open(model, *view))
+            {
+                line.link = None;
+            }
+        }
     }
 
     pub fn links(&self) -> impl Iterator<Item = &Link> {
