@@ -189,7 +189,7 @@ const KEYS: &[Binding] = &[
     .rowless(),
     Binding::new(
         "before",
-        "B",
+        "@",
         "Previous",
         "Compare with the previous version (repeat for older ones)",
         load_earlier_version,

@@ -485,7 +485,7 @@ fn another_sheet_is_not_out_of_date_because_of_the_one_before() {
     let mut driver = Driver::settled();
     driver.press("4 end enter");
     driver.world.down.set(Some(CallError::NoNode("no node answered".to_owned())));
-    driver.press("B");
+    driver.press("@");
     assert!(driver.screen().contains("▲ refresh failed"), "{}", driver.screen());
     driver.world.down.set(None);
     driver.press("g").type_text("pop").press("enter");

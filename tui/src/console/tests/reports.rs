@@ -133,7 +133,7 @@ fn the_audit_shows_before_and_after_and_undoes_what_others_did() {
 fn a_sheet_beside_another_shows_where_only_their_endpoints_differ() {
     let mut driver = Driver::settled();
     narrowed(&mut driver);
-    driver.press("B");
+    driver.press("@");
     assert!(driver.screen().contains("Read+Write ◑ | Read+Write"), "{}", driver.screen());
 }
 

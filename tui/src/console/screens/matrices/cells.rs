@@ -245,7 +245,7 @@ pub fn legend(model: &Model, loaded: &Loaded) -> Vec<(String, Style, &'static st
     let (held, inactive) =
         (item("✓", theme.good, "granted"), item("◌", theme.warn, "not in effect"));
     let actions = Action::ALL.map(|action| {
-        (action.letter().to_string(), action_style(theme, action), describe::action(action))
+        (action.letter().to_string(), action_style(theme, action), styled::action_name(action))
     });
     let summary = item("2/5", theme.good, "rows with a grant");
     match loaded.kind() {

@@ -3,7 +3,7 @@
 use bailiwick_policy::access::Levels;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::moment::{describe_day, describe_end};
-use bailiwick_policy::permission::{Action, Actions};
+use bailiwick_policy::permission::Actions;
 use bailiwick_policy::report::matrix::{
     Access, CellValue, Fraction, Heading, HeadingKind, MatrixKind, NamedPlace, Source,
 };
@@ -56,21 +56,11 @@ pub fn staged_access(kind: MatrixKind, bits: u8) -> Access {
     }
 }
 
-pub fn action(action: Action) -> &'static str {
-    match action {
-        Action::View => "View",
-        Action::Create => "Create",
-        Action::Edit => "Edit",
-        Action::Delete => "Delete",
-        Action::Approval => "Approve",
-    }
-}
-
 pub fn access(access: Access) -> String {
     match access {
         Access::None => "No access".to_owned(),
         Access::Levels(levels) => levels.to_string(),
-        Access::Actions(actions) => actions.each().map(action).collect::<Vec<_>>().join(", "),
+        Access::Actions(actions) => styled::action_names(actions),
         Access::Held => "Granted".to_owned(),
         Access::Implied => "Implied".to_owned(),
         Access::Inactive => "Assigned, but not in effect".to_owned(),

@@ -235,7 +235,7 @@ fn action_line(model: &Model, canvas: &mut Canvas<'_>, area: Rect, at: Located<'
             _ if at.row.offered.is_some_and(|offered| offered.has(action)) => ("·", theme.text),
             _ => ("×", theme.dim),
         };
-        let name = describe::action(action);
+        let name = styled::action_name(action);
         spans.push(if action == on {
             Span::styled(format!("[{sign} {name}]"), theme.cursor)
         } else {
