@@ -2,9 +2,6 @@
 
 use std::collections::BTreeMap;
 
-/// The start of the warning about followers that a change does not reach.
-pub const UNREACHABLE: &str = "this change cannot reach";
-
 /// Joins the warnings that differ only in their first user or store, and names at most `named_max`
 /// of the others. A node may send only examples, so the rest is not counted.
 pub fn grouped(warnings: &[String], named_max: usize) -> Vec<String> {

@@ -16,6 +16,9 @@ use bailiwick_rpc::call::{FollowersReply, UndeliveredRequest};
 use super::{leftovers, list_visible};
 use crate::{Context, Read};
 
+/// The start of a [`warning`]. Warnings have no codes, so clients recognise it by this text.
+pub const UNREACHABLE: &str = "this change cannot reach";
+
 impl Read for UndeliveredRequest {
     async fn serve(self, cx: Context) -> Result<FollowersReply, Error> {
         let snapshot = cx.snapshot(&At::Linearizable).await?;
@@ -90,7 +93,7 @@ pub fn warning(rows: &[FollowerRow]) -> Option<String> {
     }
 
     let count = counted(rows.len() as u64, "follower");
-    let warning = format!("this change cannot reach {count} now: {}", names.join(", "));
+    let warning = format!("{UNREACHABLE} {count} now: {}", names.join(", "));
     Some(match rows.iter().filter_map(|row| row.decides_until).max() {
         Some(end) => format!("{warning}; the old policy can apply there until {}", moment(end)),
         None => warning,

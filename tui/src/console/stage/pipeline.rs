@@ -13,6 +13,7 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
 use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::stored::Stored;
+use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, RejectionBody, SubmitReply, SubmitRequest,
 };
@@ -28,7 +29,7 @@ use crate::console::screen::{View, travel};
 use crate::console::widgets::canvas::TextLine;
 use crate::console::widgets::dialog::{Act, Confirm, Overlay};
 use crate::show::object_of;
-use crate::show::warnings::{UNREACHABLE, grouped};
+use crate::show::warnings::grouped;
 
 /// Milliseconds before an unknown outcome is asked for the first time, and the longest pause
 /// between later questions.

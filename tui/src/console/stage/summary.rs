@@ -9,6 +9,7 @@ use bailiwick_policy::impact::{
 };
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
+use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
@@ -18,7 +19,7 @@ use crate::console::widgets::canvas::TextLine;
 use crate::irreversible::{ends_sign_in, is_irreversible};
 use crate::sentence::capitalised;
 use crate::show::impact::{self, Listed};
-use crate::show::warnings::{UNREACHABLE, grouped};
+use crate::show::warnings::grouped;
 use crate::show::{change_lines, changes_lines, highlights};
 
 /// The classes of stores, or of people, that the short form describes.
