@@ -1,11 +1,13 @@
 //! Draws the rights grid: a summary of the subject, the outline, and the selected right in full.
 
 use bailiwick_policy::access::Class;
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::rights::{AppliedGroup, Basis, Rights};
+use bailiwick_policy::temporary_places::has_time_left;
 use ratatui::style::Style;
 
 use super::outline::{Cells, Extent, Line, Widths};
@@ -106,8 +108,9 @@ fn summary(model: &Model, FullRights { rights, placements, .. }: &FullRights) ->
         let all = all.map(|it| styled::temporary_place(model.wall_ms, &it.place, it.bounds));
         lines.push((format!("Temporary: {}", all.collect::<Vec<_>>().join(", ")), theme.text));
     }
-    if !placements.is_empty() {
-        let all = Vec::from_iter(placements.iter().map(|it| describe_placement(model, it)));
+    let running = placements.iter().filter(|it| has_time_left(it.bounds, Tick(model.wall_ms)));
+    let all = Vec::from_iter(running.map(|it| describe_placement(model, it)));
+    if !all.is_empty() {
         lines.push((all.join(" · "), theme.accent));
     }
     lines.extend(rights.group.as_ref().map(|group| describe_group(model, group)));
