@@ -31,9 +31,7 @@ pub static SCREEN: Screen = Screen {
     // Named fields would describe each visible store as JSON, for every frame.
     fields: &[
         own(text("store", 12, 20, 0), |_, item| item.key().into()),
-        own(text("name", 16, 32, 3), |_, item| {
-            as_store(item).map_or("", |store| store.name.as_str()).into()
-        }),
+        own(text("name", 16, 32, 3), name_cell),
         own(text("zone", 7, 14, 2), zone),
         own(text("concept", 11, 14, 5), |_, item| {
             as_store(item)
@@ -234,6 +232,16 @@ fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     };
     let line = parts.into_iter().flatten().collect::<Vec<_>>().join(" · ");
     canvas.text((area.x + 1, area.y), area.width.saturating_sub(1), &line, style);
+}
+
+/// Marks a closed store, because a narrow terminal has no room for the status.
+fn name_cell(model: &Model, item: &Item) -> Cell {
+    let name = as_store(item).map_or("", |store| store.name.as_str());
+    if item.is_active() == Some(false) {
+        Cell::new(format!("✗ {name}"), model.theme.warn)
+    } else {
+        name.into()
+    }
 }
 
 /// The zone of a store, or the one that it is to be moved to.

@@ -242,7 +242,7 @@ fn refresh_derived(model: &mut Model) {
 
 fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     const COLUMNS: &[Column] = &[
-        text("place", 24, 60, 0),
+        text("place", 24, 36, 0),
         text("name", 14, 40, 3),
         text("contains", 20, 34, 2),
         text("status", 10, 12, 1),

@@ -65,7 +65,7 @@ fn an_action_in_an_open_record_leaves_the_marked_stores_alone() {
     let org = driver.world.org(ORG);
     let suspended = org.stores.values().filter(|store| !store.active);
     assert_eq!(Vec::from_iter(suspended.map(|store| store.code.as_str())), ["east-1"]);
-    assert_shows(driver.press("2"), &["2 marked"], &[]);
+    assert_shows(driver.press("2").seconds(1), &["2 marked", "east-1 ✗ Scarborough"], &[]);
 }
 
 #[test]

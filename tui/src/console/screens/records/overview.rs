@@ -170,7 +170,7 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
             add_effective_group(card, model, item);
             card.fact("Tills", count(*tills));
             store::add_sections(card, model, store);
-            add_location(card, item, store);
+            add_location(card, model, item, store);
         }
         Item::Till { till, closed_by } => {
             card.section("Access");
@@ -285,10 +285,16 @@ fn add_effective_group(card: &mut Card<'_>, model: &Model, item: &Item) {
     }
 }
 
-fn add_location(card: &mut Card<'_>, item: &Item, store: &Store) {
+fn add_location(card: &mut Card<'_>, model: &Model, item: &Item, store: &Store) {
     card.section("Location");
-    card.optional("Zone", store.zone.as_ref());
-    card.optional("Concept", store.concept.as_ref());
+    card.optional(
+        "Zone",
+        store.zone.as_ref().map(|it| place_name(model, QueryKey::Zones, it.as_str())),
+    );
+    card.optional(
+        "Concept",
+        store.concept.as_ref().map(|it| place_name(model, QueryKey::Concepts, it.as_str())),
+    );
     let fields = [
         ("Latitude", "latitude"),
         ("Longitude", "longitude"),
@@ -300,6 +306,13 @@ fn add_location(card: &mut Card<'_>, item: &Item, store: &Store) {
     let record = show::item(item);
     for (label, field) in fields {
         card.optional(label, record.get(field).map(show::word));
+    }
+}
+
+fn place_name(model: &Model, key: QueryKey, code: &str) -> String {
+    match crate::console::places::place(model, key, code) {
+        Some(place) => format!("{} ({code})", name_of(place)),
+        None => code.to_owned(),
     }
 }
 
