@@ -2,6 +2,7 @@
 //! requests share a row.
 
 use bailiwick_policy::action_resource::failed_test;
+use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::limit::Limit;
 use bailiwick_rpc::api::{Denial, DenialsReply, DenialsRequest};
@@ -30,6 +31,7 @@ pub static SCREEN: Screen = Screen {
     respond,
     focus: |model| Focus::Rows(rows(model).len()),
     copied,
+    prose: users_near_cursor,
     draw,
     command_line,
     ..BLANK
@@ -46,7 +48,7 @@ const KEYS: &[Binding] = &[Binding::new(
 
 const COLUMNS: &[Column] = &[
     figure("age", 6, 0),
-    figure("rev", 5, 0),
+    figure("rev", 5, 3),
     text("subject", 14, 30, 0),
     text("request", 20, 64, 0),
     text("reason", 22, 40, 1),
@@ -203,7 +205,7 @@ fn cells(model: &Model, row: &Denial) -> Row {
     vec![
         age,
         or_dot(row.revision.map(|revision| format!("r{revision}"))),
-        row.subject.as_str().into(),
+        subject_name(model, row).into(),
         explain::describe_access(&row.method, &row.path).into(),
         reason,
         count(row.count).into(),
@@ -211,6 +213,22 @@ fn cells(model: &Model, row: &Denial) -> Row {
         Cell::age(model, row.first.0),
     ]
     .into()
+}
+
+/// The users whose names are read: those on the cursor's page and on the pages next to it.
+fn users_near_cursor(model: &Model) -> Vec<TextLine> {
+    let page = model.list_rows().max(1);
+    let first = (model.cursor(View::Denies).at / page).saturating_sub(1);
+    let near = rows(model).chunks(page).skip(first).take(3).flatten();
+    near.filter(|row| is_of_user(row)).map(|row| (row.subject.clone(), model.theme.text)).collect()
+}
+
+fn subject_name(model: &Model, row: &Denial) -> String {
+    if is_of_user(row) { names::in_text(model, &row.subject) } else { row.subject.clone() }
+}
+
+fn is_of_user(row: &Denial) -> bool {
+    matches!(Subject::parse(&row.subject), Ok(Subject::User(_)))
 }
 
 /// A store is shown by its code alone. A till or a store acts at its own store.

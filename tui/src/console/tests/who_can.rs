@@ -186,7 +186,7 @@ fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
     let denied = driver.world.revision();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
     driver.press("6");
-    assert_shows(&driver, &[&format!("s r{denied} till:north-4/t1")], &[]);
+    assert_shows(&driver, &["s till:north-4/t1"], &[]);
     driver.press("enter");
     assert_shows(&driver, &[&format!("✗ DENY at r{denied}"), "Suggested fixes"], &["Since then"]);
 
