@@ -174,7 +174,7 @@ fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     if rows.is_empty() {
         let inner = canvas.titled(area, "Schedules", "", true);
         let empty =
-            ("No scheduled changes", "Stage a change, press p, then press t to schedule it.");
+            ("No scheduled changes", "Stage a change, press p, then press @ to schedule it.");
         let is_filtered = !model.filter_text(View::Schedules).is_empty();
         return absent(canvas, inner, &model.load(ROWS), is_filtered, empty);
     }
