@@ -18,6 +18,7 @@ use crate::cli::audit::proposed;
 use crate::console::effect::Effects;
 use crate::console::filter::split;
 use crate::parse::parse_object;
+use crate::sentence::capitalised;
 use crate::show::changes_lines;
 use crate::time::{moment, parse_past, parse_past_until};
 
@@ -483,8 +484,9 @@ fn draw_detail(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let title = format!("r{}: {}", entry.revision, entry.command);
     let inner = padded(canvas.titled(area, &title, "", pane(model) > 0), 1);
     let mut sheet = Sheet::new(inner.width);
+    sheet.line(capitalised(&describe(model, entry)), theme.title);
     let when = ago(model.wall_ms, entry.at.0);
-    sheet.field("by", &format!("{}, {when}", actor(model, entry)), theme.title);
+    sheet.field("by", &format!("{}, {when}", actor(model, entry)), theme.text);
     if let Some(reason) = &entry.reason {
         sheet.field("reason", &format!("“{reason}”"), theme.text);
     }
