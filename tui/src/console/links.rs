@@ -5,6 +5,7 @@ use bailiwick_policy::ids::Tick;
 use super::abilities::may_open;
 use super::model::{Model, Tone};
 use super::screen::View;
+use super::screens::endpoints;
 use super::screens::records::show_filtered;
 use super::screens::stores::open_record;
 use crate::parse::parse_object;
@@ -32,6 +33,7 @@ fn show_object(model: &mut Model, object: &str) {
     match list_of(kind).filter(|view| may_open(model, *view)) {
         // The matrix is filtered by actions and places, not by the IDs of rules.
         Some(View::LimitMatrix) => show_filtered(model, View::LimitMatrix, ""),
+        Some(View::Endpoints) => endpoints::find(model, key),
         Some(view) if view.screen().tabs.is_empty() => show_filtered(model, view, key),
         Some(view) => open_record(model, view, key),
         None if !may_open(model, View::Audit) => {
@@ -68,6 +70,7 @@ fn list_of(kind: &str) -> Option<View> {
         "access-control" => View::Controls,
         "role" => View::Roles,
         "resource" => View::Resources,
+        "endpoint" => View::Endpoints,
         "scope" => View::Scopes,
         "entity" => View::Entities,
         "exclusion" => View::Exclusions,

@@ -48,8 +48,8 @@ pub static SCREEN: Screen = Screen {
     },
     close: |model| model.marks.remove(&View::Endpoints).is_some_and(|marks| !marks.rows.is_empty()),
     trail: |model| {
-        let resource = model.resource.as_ref().map(ToString::to_string);
-        (View::Grants.screen().trail)(model).into_iter().chain(resource).collect()
+        let Some(resource) = &model.resource else { return (BLANK.trail)(model) };
+        (View::Grants.screen().trail)(model).into_iter().chain([resource.to_string()]).collect()
     },
     draw: |model, canvas, area| {
         let notes = notes(model);
@@ -134,6 +134,14 @@ pub fn open(model: &mut Model) {
     model.resource = Some(resource.id.clone());
     model.marks.remove(&View::Endpoints);
     go(model, View::Endpoints);
+}
+
+/// Lists the endpoints that match `METHOD /path`, including those without a resource.
+pub fn find(model: &mut Model, endpoint: &str) {
+    model.grants = Default::default();
+    model.resource = None;
+    model.marks.remove(&View::Endpoints);
+    show_filtered(model, View::Endpoints, endpoint);
 }
 
 /// Narrows the cells by the marked endpoints, or by the one under the cursor if none is marked.

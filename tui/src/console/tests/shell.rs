@@ -4,6 +4,7 @@ use crossterm::event::{Event, KeyModifiers, MouseButton, MouseEvent, MouseEventK
 
 use super::driver::{Driver, STORES};
 use super::home::busy;
+use super::reports::apply;
 use super::who_can::assert_shows;
 use crate::console::effect::Msg;
 use crate::console::model::Tone;
@@ -202,4 +203,15 @@ fn enter_follows_the_rows_of_a_record() {
 
     driver.press("4 tab /").type_text("membercare authorise").press("enter right tab enter");
     assert_shows(&driver, &["Users › Kit Arden"], &["Sam Downs"]);
+}
+
+#[test]
+fn a_finding_leads_to_an_endpoint_without_a_resource() {
+    let mut driver = Driver::settled();
+    driver.press("!").type_text("endpoint create GET /v2/parcels/{parcel}").press("enter");
+    apply(&mut driver);
+
+    driver.press(":lint /").type_text("parcels").press("enter enter");
+    assert_eq!(driver.model.view, View::Endpoints);
+    assert_shows(&driver, &["/v2/parcels/{parcel}", "e Edit"], &["/v2/customers"]);
 }
