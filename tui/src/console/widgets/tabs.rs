@@ -65,7 +65,11 @@ pub fn sections(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 /// The section of the current view, or of the view that it was opened from.
 fn current_section(model: &Model) -> Option<&'static Section> {
     let parent = || (model.view.screen().parent)(model)?.section();
-    model.view.section().or_else(parent).filter(|_| model.view != View::Pending)
+    model
+        .view
+        .section()
+        .or_else(parent)
+        .filter(|_| !matches!(model.view, View::Pending | View::Rights))
 }
 
 /// Draws the views of the section, or the path to a screen below one, and the filter.
