@@ -109,12 +109,13 @@ pub const SUBJECT_TABS: &[Tab] = &[ABOUT, MAY_DO, GRANTS, HISTORY];
 
 /// The columns of the user list.
 pub const USER_FIELDS: &[Field] = &[
-    field("id", 10, 24, 0),
-    field("name", 14, 26, 1),
-    field("type", 8, 8, 3),
-    own(text("status", 9, 9, 4), super::allocate::status),
-    own(text("permission sets", 16, 48, 2), permission_sets),
-    own(text("places", 10, 48, 5), user_places),
+    field("name", 17, 26, 0),
+    own(text("groups", 14, 30, 1), super::users::group_names),
+    own(text("places", 10, 30, 2), user_places),
+    own(text("permission sets", 16, 48, 4), permission_sets),
+    field("type", 8, 8, 5),
+    own(text("status", 9, 9, 3), super::allocate::status),
+    field("id", 16, 24, 5),
     field("email", 40, 40, 6),
 ];
 

@@ -18,6 +18,8 @@ use crate::console::{abilities, places};
 const MEMBERS: u8 = 2;
 /// The permission sets, for their names. The lower numbers belong to the tabs.
 const SETS: QueryKey = QueryKey::Data(View::Users, u8::MAX);
+/// The user groups, for their names.
+const GROUP_NAMES: QueryKey = QueryKey::Data(View::Users, u8::MAX - 17);
 
 /// The users who have a permission set outside their own places.
 const WITH_INACTIVE_SETS: QueryKey = QueryKey::Data(View::Users, u8::MAX - 16);
@@ -314,6 +316,12 @@ fn user_queries(model: &Model) -> Result<Vec<Query>, String> {
         Read::ListAll(inactive, model.at(), PAGE_ROWS_MAX),
         Fresh::OnChange,
     ));
+    let groups = ListQuery { list: List::UserGroups, ..sets.clone() };
+    queries.push(Query::read(
+        GROUP_NAMES,
+        Read::ListAll(groups, model.at(), PAGE_ROWS_MAX),
+        Fresh::OnChange,
+    ));
     queries.extend(marks::query(model));
     queries.push(Query::read(
         SETS,
@@ -330,6 +338,25 @@ pub(super) fn set_name<'a>(model: &'a Model, id: &'a str) -> &'a str {
         _ => None,
     };
     places::loaded(model, SETS).into_iter().flatten().find_map(name).unwrap_or(id)
+}
+
+/// The groups of a user's ordinary memberships that have not expired.
+pub(super) fn group_names(model: &Model, item: &Item) -> Cell {
+    let Item::User { user } = item else { return Cell::default() };
+    let memberships = user.more().groups.iter();
+    let unexpired =
+        memberships.filter(|it| it.bounds.not_after.is_none_or(|end| end.0 > model.wall_ms));
+
+    let names: Vec<&str> = unexpired.map(|it| group_name(model, it.group.as_str())).collect();
+    if names.is_empty() { Cell::new("·", model.theme.dim) } else { names.join(", ").into() }
+}
+
+fn group_name<'a>(model: &'a Model, id: &'a str) -> &'a str {
+    let name = |item: &'a Item| match item {
+        Item::UserGroup { group, .. } if group.id.as_str() == id => Some(group.name.as_str()),
+        _ => None,
+    };
+    places::loaded(model, GROUP_NAMES).into_iter().flatten().find_map(name).unwrap_or(id)
 }
 
 /// Whether a user has a permission set outside their own places, where it has no effect.
