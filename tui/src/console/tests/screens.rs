@@ -262,7 +262,7 @@ fn overlays() {
         ("pick-zone", "2 f"),
         ("pick-target", "2 space a"),
         ("confirm-plain", "4 end enter down b p enter"),
-        ("confirm-loss", "4 end enter down n p enter"),
+        ("confirm-loss", "2 A p enter"),
         ("confirm-typed", "4 end = p enter"),
         ("confirm-quit", "4 end = q"),
         ("explain", "x"),
