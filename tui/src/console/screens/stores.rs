@@ -206,7 +206,8 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 
 fn footer(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
-    let (marks, hidden) = (model.marks(View::Allocate).len(), marks_hidden(model));
+    let marks = model.marks(View::Allocate).len();
+    let hidden = marks_hidden(model);
     let staged: usize = model
         .stage
         .commands()

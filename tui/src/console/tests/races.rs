@@ -454,7 +454,8 @@ fn a_tab_that_was_left_before_its_answer_came_has_it_later() {
 
 #[test]
 fn an_error_in_a_tab_stands_below_its_old_answer_and_under_no_other_record() {
-    let (mut driver, managers) = (Driver::settled(), QueryKey::Data(View::Allocate, 4));
+    let mut driver = Driver::settled();
+    let managers = QueryKey::Data(View::Allocate, 4);
     driver.press("2 enter tab tab tab").wait(6_000);
     while let Some(effect) = driver.waiting.pop_front() {
         match effect {
