@@ -15,7 +15,6 @@ mod labels;
 mod layout;
 pub mod limits;
 mod locales;
-mod mistaken;
 mod names;
 mod near_misses;
 mod notes;
@@ -34,6 +33,7 @@ mod text;
 mod users;
 mod validate;
 mod workbook;
+mod wrong_file;
 
 use bailiwick_policy::ids::OrgCode;
 

@@ -11,7 +11,7 @@ use crate::cell::{self, DamagedCell};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::limits::{self, COLUMNS_MAX, ROW_BYTES_MAX};
 use crate::import::text::{self, LineCounter};
-use crate::import::{Layout, mistaken};
+use crate::import::{Layout, wrong_file};
 
 /// The delimiters to try if neither the caller nor the file specifies one.
 const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
@@ -23,9 +23,9 @@ pub(super) fn read(
     layout: &Layout,
 ) -> Result<Table, Vec<RowError>> {
     let text = text::decode(bytes, layout.encoding, layout.syntax)
-        .map_err(|error| vec![mistaken::content(bytes).unwrap_or(error)])?;
+        .map_err(|error| vec![wrong_file::content(bytes).unwrap_or(error)])?;
     read_text(&text, columns, layout)
-        .map_err(|errors| mistaken::content(text.as_bytes()).map_or(errors, |error| vec![error]))
+        .map_err(|errors| wrong_file::content(text.as_bytes()).map_or(errors, |error| vec![error]))
 }
 
 fn read_text(
@@ -51,7 +51,7 @@ fn read_text(
         return Err(vec![RowError::new(1, "header", RowErrorCode::InvalidHeader, message)]);
     };
     let text = text::check_quotes(text, delimiter, first_line).map_err(|error| vec![error])?;
-    mistaken::check_kind(&mut candidate.header, columns, layout);
+    wrong_file::check_kind(&mut candidate.header, columns, layout);
     let mut table = Table::new(candidate, first_line, columns, layout)?;
     let header_line = table.header.line;
     let exact_columns = survey(&text, delimiter, first_line, header_line, layout.limits.rows)

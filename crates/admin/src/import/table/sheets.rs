@@ -10,7 +10,7 @@ use crate::cell::{self, Damage, DamagedCell};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::limits::{self, ROW_BYTES_MAX};
 use crate::import::workbook::{self, Budget, Cell, CellType, Sheet, WorkbookError, cell_name};
-use crate::import::{Layout, mistaken};
+use crate::import::{Layout, wrong_file};
 
 /// The columns that identify an object. A date in one of them is a code, such as `10-12`, that the
 /// spreadsheet has converted.
@@ -55,8 +55,8 @@ pub(super) fn read(
     let mut budget = Budget::new(layout.limits.unpacked_bytes);
     let sheets = workbook::read(bytes, &is_wanted, &mut budget).map_err(|error| {
         let is_other = matches!(error, WorkbookError::OtherArchive);
-        let mistaken = if is_other { mistaken::content(bytes) } else { None };
-        vec![mistaken.unwrap_or_else(|| file_error(&error))]
+        let recognised = if is_other { wrong_file::content(bytes) } else { None };
+        vec![recognised.unwrap_or_else(|| file_error(&error))]
     })?;
     let (sheet, candidate) = choose(&sheets, columns, layout).map_err(|error| vec![error])?;
     let mut origin = Origin { sheet: sheet.name.clone(), columns: Vec::new() };
@@ -157,7 +157,7 @@ fn find_header(sheet: &Sheet, columns: &'static [Column], layout: &Layout) -> Op
         }
     }
     let mut candidate = search.finish()?;
-    mistaken::check_kind(&mut candidate.header, columns, layout);
+    wrong_file::check_kind(&mut candidate.header, columns, layout);
     Some(candidate)
 }
 
