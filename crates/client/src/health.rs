@@ -3,19 +3,19 @@
 
 use crate::failover::{Failover, Health};
 
-/// The state of the cluster. `changed` says when it was found out; readers compute ages themselves.
+/// The state of the cluster, as observed at `changed`. Readers compute ages themselves.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ClusterHealth {
     /// Each node, in the order of the configuration.
     pub nodes: Vec<NodeHealth>,
-    /// The place of the node that reads go to; none while no node answers.
+    /// The index in `nodes` of the node that reads go to, or `None` while no node answers.
     pub reading_from: Option<usize>,
     /// The leader's id, as last heard.
     pub leader: Option<u64>,
     /// Whether a call in progress has failed, and no node is known to answer. A call that waits for
     /// a node's answer isn't looking for another node, even if it failed before.
     pub failing_over: bool,
-    /// When this state was last found out.
+    /// When the client last observed this state.
     pub changed: std::time::Instant,
 }
 
@@ -33,7 +33,7 @@ pub struct NodeHealth {
     pub addr: String,
     /// Its id, once it has reported it.
     pub id: Option<u64>,
-    /// Whether it answers; none if it was never tried.
+    /// Whether it answers, or `None` if it was never tried.
     pub up: Option<bool>,
     /// Smoothed round trip in microseconds.
     pub round_trip_us: Option<u64>,
@@ -43,19 +43,20 @@ pub struct NodeHealth {
     pub trouble: Option<String>,
 }
 
-/// Describes the nodes from the state of `failover`.
+/// Takes a snapshot of the cluster's health. `addrs` and `last_errors` have one item per node, in
+/// the order of the configuration.
 pub(crate) fn picture(
-    machine: &Failover,
+    failover: &Failover,
     addrs: &[String],
-    troubles: &[Option<String>],
+    last_errors: &[Option<String>],
     failing_over: bool,
 ) -> ClusterHealth {
-    let nodes: Vec<NodeHealth> = machine
+    let nodes: Vec<NodeHealth> = failover
         .nodes()
         .iter()
         .enumerate()
-        .map(|(place, node)| NodeHealth {
-            addr: addrs.get(place).cloned().unwrap_or_default(),
+        .map(|(index, node)| NodeHealth {
+            addr: addrs.get(index).cloned().unwrap_or_default(),
             id: node.id,
             up: match node.health {
                 Health::Unknown => None,
@@ -64,18 +65,27 @@ pub(crate) fn picture(
             },
             round_trip_us: node.round_trip_us,
             failures: node.failures,
-            trouble: troubles.get(place).cloned().flatten(),
+            trouble: last_errors.get(index).cloned().flatten(),
         })
         .collect();
-    let up = |place: &usize| nodes.get(*place).is_some_and(|node| node.up == Some(true));
-    let reading_from =
-        Some(machine.favourite()).filter(up).or_else(|| (0..nodes.len()).find(|place| up(place)));
+
+    let reading_from = node_for_reads(&nodes, failover.favourite());
     let failing_over = failing_over && reading_from.is_none();
+
     ClusterHealth {
         reading_from,
-        leader: machine.leader(),
+        leader: failover.leader(),
         failing_over,
         changed: std::time::Instant::now(),
         nodes,
     }
+}
+
+/// The index of the preferred node if it is up, or else of the first node that is up.
+fn node_for_reads(nodes: &[NodeHealth], preferred: usize) -> Option<usize> {
+    let is_up = |node: &NodeHealth| node.up == Some(true);
+    if nodes.get(preferred).is_some_and(is_up) {
+        return Some(preferred);
+    }
+    nodes.iter().position(is_up)
 }
