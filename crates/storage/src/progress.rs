@@ -1,5 +1,5 @@
-//! How far the state has come on its way to the disk, shared by those who write it and those who
-//! wait for it.
+//! Tracks how much of the applied state has reached the disk. The persister reports its progress
+//! here, and other tasks request a flush or wait for one.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -9,15 +9,16 @@ use tokio::sync::watch;
 
 type Hook = Box<dyn Fn() + Send + Sync>;
 
-/// Indexes of the last applied entry that is in the state's database, and that a loss of power
-/// would leave there.
+/// The log indexes up to which the state is written and durable. `None` is before the first entry.
 pub(crate) struct Marks {
+    /// The last applied entry that is written to the state's database, but may not be durable.
     persisted: watch::Sender<Option<u64>>,
+    /// The last applied entry whose effects would survive a power loss.
     flushed: watch::Sender<Option<u64>>,
     /// The indexes up to which a flush was requested. A later one must not delay an earlier one.
-    wanted: Mutex<BTreeSet<u64>>,
-    on_flushed: OnceLock<Hook>,
-    on_wanted: OnceLock<Hook>,
+    flush_requests: Mutex<BTreeSet<u64>>,
+    flushed_hook: OnceLock<Hook>,
+    flush_request_hook: OnceLock<Hook>,
 }
 
 impl Marks {
@@ -25,9 +26,9 @@ impl Marks {
         Self {
             persisted: watch::Sender::new(applied),
             flushed: watch::Sender::new(applied),
-            wanted: Mutex::default(),
-            on_flushed: OnceLock::new(),
-            on_wanted: OnceLock::new(),
+            flush_requests: Mutex::default(),
+            flushed_hook: OnceLock::new(),
+            flush_request_hook: OnceLock::new(),
         }
     }
 
@@ -45,46 +46,49 @@ impl Marks {
 
     pub(crate) fn set_flushed(&self, applied: Option<u64>) {
         self.flushed.send_replace(applied);
-        if let Some(hook) = self.on_flushed.get() {
+        if let Some(hook) = self.flushed_hook.get() {
             hook();
         }
     }
 
-    /// Called after every flush: the log writer purges what it held back.
+    /// Registers the hook that runs after every flush. It wakes the log writer, which can then
+    /// purge the entries that it had to keep. Only the first registration takes effect.
     pub(crate) fn on_flushed(&self, hook: impl Fn() + Send + Sync + 'static) {
-        drop(self.on_flushed.set(Box::new(hook)));
+        drop(self.flushed_hook.set(Box::new(hook)));
     }
 
-    /// Asks for the state to be flushed as far as this entry, as soon as it has come so far.
+    /// Requests a flush as soon as the state is persisted up to `index`.
     pub(crate) fn want(&self, index: u64) {
-        self.wanted.lock().insert(index);
-        if let Some(hook) = self.on_wanted.get() {
+        self.flush_requests.lock().insert(index);
+        if let Some(hook) = self.flush_request_hook.get() {
             hook();
         }
     }
 
-    /// Whether a flush is due: somebody wants one, and the state has come so far.
+    /// Drops the requests that a flush has satisfied, and returns whether the state is persisted up
+    /// to the earliest remaining one.
     pub(crate) fn flush_due(&self) -> bool {
-        let mut wanted = self.wanted.lock();
-        wanted.retain(|index| Some(*index) > self.flushed());
-        wanted.first().is_some_and(|index| Some(*index) <= self.persisted())
+        let mut requests = self.flush_requests.lock();
+        requests.retain(|index| Some(*index) > self.flushed());
+        requests.first().is_some_and(|index| Some(*index) <= self.persisted())
     }
 
-    /// Called when somebody wants a flush: the persister looks.
+    /// Registers the hook that runs after every flush request. It wakes the persister. Only the
+    /// first registration takes effect.
     pub(crate) fn on_wanted(&self, hook: impl Fn() + Send + Sync + 'static) {
-        drop(self.on_wanted.set(Box::new(hook)));
+        drop(self.flush_request_hook.set(Box::new(hook)));
     }
 
-    /// Waits until the state is flushed as far as this entry.
+    /// Waits until the state is durable up to `index`. It does not request a flush.
     pub(crate) async fn flushed_to(&self, index: u64) {
         let mut flushed = self.flushed.subscribe();
         // The sender lives as long as `self`.
-        drop(flushed.wait_for(|at| *at >= Some(index)).await);
+        drop(flushed.wait_for(|reached| *reached >= Some(index)).await);
     }
 
-    /// Waits until the state is in its database as far as this entry.
+    /// Waits until the state is written to its database up to `index`.
     pub(crate) async fn persisted_to(&self, index: u64) {
         let mut persisted = self.persisted.subscribe();
-        drop(persisted.wait_for(|at| *at >= Some(index)).await);
+        drop(persisted.wait_for(|reached| *reached >= Some(index)).await);
     }
 }
