@@ -7,6 +7,8 @@ const FEATURES: &[(ClusterVersion, &str)] = &[
     (ClusterVersion::V2, "later builds can change validation rules in a rolling upgrade"),
     (ClusterVersion::V2, "approving a proposal keeps the changes that were made after it"),
     (ClusterVersion::V2, "the audit log records membership changes"),
+    (ClusterVersion::V3, "followers, conditions, exclusions and custom modules"),
+    (ClusterVersion::V3, "access requests, audit retention, moving and copying users, `transfer`"),
     (
         ClusterVersion::V3,
         "a deferred change keeps its meaning, and is authorized for its approver too",
@@ -121,6 +123,14 @@ mod tests {
         assert!(!error.message.contains("node 1"), "{error}");
         let error = plan(cluster(1, &[2, 2, 0]), None).unwrap_err();
         assert_eq!(error.code, ApiError::NODE_UNREACHABLE);
+    }
+
+    #[test]
+    fn an_upgrade_to_version_3_lists_followers_and_conditions() {
+        let enables = plan(cluster(2, &[3]), None).unwrap().enables.join("; ");
+        for feature in ["followers", "conditions"] {
+            assert!(enables.contains(feature), "{enables}");
+        }
     }
 
     #[test]
