@@ -1,5 +1,5 @@
-//! Several operators at once: what others have done meanwhile is neither taken back nor left
-//! untold.
+//! Several operators at once: the console neither reverts nor hides the changes that others have
+//! made in the meantime.
 
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;

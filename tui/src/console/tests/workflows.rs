@@ -1,4 +1,4 @@
-//! What an operator does, from key to change; each test is one story and names the rule it shows.
+//! An operator's workflows, from key presses to the submitted change.
 
 use bailiwick_policy::access::{Class, Levels};
 use bailiwick_policy::command::Command;
