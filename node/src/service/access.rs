@@ -61,14 +61,20 @@ impl From<Callers> for Access {
 }
 
 impl Access {
+    /// Fails if this kind of credential may not call the operation. The order of the arms matters:
+    /// each group sees only the principals that the groups above it have not decided.
     fn authorize(self, principal: &Principal) -> Result<(), Error> {
         let forbidden = |message: &str| Err(Error::Forbidden(message.to_owned()));
         match (self, principal) {
+            // Only a follower may follow, not even an operator, and it may do nothing else.
             (Self::Follow, Principal::Follower { .. }) => Ok(()),
             (Self::Follow, _) => forbidden(
                 "this is not a follower's key: create one with `bailiwick follower create`",
             ),
             (_, Principal::Follower { .. }) => Err(follower_forbidden()),
+
+            // Operators may call everything else. A platform role may call only its own operation
+            // and those that are open to any credential.
             (Self::Any, _)
             | (_, Principal::Operator)
             | (Self::Metrics, Principal::Platform(PlatformRole::Metrics))
@@ -76,6 +82,7 @@ impl Access {
             | (Self::Backup, Principal::Platform(PlatformRole::Backup)) => Ok(()),
             (_, Principal::Platform(role)) => Err(role_forbidden(*role)),
 
+            // No credential of an organisation may call the platform's operations.
             (Self::Operator(action), _) => {
                 forbidden(&format!("only a platform operator can {action}"))
             }
@@ -87,6 +94,8 @@ impl Access {
             (Self::Status { hashes: true }, _) => {
                 forbidden("only a platform operator can request state hashes")
             }
+
+            // Users may call all remaining operations, and other credentials only those listed.
             (_, Principal::User { .. })
             | (
                 Self::Subject | Self::Search { lists_subjects: false },
@@ -133,13 +142,19 @@ impl Service {
         let authenticated = pdp.authenticate(caller)?;
         let memory = pdp.admission().admit_request(Tenant::from_viewer(&authenticated), bytes)?;
         access.authorize(&authenticated.principal)?;
+
+        // A stale node may have missed the revocation of this credential.
         if !access.tolerates_staleness(&authenticated.principal) {
             pdp.read_as(&authenticated, &At::Local, None).await?;
         }
+
+        // The audit role sees the audit log as an operator does. `authorize` has refused the other
+        // platform roles.
         let mut viewer = Viewer::clone(&authenticated);
         if matches!((access, &viewer.principal), (Access::Audit, Principal::Platform(_))) {
             viewer.principal = Principal::Operator;
         }
+
         Ok(Context { service: self.0.clone(), authenticated, viewer, _memory: Arc::new(memory) })
     }
 }

@@ -72,6 +72,7 @@ pub(super) async fn submit(
     Ok(reply)
 }
 
+/// Replicates a change, and removes from the reply what the caller may not see.
 async fn commit(
     cx: Context,
     request: SubmitRequest,
@@ -81,17 +82,14 @@ async fn commit(
     if options.deadline <= Instant::now() {
         return Err(retry_later("the change arrived after its deadline and was not applied"));
     }
-    // An older client sends the whole catalogue without the parts that it does not know.
-    if cx.viewer().org().is_none()
-        && options.client_rules < RULES
-        && matches!(decode_command(&request.command), Ok(Command::SetPlatform { .. }))
-    {
+    if is_catalogue_from_older_client(&cx, &request, options) {
         return Err(Error::BadRequest(
             "this client is older than the node, and would remove the parts of the platform \
              catalogue that it does not support: upgrade the client"
                 .to_owned(),
         ));
     }
+
     let start = Instant::now();
     // A handler is dropped when its caller disconnects, so the write runs on its own task.
     let task = tokio::spawn({
@@ -104,10 +102,23 @@ async fn commit(
             SubmitReply::Unknown { message: format!("the write task was aborted: {error}") }
         }
     };
+
     if !matches!(reply, SubmitReply::Unknown { .. }) {
         cx.service.writes.record(start.elapsed());
     }
+
     Ok(redact::reply(cx.viewer(), &cx.latest().state, reply))
+}
+
+/// An older client sends the whole platform catalogue without the parts that it does not know.
+fn is_catalogue_from_older_client(
+    cx: &Context,
+    request: &SubmitRequest,
+    options: WriteOptions,
+) -> bool {
+    cx.viewer().org().is_none()
+        && options.client_rules < RULES
+        && matches!(decode_command(&request.command), Ok(Command::SetPlatform { .. }))
 }
 
 /// Replicates a change from a client of this node, and records it in the decision log.
@@ -132,24 +143,27 @@ pub(super) async fn replicate(
     origin: Origin,
 ) -> Result<SubmitReply, Error> {
     validate(&request)?;
-    let (cluster, admission) = (&service.cluster, service.pdp.admission());
+    let cluster = &service.cluster;
+    let admission = service.pdp.admission();
     cluster.ensure_member()?;
-    let (size, deadline) = (request_size(&request), Instant::now() + WRITE_WAIT);
+
+    let size = request_size(&request);
+    let deadline = Instant::now() + WRITE_WAIT;
     let time_left = || deadline.saturating_duration_since(Instant::now());
 
-    let known = service.views.policy().state.credentials.get(credential).cloned();
-    let kind = known.as_ref().map(|known| &known.kind);
-    let org = kind.and_then(CredentialKind::org);
-    let user = if let Some(CredentialKind::User { user, .. }) = kind { Some(user) } else { None };
-    let tenant = Tenant { org, credential, user };
+    let stored = service.views.policy().state.credentials.get(credential).cloned();
+    let tenant = tenant_of(credential, stored.as_ref().map(|stored| &stored.kind));
 
     // Confirmations and the changes behind them can fill the usual quota for a long time.
-    let revokes = are_revocations(service, tenant, std::slice::from_ref(&request.command)).await;
-    let work = if revokes { Work::Revocation(size) } else { Work::Write(size) };
+    let command = std::slice::from_ref(&request.command);
+    let is_revocation = are_revocations(service, tenant, command).await;
+    let work = if is_revocation { Work::Revocation(size) } else { Work::Write(size) };
 
     let mut is_paced = false;
     loop {
         let permit = service.pdp.acquire(tenant, work, QUEUE_WAIT_MAX).await?;
+
+        // Only the leader gets past this match.
         let leader_wait =
             if origin == Origin::Client { time_left().min(LEADER_WAIT) } else { Duration::ZERO };
         match (cluster.leader(leader_wait).await, origin) {
@@ -165,20 +179,24 @@ pub(super) async fn replicate(
                 return Err(retry_later("leadership moved while the change was being forwarded"));
             }
         }
+
+        // A change counts against the write rate once, however often it is proposed.
         if !is_paced {
             admission.pace_write(tenant, size).await?;
             is_paced = true;
         }
+
         let write = Write {
             credential,
             request: &request,
-            is_from_org: org.is_some(),
+            is_from_org: tenant.org.is_some(),
             size,
             deadline,
             permit,
         };
         let (result, cost_bytes) = cluster.propose(write).await?;
         admission.charge_write(tenant, cost_bytes.saturating_sub(size));
+
         match result {
             WriteResult::Done { command, outcome } => {
                 if let Outcome::Rejected(rejection) = &outcome {
@@ -186,7 +204,6 @@ pub(super) async fn replicate(
                 }
                 return Ok(to_reply(service, &outcome));
             }
-
             WriteResult::Unknown(message) => return Ok(SubmitReply::Unknown { message }),
             // Nothing was changed, so the next leader can take the change.
             WriteResult::NotLeader if origin == Origin::Client && time_left() > LEADER_WAIT => {}
@@ -195,12 +212,20 @@ pub(super) async fn replicate(
     }
 }
 
+/// Whose quotas a write counts against. `kind` is `None` if this node does not know the credential.
+fn tenant_of<'a>(credential: &'a CredentialId, kind: Option<&'a CredentialKind>) -> Tenant<'a> {
+    let org = kind.and_then(CredentialKind::org);
+    let user = if let Some(CredentialKind::User { user, .. }) = kind { Some(user) } else { None };
+    Tenant { org, credential, user }
+}
+
 /// The size for which a request is charged.
 pub(super) fn request_size(request: &SubmitRequest) -> usize {
     let SubmitRequest { request_id: _, command, reads, expect, reason, job: _ } = request;
-    let reads: usize =
+    let read_bytes: usize =
         reads.iter().map(|(id, _)| id.to_string().len() + size_of::<Revision>()).sum();
-    command.len() + reads + [reason, expect].into_iter().flatten().map(String::len).sum::<usize>()
+    let text_bytes: usize = [reason, expect].into_iter().flatten().map(String::len).sum();
+    command.len() + read_bytes + text_bytes
 }
 
 /// The receipt for a revision of this cluster.
@@ -247,11 +272,11 @@ impl DeniedWriteLog {
     fn log(&self, tenant: Tenant<'_>, command: &str, rejection: &Rejection) {
         use RejectionCode::{DelegationExceedsOwn, Forbidden, OwnerOnly, SelfApproval};
         let code = &rejection.code;
-        if matches!(
+        let is_denial = matches!(
             code,
             Code::Released(Forbidden | OwnerOnly | DelegationExceedsOwn | SelfApproval)
-        ) && self.should_log(tenant.org)
-        {
+        );
+        if is_denial && self.should_log(tenant.org) {
             warn!(
                 credential = %tenant.credential,
                 command,
@@ -265,7 +290,8 @@ impl DeniedWriteLog {
         let mut windows = self.windows.lock();
         let (start, count) = windows.entry(org.cloned()).or_insert_with(|| (Instant::now(), 0));
         if start.elapsed() > Self::INTERVAL {
-            (*start, *count) = (Instant::now(), 0);
+            *start = Instant::now();
+            *count = 0;
         }
         *count = count.saturating_add(1);
         *count <= Self::LINES_PER_INTERVAL
