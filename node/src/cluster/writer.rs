@@ -65,9 +65,10 @@ impl Writer {
                 time.as_secs()
             )));
         }
+
         let (mut envelope, summary) = self.prepare(&write).await?;
-        let Summary { name: command, is_undo, is_revocation, small, .. } = summary;
-        let redactor = match small {
+        let Summary { name: command, is_undo, is_revocation, small_mutation, .. } = summary;
+        let redactor = match small_mutation {
             Some(mutation) => self.prepare_erasure(&mut envelope, &mutation).await?,
             None => None,
         };
@@ -86,6 +87,17 @@ impl Writer {
                     .to_owned(),
             ),
         };
+
+        self.write_result(proposed, command, size).await
+    }
+
+    /// The result of a proposed change of `size` bytes, and the bytes to charge for it.
+    async fn write_result(
+        &self,
+        proposed: Proposed,
+        command: &'static str,
+        size: usize,
+    ) -> Result<(WriteResult, usize), ApiError> {
         Ok(match proposed {
             Proposed::Applied { outcome, cost_bytes } => {
                 (WriteResult::Done { command, outcome }, cost_bytes.max(size))
@@ -114,6 +126,7 @@ impl Writer {
         let request = wire::encode(request)
             .map_err(|error| ApiError::new(ApiError::BAD_REQUEST, error.to_string()))?;
         let forward = ForwardRequest { credential: credential.to_string(), request };
+
         let call = self.consensus.peers.call(
             (leader, &node.peer),
             Purpose::Ask,
@@ -127,6 +140,8 @@ impl Writer {
                 return unknown(format!("node {leader} lost its leadership without answering"));
             }
         };
+
+        // A failure is an error only if the leader has certainly proposed nothing.
         match called {
             Ok(Ok(reply)) => {
                 wire::decode(&reply).unwrap_or_else(|error| unknown(error.to_string()))
@@ -172,6 +187,7 @@ impl Writer {
         if !view.state.requests.contains_key(request_id) {
             self.ensure_disk_space(summary.urgency, size)?;
         }
+
         let proposed_at = self
             .clock
             .timestamp()
@@ -200,16 +216,20 @@ impl Writer {
         let Some(redactor) = erasure::redactor_for(&view.state, &envelope.actor, mutation) else {
             return Ok(None);
         };
+
         // Each node learns the user's earlier names from the entries that it has.
         self.audit_transfer.ensure_complete().await?;
         let audit = self.audit.clone();
         let informed =
             self.pool.run_blocking(move || erasure::inform(&audit, &view.state, redactor)).await?;
         let redactor = informed.map_err(|fault| retry_later(&fault.to_string()))?;
+
         envelope.reason.iter_mut().for_each(|reason| redactor.text(reason));
         Ok(Some(Box::new(redactor)))
     }
 
+    /// Enforces the size limit, and hands the command to the planner. At cluster version 1, the
+    /// command itself is logged instead.
     async fn replicate(
         &self,
         write: Write<'_>,
@@ -221,12 +241,14 @@ impl Writer {
         if self.consensus.cluster_version() == ClusterVersion::V1 {
             return self.log_command(write, envelope, bytes_max, is_revocation).await;
         }
+
         if write.size > SMALL_COMMAND_BYTES {
             // The limit applies to the usual encoding. A client can send a far more compact one.
             let measured = envelope.clone();
             let bytes = self.pool.run_for_write(move || encode_envelope(&measured).len()).await?;
             ensure_size(bytes, bytes_max)?;
         }
+
         let expect = write.request.expect.as_deref().map(Arc::from);
         let request = Request::Command { envelope, expect, redactor, is_revocation };
         Ok(self.consensus.plan(request, write.time_left()?, write.permit).await)
@@ -269,7 +291,7 @@ struct Summary {
     is_undo: bool,
     is_revocation: bool,
     /// The mutation, if it is small enough to be about an erasure.
-    small: Option<Mutation>,
+    small_mutation: Option<Mutation>,
 }
 
 impl Summary {
@@ -280,7 +302,7 @@ impl Summary {
             urgency: state.urgency(&mutation),
             is_undo: matches!(mutation.without_proposal(), Mutation::Revert { .. }),
             is_revocation: state.is_revocation(&mutation),
-            small: (size <= SMALL_COMMAND_BYTES).then_some(mutation),
+            small_mutation: (size <= SMALL_COMMAND_BYTES).then_some(mutation),
         }
     }
 }

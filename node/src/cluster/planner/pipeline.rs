@@ -45,7 +45,8 @@ type Answers = Vec<(Pending, Answer)>;
 
 pub(super) struct Pipeline<L> {
     log: L,
-    /// `None` if the next batch starts from the published view.
+    /// The state after the entries in flight. `None` if the next batch starts from the published
+    /// view.
     tip: Option<State>,
     /// The entries in flight that the tip includes, and when they were proposed.
     tip_entries: VecDeque<(EntryId, Instant)>,
@@ -81,6 +82,7 @@ impl<L: Log> Pipeline<L> {
             let busy_until = self.busy_until().filter(|until| *until > Instant::now());
             let is_ready = busy_until.is_none();
             let has_work = self.has_work || self.comparisons.has_ended();
+
             tokio::select! {
                 biased;
                 Some((id, answers, appended)) = self.in_flight.next() => {
@@ -111,32 +113,44 @@ impl<L: Log> Pipeline<L> {
         Some(*since + DELAY_MAX)
     }
 
+    /// Plans as many requests as fit in a batch, and appends their effects to the log as one entry.
     async fn propose_batch(&mut self) {
         let mut batch = Batch::new(self.take_tip());
         let mut answers = Answers::new();
         self.plan_compared(&mut batch, &mut answers);
         self.plan_waiting(&mut batch, &mut answers);
         self.has_work = batch.is_full();
+
         if batch.is_empty() {
+            // With no entry in flight, the next batch starts from the published view.
             self.tip = Some(batch.into_tip()).filter(|_| !self.tip_entries.is_empty());
             return;
         }
+
+        // The next batch builds on this entry without waiting for it to be applied.
         let entry = batch.finish();
         self.last_entry = Some(entry.id);
         self.tip = entry.tip;
         self.tip_entries.push_back((entry.id, Instant::now()));
         self.unshared_bytes += entry.bytes + answers.len() * REQUEST_BYTES;
-        let result = self.log.append(entry.payload).await;
-        self.in_flight.push(result.map(move |result| (entry.id, answers, result)).boxed_local());
+
+        let appending = self.log.append(entry.payload).await;
+        let completion = appending.map(move |appended| (entry.id, answers, appended));
+        self.in_flight.push(completion.boxed_local());
     }
 
+    /// The state on which to plan the next batch: the tip, or else the published view.
     fn take_tip(&mut self) -> State {
         if let Some(tip) = self.tip.take().filter(|_| self.unshared_bytes < UNSHARED_BYTES_MAX) {
             return tip;
         }
+
         self.drop_tip();
         let applied = self.log.applied();
-        if std::mem::replace(&mut self.last_entry, applied.last_entry) != applied.last_entry {
+
+        // If the view ends in another entry than the tip did, the comparisons used another state.
+        let expected_entry = std::mem::replace(&mut self.last_entry, applied.last_entry);
+        if expected_entry != applied.last_entry {
             self.comparisons.invalidate_all();
         }
         applied
@@ -182,6 +196,7 @@ impl<L: Log> Pipeline<L> {
                 self.waiting.push_front(pending);
                 break;
             }
+
             if let Request::Command { envelope, expect, is_revocation, .. } = &pending.request
                 && !pending.reply.is_closed()
             {
@@ -191,20 +206,27 @@ impl<L: Log> Pipeline<L> {
                     held_back.push_back(pending);
                     continue;
                 }
+
+                // A confirmation is first compared with its preview, unless it is a retry.
                 if let Some(expected) = expect
                     && !batch.tip().requests.contains_key(&envelope.request_id)
                 {
-                    let (envelope, expected) = (envelope.clone(), expected.clone());
+                    let envelope = envelope.clone();
+                    let expected = expected.clone();
                     self.comparisons.start(batch.tip(), pending, envelope, expected, is_revocation);
                     continue;
                 }
             }
+
             self.plan(pending, Verdict::Matches, batch, answers);
         }
+
+        // The requests that were held back keep their place at the front of the queue.
         held_back.append(&mut self.waiting);
         self.waiting = held_back;
     }
 
+    /// Adds one request to the batch, unless its caller has given up.
     fn plan(
         &mut self,
         pending: Pending,
@@ -218,6 +240,7 @@ impl<L: Log> Pipeline<L> {
         if pending.reply.is_closed() {
             return;
         }
+
         if Planted::RetryFromTip.is_active()
             && let Request::Command { envelope, .. } = &pending.request
             && let Some(recorded) = batch.tip().requests.get(&envelope.request_id)
@@ -225,6 +248,7 @@ impl<L: Log> Pipeline<L> {
             let outcome = recorded.outcome.clone();
             return pending.answer(Proposed::Applied { outcome, cost_bytes: 0 });
         }
+
         let answer = match &pending.request {
             Request::Command { envelope, redactor, .. } => {
                 let (answer, changes) = match redactor {
@@ -242,12 +266,8 @@ impl<L: Log> Pipeline<L> {
 
     /// Answers the requests of an entry that Raft has finished with, or queues them again.
     fn settle(&mut self, id: EntryId, answers: Answers, appended: Appended) {
-        if let Some(position) = self.tip_entries.iter().position(|(entry, _)| *entry == id) {
-            self.tip_entries.remove(position);
-            if self.tip_entries.is_empty() || !matches!(appended, Appended::Applied { .. }) {
-                self.drop_tip();
-            }
-        }
+        self.remove_tip_entry(id, &appended);
+
         let answers = answers.into_iter();
         match appended {
             Appended::Applied { revision, costs } => {
@@ -255,6 +275,7 @@ impl<L: Log> Pipeline<L> {
                     pending.answer(answer.complete(revision, &costs));
                 }
             }
+            // The entry changed nothing, so its requests are planned again, in the same order.
             Appended::Void => {
                 answers.rev().for_each(|(pending, _)| self.waiting.push_front(pending));
                 self.has_work = true;
@@ -265,6 +286,18 @@ impl<L: Log> Pipeline<L> {
             Appended::Unknown(reason) => {
                 answers.for_each(|(pending, _)| pending.answer(Proposed::Unknown(reason.clone())));
             }
+        }
+    }
+
+    /// Removes a finished entry from those of the tip. Drops the tip if that was its last entry,
+    /// or if the tip includes effects that may not have been applied.
+    fn remove_tip_entry(&mut self, id: EntryId, appended: &Appended) {
+        let Some(position) = self.tip_entries.iter().position(|(entry, _)| *entry == id) else {
+            return;
+        };
+        self.tip_entries.remove(position);
+        if self.tip_entries.is_empty() || !matches!(appended, Appended::Applied { .. }) {
+            self.drop_tip();
         }
     }
 }
