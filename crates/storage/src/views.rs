@@ -1,5 +1,5 @@
-//! What everybody reads: one immutable view at a time, published whole. Whoever needs more than one
-//! look at the state takes one view and keeps it; one load is one revision.
+//! Immutable views of the state, each published atomically. One load is one revision, so a reader
+//! that needs several consistent lookups loads one view and keeps it.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -63,7 +63,7 @@ impl View {
 /// How far the published view has come: the index of the last entry applied, and the revision.
 pub type Progress = (Option<u64>, Revision);
 
-/// The handle by which everybody reads. Cheap to clone; all clones see the same.
+/// The handle through which all views are read. Cheap to clone; all clones see the same views.
 #[derive(Clone)]
 pub struct Views(Arc<Inner>);
 
@@ -89,6 +89,12 @@ impl Kept {
     /// Roughly how many bytes had been written when it was published.
     fn written_bytes(&self) -> u64 {
         self.row_bytes + self.view.index.written() * RECORD_BYTES
+    }
+
+    /// Whether the view is too old to keep, or holds too much memory that `newest` does not share.
+    fn is_expired(&self, newest: &Self) -> bool {
+        self.since.elapsed() > VIEWS_KEPT_FOR
+            || newest.written_bytes().saturating_sub(self.written_bytes()) > UNSHARED_BYTES_MAX
     }
 }
 
@@ -179,33 +185,38 @@ impl Views {
     fn put(&self, view: View, row_bytes: u64, installed: bool) {
         let progress = (view.applied_index(), view.revision);
         let view = Arc::new(view);
-        {
-            let mut kept = self.kept();
-            let row_bytes = row_bytes + kept.back().map_or(0, |last| last.row_bytes);
-            // An installed snapshot may only go forward; should it not, what is newer is no view of
-            // this log.
-            if installed || kept.back().is_some_and(|last| last.view.revision > view.revision) {
-                kept.clear();
-            }
-            let new = Kept { since: Instant::now(), view: view.clone(), row_bytes };
-            let is_old = |kept: &Kept| {
-                kept.since.elapsed() > VIEWS_KEPT_FOR
-                    || new.written_bytes().saturating_sub(kept.written_bytes()) > UNSHARED_BYTES_MAX
-            };
-            while kept.len() >= VIEWS_KEPT_MAX || kept.front().is_some_and(is_old) {
-                kept.pop_front();
-            }
-            // One for each revision.
-            if kept.back().is_some_and(|last| last.view.revision == view.revision) {
-                kept.pop_back();
-            }
-            kept.push_back(new);
-        }
+        self.keep(&view, row_bytes, installed);
+
+        // The view is stored first, so that a reader who sees the new epoch or progress finds it.
         self.0.present.store(view);
         if installed {
             self.0.epoch.fetch_add(1, Ordering::SeqCst);
         }
         self.0.progress.send_replace(progress);
+    }
+
+    /// Adds a view to the kept ones, and evicts those that are invalid or beyond the limits.
+    fn keep(&self, view: &Arc<View>, row_bytes: u64, installed: bool) {
+        let mut kept = self.kept();
+        let row_bytes = row_bytes + kept.back().map_or(0, |last| last.row_bytes);
+
+        // Revisions should only increase. If one does not, the later views are not of this log.
+        if installed || kept.back().is_some_and(|last| last.view.revision > view.revision) {
+            kept.clear();
+        }
+
+        let newest = Kept { since: Instant::now(), view: Arc::clone(view), row_bytes };
+        while kept.len() >= VIEWS_KEPT_MAX
+            || kept.front().is_some_and(|oldest| oldest.is_expired(&newest))
+        {
+            kept.pop_front();
+        }
+
+        // Only the latest view of each revision is kept.
+        if kept.back().is_some_and(|last| last.view.revision == view.revision) {
+            kept.pop_back();
+        }
+        kept.push_back(newest);
     }
 
     fn kept(&self) -> MutexGuard<'_, VecDeque<Kept>> {

@@ -1,6 +1,5 @@
-//! The one writer of the log: what has been asked for since the last step becomes one batch, one
-//! synced write, and then the answers, in order. That group commit is where write throughput comes
-//! from.
+//! The only writer of the Raft log. The requests since the last step become one batch and one
+//! synced write, and are then answered in order. Write throughput comes from this group commit.
 //!
 //! `plan` is pure: requests and marks in, batch and answers out. A failed write is fatal and never
 //! tried again.
@@ -18,10 +17,10 @@ use crate::types::{Entry, LogId, Vote};
 use crate::worker::Step;
 use crate::{failpoint, keys};
 
-/// Told once what was asked for is on disk, or never will be.
+/// Called when a request is on disk, or has failed.
 pub(crate) type Done = Box<dyn FnOnce(Result<(), Fault>) + Send>;
 
-/// What the writer can be asked for.
+/// A request to the writer.
 pub(crate) enum Request {
     /// Entries; `seq` is the number of the append.
     Append { seq: u64, entries: Vec<Entry>, done: Done },
@@ -29,11 +28,11 @@ pub(crate) enum Request {
     Vote { vote: Vote, done: Done },
     /// The vote that is already on disk, now marked as committed. It is written without a sync.
     VoteCommitted { vote: Vote, done: Done },
-    /// To take the entries after this one away.
+    /// Deletes the entries after this one.
     Truncate { last: Option<LogId>, done: Done },
-    /// To take entries up to this one away, once the state is flushed as far.
+    /// Deletes the entries up to this one, once the state is flushed that far.
     Purge { upto: LogId, done: Done },
-    /// To look whether a purge that was held back may go, and whether more is committed.
+    /// Checks whether a deferred purge can run, and whether more entries are committed.
     Wake,
 }
 
@@ -45,7 +44,7 @@ struct Plan {
     last: Option<LogId>,
     seq: Option<u64>,
     purged: Option<LogId>,
-    votes: bool,
+    has_vote: bool,
     /// How many of the batch's operations need no sync.
     unsynced: usize,
     done: Vec<Done>,
@@ -58,7 +57,7 @@ pub(crate) struct Writer {
     marks: Arc<Marks>,
     health: Health,
     /// A purge that waits for the state to be flushed.
-    held: Option<LogId>,
+    deferred_purge: Option<LogId>,
     /// The last entry that is on disk.
     last: Option<LogId>,
     /// The committed mark that is on disk.
@@ -66,11 +65,11 @@ pub(crate) struct Writer {
 }
 
 /// Turns requests into one batch behind the last entry on disk. A purge that the flushed state
-/// doesn't cover is held back, and answered: the entries are already out of sight.
+/// doesn't cover is deferred but answered, because readers no longer see its entries.
 fn plan(
     requests: Vec<Request>,
     last: Option<LogId>,
-    held: &mut Option<LogId>,
+    deferred_purge: &mut Option<LogId>,
     flushed: Option<u64>,
 ) -> Plan {
     let mut plan = Plan { last, ..Plan::default() };
@@ -90,7 +89,7 @@ fn plan(
             }
             Request::Vote { vote, done } => {
                 plan.batch.put(Space::Marks, keys::vote::KEY, keys::vote::value(&vote));
-                plan.votes = true;
+                plan.has_vote = true;
                 plan.done.push(done);
             }
             Request::VoteCommitted { vote, done } => {
@@ -105,23 +104,26 @@ fn plan(
                 plan.done.push(done);
             }
             Request::Purge { upto, done } => {
-                *held = Some(held.map_or(upto, |earlier| earlier.max(upto)));
-                // In the order it was asked for: what is appended behind a jump must not be there
-                // without it.
-                release(&mut plan, held, flushed);
+                *deferred_purge = Some(deferred_purge.map_or(upto, |earlier| earlier.max(upto)));
+                // The purge keeps its place in the batch: entries that are appended after a gap in
+                // the log must not reach the disk without it.
+                purge_if_flushed(&mut plan, deferred_purge, flushed);
                 plan.done.push(done);
             }
             Request::Wake => {}
         }
     }
-    release(&mut plan, held, flushed);
+
+    purge_if_flushed(&mut plan, deferred_purge, flushed);
     plan
 }
 
-fn release(plan: &mut Plan, held: &mut Option<LogId>, flushed: Option<u64>) {
+/// Adds the deferred purge to the plan if the flushed state covers its entries. Until then, they
+/// are needed to recover from a crash.
+fn purge_if_flushed(plan: &mut Plan, deferred_purge: &mut Option<LogId>, flushed: Option<u64>) {
     let is_safe =
         |upto: &mut LogId| flushed >= Some(upto.index) || Planted::PurgeBeforeFlush.is_active();
-    if let Some(upto) = held.take_if(is_safe) {
+    if let Some(upto) = deferred_purge.take_if(is_safe) {
         plan.batch.delete_range(
             Space::Log,
             keys::log::key(0),
@@ -140,22 +142,24 @@ impl Writer {
         marks: Arc<Marks>,
         health: Health,
     ) -> Self {
-        let (committed, (_, last)) = (shared.committed(), shared.ends());
-        Self { engine, shared, marks, health, held: None, last, committed }
+        let committed = shared.committed();
+        let (_, last) = shared.ends();
+        Self { engine, shared, marks, health, deferred_purge: None, last, committed }
     }
 
-    /// The committed mark to write with what ends in this entry. Others may have committed what is
-    /// still on its way to this disk: with a mark beyond its end, a log would count as damaged
-    /// after a crash. What comes before a committed entry is committed.
-    fn committed(&self, last: Option<LogId>) -> Option<LogId> {
+    /// The committed mark for a log that ends at `last`. Other nodes may have committed entries
+    /// that are not on this disk yet, and a mark beyond the log's end would count as corruption
+    /// after a crash. A lower mark is safe, because all entries before a committed one are
+    /// committed.
+    fn committed_mark(&self, last: Option<LogId>) -> Option<LogId> {
         let index = |id: Option<LogId>| id.map(|id| id.index);
         let committed = self.shared.committed();
         if index(committed) > index(last) { last } else { committed }
     }
 
     /// Writes the committed mark if it has moved since the last batch.
-    fn mark(&mut self, sync: bool) -> Result<(), Fault> {
-        let committed = self.committed(self.last);
+    fn write_committed_mark(&mut self, sync: bool) -> Result<(), Fault> {
+        let committed = self.committed_mark(self.last);
         if committed == self.committed {
             return Ok(());
         }
@@ -174,32 +178,38 @@ impl Writer {
                 .map_err(|fault| fault.while_doing("writing the log"))?;
         }
         // The commit survives a killed process, even if nothing is logged after it.
-        self.mark(false)
+        self.write_committed_mark(false)
     }
 
+    /// Writes a batch together with the committed mark, and syncs it. `has_vote` and `has_purge`
+    /// only select the failpoints and planted bugs.
     fn write(
         &mut self,
         mut batch: Batch,
         last: Option<LogId>,
-        votes: bool,
-        purges: bool,
+        has_vote: bool,
+        has_purge: bool,
     ) -> Result<(), Fault> {
         self.health.check()?;
-        let committed = self.committed(last);
+
+        let committed = self.committed_mark(last);
         if committed != self.committed {
             batch.put(Space::Marks, keys::mark::COMMITTED, keys::mark::value(committed));
         }
-        let (before, after) = match (votes, purges) {
+
+        let (before, after) = match (has_vote, has_purge) {
             (true, _) => ("vote_sync.before", "vote_sync.after"),
             (false, true) => ("purge.before", "purge.after"),
             (false, false) => ("append_sync.before", "append_sync.after"),
         };
         failpoint::at(before);
         let sync =
-            !(Planted::SkipLogSync.is_active() || votes && Planted::SkipVoteSync.is_active());
+            !(Planted::SkipLogSync.is_active() || has_vote && Planted::SkipVoteSync.is_active());
         self.engine.write(batch, sync).map_err(|fault| fault.while_doing("writing the log"))?;
         failpoint::at(after);
-        (self.committed, self.last) = (committed, last);
+
+        self.committed = committed;
+        self.last = last;
         Ok(())
     }
 }
@@ -209,20 +219,22 @@ impl Step for Writer {
     const NAME: &'static str = "log writer";
 
     fn step(&mut self, requests: Vec<Request>) {
-        let Plan { batch, last, seq, purged, votes, unsynced, done } =
-            plan(requests, self.last, &mut self.held, self.marks.flushed());
-        let is_synced = batch.ops.len() > unsynced;
+        let Plan { batch, last, seq, purged, has_vote, unsynced, done } =
+            plan(requests, self.last, &mut self.deferred_purge, self.marks.flushed());
+        let needs_sync = batch.ops.len() > unsynced;
+
         self.shared.write_begins_or_ends();
         let began = Instant::now();
-        let result = if is_synced {
-            self.write(batch, last, votes, purged.is_some())
+        let result = if needs_sync {
+            self.write(batch, last, has_vote, purged.is_some())
         } else {
             self.write_unsynced(batch)
         };
-        if is_synced {
+        if needs_sync {
             self.shared.note_sync(began.elapsed());
         }
         self.shared.write_begins_or_ends();
+
         match &result {
             Ok(()) => {
                 if let Some(seq) = seq {
@@ -234,6 +246,7 @@ impl Step for Writer {
             }
             Err(fault) => self.health.fail(fault),
         }
+
         for done in done {
             done(result.clone());
         }
@@ -241,7 +254,7 @@ impl Step for Writer {
 
     fn close(&mut self) {
         if self.health.fault().is_none()
-            && let Err(fault) = self.mark(true)
+            && let Err(fault) = self.write_committed_mark(true)
         {
             self.health.fail(&fault);
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bailiwick_policy::command::Envelope;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::effects::{AppliedStep, Effects};
-use bailiwick_policy::erasure::Erased;
+use bailiwick_policy::erasure::{Erased, Redactor};
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::index::Index;
@@ -33,7 +33,7 @@ use crate::worker::Step;
 /// 40 µs, where 64 KiB take 10 ms.
 const RECORD_COST_BYTES: usize = 256;
 
-/// The private copy.
+/// The state machine's private copy of the state and the index. Readers see only published views.
 pub(super) struct Work {
     state: State,
     index: Index,
@@ -114,6 +114,7 @@ impl Work {
             ));
         }
         self.applied = Some(entry.log_id);
+
         match &entry.payload {
             EntryPayload::Blank => Ok(Reply::Blank { revision: self.state.revision }),
             EntryPayload::Membership(membership) => {
@@ -131,13 +132,16 @@ impl Work {
         }
     }
 
+    /// Writes the objects that the leader planned. No rule is evaluated here.
     fn apply_effects(&mut self, effects: Effects, written: &mut Written) -> Result<Reply, Fault> {
         if Planted::ApplyVoidEntry.is_active() {
             self.state.last_entry = effects.position.follows;
         }
+        // Effects are valid only on the state on which they were planned.
         if !self.state.enter(effects.position) {
             return Ok(Reply::Void { revision: self.state.revision });
         }
+
         let mut costs = Vec::with_capacity(effects.steps.len());
         for step in effects.steps {
             let AppliedStep { row, evicted, erased } = self.state.apply_step(&step);
@@ -157,29 +161,44 @@ impl Work {
     /// Prepares the redaction of the rows before the erasure that was just applied.
     fn add_erasure(&mut self, erased: Erased, written: &mut Written) -> Result<(), Fault> {
         let Erased { mut redactor, changes, .. } = erased;
-        // The reader knows neither the rows nor the erasures of this batch yet.
-        let earlier: Vec<Arc<Job>> = written.erasures.iter().map(|(job, _)| job.clone()).collect();
-        let oldest = self.state.oldest_retained();
-        let unpublished = written.rows.iter().filter(|chained| chained.row.revision >= oldest);
-        let unpublished = unpublished.map(|chained| Ok(chained.row.clone()));
-        for row in self.audit.sources_of(&redactor, &self.state)?.chain(unpublished) {
-            let row = row?;
-            let redacted = redaction::redact_row(&earlier, None, &row);
-            redactor.learn_from(redacted.as_ref().map_or(&row, |(_, row)| row));
-        }
+        self.learn_earlier_values(&mut redactor, written)?;
+
         // No hash covers the messages of outcomes, so they may depend on the rows of this node.
         let requests = self.state.redact_requests(&redactor);
-        written.requests.extend(requests.into_iter().map(|(id, it)| (id, Some(it))));
+        written.requests.extend(requests.into_iter().map(|(id, recorded)| (id, Some(recorded))));
+
         let erasure = ErasureRef { revision: self.state.revision, head: self.state.history };
         written.erasures.push((Arc::new(Job { erasure, redactor }), changes));
         Ok(())
     }
 
+    /// Gives the redactor the erased user's earlier values from the audit log.
+    fn learn_earlier_values(
+        &self,
+        redactor: &mut Redactor,
+        written: &Written,
+    ) -> Result<(), Fault> {
+        // The reader knows neither the rows nor the erasures of this batch yet.
+        let earlier: Vec<Arc<Job>> = written.erasures.iter().map(|(job, _)| job.clone()).collect();
+        let oldest = self.state.oldest_retained();
+        let unpublished = written.rows.iter().filter(|chained| chained.row.revision >= oldest);
+        let unpublished = unpublished.map(|chained| Ok(chained.row.clone()));
+
+        for row in self.audit.sources_of(redactor, &self.state)?.chain(unpublished) {
+            let row = row?;
+            let redacted = redaction::redact_row(&earlier, None, &row);
+            redactor.learn_from(redacted.as_ref().map_or(&row, |(_, row)| row));
+        }
+        Ok(())
+    }
+
+    /// Executes a command on this node. Only the log of cluster version 1 carries commands.
     fn apply_command(&mut self, envelope: &Envelope, written: &mut Written) -> Reply {
         // A leader may have logged this command before it applied the upgrade.
         if self.state.cluster_version > ClusterVersion::V1 {
             return Reply::Void { revision: self.state.revision };
         }
+
         let executed = execute(&mut self.state, envelope);
         let cost_bytes = executed.row.map_or(0, |row| self.add_revision(row, written));
         self.add_requests(executed.recorded.zip(executed.record), executed.evicted, written);
@@ -196,17 +215,23 @@ impl Work {
         let chained = keys::audit::chain(&self.state.history, row);
         self.state.history = chained.head;
         self.state.audit_rows += 1;
-        let (changes, before) = (&chained.row.changes, self.index.written());
+
+        let changes = &chained.row.changes;
+        let records_before = self.index.written();
         planted_bugs::falsify(&mut self.state, changes);
         self.index.apply(&self.state, changes);
+
         // Each changed object counts twice in any case: for the state and for its own record.
-        let rebuilt = (self.index.written() - before).saturating_sub(2 * changes.len() as u64);
+        let rebuilt =
+            (self.index.written() - records_before).saturating_sub(2 * changes.len() as u64);
         let rebuilt = usize::try_from(rebuilt).unwrap_or(usize::MAX);
         let cost_bytes = chained.value.len() + rebuilt.saturating_mul(RECORD_COST_BYTES);
+
         written.rows.push(Arc::new(chained));
         cost_bytes
     }
 
+    /// Queues a request's outcome, and the removal of evicted outcomes, for the persister.
     fn add_requests(
         &mut self,
         recorded: Option<(RequestId, Arc<Recorded>)>,

@@ -1,6 +1,6 @@
-//! Writes behind the answer: what was applied since the last step becomes one batch {objects, audit
-//! rows and their indexes, request ids, watermark}. It is synced once a second: what a loss of
-//! power takes, Raft's log repeats.
+//! Writes the applied state to disk asynchronously. Everything applied since the last step becomes
+//! one batch: objects, audit rows and their indexes, request IDs and the watermark. The state is
+//! synced once a second, and after a power loss the rest is replayed from the Raft log.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -44,7 +44,7 @@ pub(crate) struct Written {
 }
 
 impl Written {
-    /// Says how far the state has come with it.
+    /// Sets the watermark to that of the state after this batch.
     pub(crate) fn mark(
         &mut self,
         state: &State,
@@ -55,7 +55,7 @@ impl Written {
     }
 }
 
-/// The watermark of a state. What a snapshot left (`installed`, `audit_floor`) the writer adds.
+/// The watermark of a state, without `installed` and `audit_floor`, which the persister adds.
 pub(crate) fn mark_of(
     state: &State,
     applied: Option<LogId>,
@@ -75,7 +75,7 @@ pub(crate) fn mark_of(
     }
 }
 
-/// Makes the row without which a generation is damaged.
+/// Writes the initial watermark of a new generation. A generation without one counts as corrupt.
 pub(crate) fn found(engine: &dyn Engine) -> Result<(), Fault> {
     let mut batch = Batch::default();
     batch.put(Space::Watermark, watermark::KEY, watermark::value(&Watermark::default()));
@@ -88,16 +88,15 @@ pub(crate) struct Replaced {
     pub(crate) mark: Watermark,
 }
 
-/// What the persister can be asked for.
+/// A request to the persister.
 pub(crate) enum Request {
-    /// To write what was applied.
+    /// Writes an applied batch.
     Write(Box<Written>),
-    /// To go on in another generation. What was asked before belongs to the old one, which is no
-    /// longer needed.
+    /// Switches to another generation. Earlier writes belong to the old one, and are discarded.
     Replace(Box<Replaced>, oneshot::Sender<()>),
-    /// To add audit rows below the floor. The answer says whether they still fit.
+    /// Adds audit rows below the floor. The answer says whether they still fit.
     Prepend(Box<OlderRows>, oneshot::Sender<bool>),
-    /// To look whether a flush is wanted.
+    /// Checks whether a flush is due.
     Wake,
 }
 
@@ -111,7 +110,7 @@ pub(crate) struct Persister {
     views: Views,
     /// The last watermark written.
     mark: Watermark,
-    /// When the state was synced last; none where time isn't looked at.
+    /// When the state was last synced. `None` with the inline driver, which uses no clock.
     synced: Option<Instant>,
     /// The erasures that are on disk, but whose rows are not all rewritten. The oldest is first.
     rewrites: VecDeque<Rewrite>,
@@ -142,12 +141,15 @@ impl Coalesced {
         for row in written.rows.iter().map(|chained| &chained.row) {
             let erasure =
                 written.erasures.iter().find(|(job, _)| job.erasure.revision == row.revision);
-            for change in erasure.into_iter().flat_map(|(_, changes)| changes).chain(&row.changes) {
+            // An erasure rewrites its objects before the changes of its own audit entry.
+            let erasure_changes = erasure.into_iter().flat_map(|(_, changes)| changes);
+            for change in erasure_changes.chain(&row.changes) {
                 if let Some(id) = change.id() {
                     self.objects.insert(keys::object::key(&id), change.after.clone());
                 }
             }
         }
+
         self.jobs.extend(written.erasures.into_iter().map(|(job, _)| job));
         self.requests.extend(written.requests);
         self.rows.extend(written.rows);
@@ -162,11 +164,13 @@ impl Coalesced {
                 None => batch.delete(Space::Objects, key.clone()),
             }
         }
+
         put_rows(&self.rows, &mut batch);
         for job in &self.jobs {
             let key = keys::redaction::key(job.erasure.revision);
             batch.put(Space::Watermark, key, keys::redaction::value(job));
         }
+
         for (id, recorded) in &self.requests {
             match recorded {
                 Some(recorded) => batch.put(
@@ -206,7 +210,8 @@ impl Persister {
         let synced = (driver == Driver::Thread).then(Instant::now);
         let rewrites = pending.redactions.jobs().into_iter().map(Rewrite::new).collect();
         let indexed = Some(audit_relations::read_mark(&*present.load()).unwrap_or_default());
-        let (pruned_to, erased_at) = (Revision(0), mark.revision);
+        let pruned_to = Revision(0);
+        let erased_at = mark.revision;
         Self {
             present,
             pending,
@@ -224,27 +229,32 @@ impl Persister {
 
     /// `floor`, or that of the last pruning if it is higher and the rows on disk, which end at
     /// `revision`, include that pruning.
-    fn raise(&self, floor: (Revision, Head), revision: Revision) -> (Revision, Head) {
-        let stored = self.views.load().state.audit_retention.clone();
+    fn raised_floor(&self, floor: (Revision, Head), revision: Revision) -> (Revision, Head) {
+        let retention = self.views.load().state.audit_retention.clone();
         // An erasure before the pruning still needs the rows if a crash replays it.
-        let pruned = stored.filter(|it| it.meta.revision <= revision).and_then(|it| it.value.floor);
-        let pruned = pruned.filter(|it| floor.0 < it.revision);
-        pruned.map_or(floor, |it| (it.revision, it.head))
+        let on_disk = retention.filter(|retention| retention.meta.revision <= revision);
+        match on_disk.and_then(|retention| retention.value.floor) {
+            Some(pruned) if floor.0 < pruned.revision => (pruned.revision, pruned.head),
+            Some(_) | None => floor,
+        }
     }
 
+    /// Adds audit rows below the floor. Returns false, and writes nothing, if they no longer fit.
     fn prepend(&mut self, older: &OlderRows) -> Result<bool, Fault> {
         // A later erasure may already have passed the place of these rows.
         if older.end != self.mark.audit_floor.0 || older.as_of < self.erased_at {
             return Ok(false);
         }
         self.health.check()?;
-        let audit_floor = self.raise(older.floor, self.mark.revision);
+
+        let audit_floor = self.raised_floor(older.floor, self.mark.revision);
         let mark = Watermark { audit_floor, ..self.mark.clone() };
         let mut batch = Batch::default();
         put_rows(&older.rows, &mut batch);
         batch.put(Space::Watermark, watermark::KEY, watermark::value(&mark));
         let written = self.present.load().write(batch, false);
         written.map_err(|fault| fault.while_doing("adding older audit log entries"))?;
+
         self.pruned_to = self.pruned_to.min(older.floor.0);
         self.mark = mark;
         Ok(true)
@@ -268,21 +278,27 @@ impl Persister {
         Ok(())
     }
 
+    /// Writes the applied changes and their watermark as one batch, without a sync.
     fn write(&mut self, mut coalesced: Coalesced) -> Result<(), Fault> {
         let Some(mark) = coalesced.mark.take() else { return Ok(()) };
         self.health.check()?;
+
         let mark = Watermark {
             installed: self.mark.installed,
-            audit_floor: self.raise(self.mark.audit_floor, mark.revision),
+            audit_floor: self.raised_floor(self.mark.audit_floor, mark.revision),
             ..mark
         };
         let mut batch = coalesced.batch(&mark);
+
+        // The batch indexes its own rows, so an index that was complete stays complete.
         if self.indexed == Some(self.mark.revision) && mark.revision != self.mark.revision {
             audit_relations::put_mark(mark.revision, &mut batch);
             self.indexed = Some(mark.revision);
         }
+
         let engine = self.present.load();
         engine.write(batch, false).map_err(|fault| fault.while_doing("writing the state"))?;
+
         self.pending.written(&coalesced.rows);
         self.erased_at = coalesced.jobs.last().map_or(self.erased_at, |job| job.erasure.revision);
         self.rewrites.extend(coalesced.jobs.into_iter().map(Rewrite::new));
@@ -299,6 +315,7 @@ impl Persister {
         }
         let Some(rewrite) = self.rewrites.front_mut() else { return Ok(()) };
         self.health.check()?;
+
         let is_done = rewrite
             .advance(&*self.present.load(), self.mark.audit_floor)
             .map_err(|fault| fault.while_doing("redacting the audit log"))?;
@@ -348,27 +365,33 @@ impl Persister {
         Ok(())
     }
 
-    /// What the next start computes again and compares.
-    fn write_content(&self) -> Result<(), Fault> {
+    /// Writes the hash of the state, which the next start computes again and compares.
+    fn write_content_hash(&self) -> Result<(), Fault> {
         let view = self.views.load();
-        match view.applied {
-            // It may be there: nothing was applied since the last start.
-            Some(applied)
-                if self.present.load().get(Space::Watermark, keys::content::KEY)?.is_some_and(
-                    |known| keys::content::decode(&known).is_ok_and(|(of, _)| of == applied),
-                ) =>
-            {
-                Ok(())
-            }
-            Some(applied) if view.applied == self.mark.applied => {
-                let mut batch = Batch::default();
-                let value = keys::content::value(applied, content_hash(&view.state));
-                batch.put(Space::Watermark, keys::content::KEY, value);
-                self.present.load().write(batch, false)
-            }
-            // Something was applied and never came here: the log has it.
-            Some(_) | None => Ok(()),
+        let Some(applied) = view.applied else { return Ok(()) };
+
+        // The hash is already there if nothing was applied since the last start.
+        if self.has_content_hash(applied)? {
+            return Ok(());
         }
+        // The view includes entries that never reached the persister. The log still has them.
+        if view.applied != self.mark.applied {
+            return Ok(());
+        }
+
+        let mut batch = Batch::default();
+        let value = keys::content::value(applied, content_hash(&view.state));
+        batch.put(Space::Watermark, keys::content::KEY, value);
+        self.present.load().write(batch, false)
+    }
+
+    /// Whether the hash on disk is that of the state after the entry `applied`.
+    fn has_content_hash(&self, applied: LogId) -> Result<bool, Fault> {
+        let engine = self.present.load();
+        let Some(stored) = engine.get(Space::Watermark, keys::content::KEY)? else {
+            return Ok(false);
+        };
+        Ok(keys::content::decode(&stored).is_ok_and(|(hashed_at, _)| hashed_at == applied))
     }
 
     fn replace(&mut self, replaced: Replaced) {
@@ -376,15 +399,17 @@ impl Persister {
         old.retire();
         self.pending.clear();
         self.rewrites.clear();
+
         let applied = replaced.mark.applied.map(|id| id.index);
         self.indexed = Some(replaced.mark.revision);
-        (self.pruned_to, self.erased_at) = (replaced.mark.audit_floor.0, replaced.mark.revision);
+        self.pruned_to = replaced.mark.audit_floor.0;
+        self.erased_at = replaced.mark.revision;
         self.mark = replaced.mark;
         self.marks.set_persisted(applied);
         self.marks.set_flushed(applied);
     }
 
-    fn latch(&self, result: Result<(), Fault>) {
+    fn record_fault(&self, result: Result<(), Fault>) {
         if let Err(fault) = result {
             self.health.fail(&fault);
         }
@@ -414,15 +439,17 @@ impl Step for Persister {
                 Request::Wake => {}
             }
         }
+
         let result = self
             .write(coalesced)
             .and_then(|()| self.prune())
             .and_then(|()| self.rewrite())
             .and_then(|()| self.backfill());
-        self.latch(result);
+        self.record_fault(result);
+
         if self.marks.flush_due() || self.sync_due() {
             let result = self.flush();
-            self.latch(result);
+            self.record_fault(result);
         }
     }
 
@@ -433,8 +460,8 @@ impl Step for Persister {
 
     fn close(&mut self) {
         if self.health.fault().is_none() {
-            let result = self.write_content().and_then(|()| self.flush());
-            self.latch(result);
+            let result = self.write_content_hash().and_then(|()| self.flush());
+            self.record_fault(result);
         }
     }
 }
