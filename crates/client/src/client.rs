@@ -211,10 +211,12 @@ impl Client {
         for addr in &config.nodes {
             server_name_of(addr)?;
         }
+
         let tls = Arc::new(ArcSwap::new(tls_of(&config.ca, &config.credential)?));
         let runtime = Handle::try_current().map_err(|_| {
             ClientError::Setup("no Tokio runtime is running: create the client inside one".into())
         })?;
+
         let count = config.nodes.len();
         let machine = Machine {
             failover: Failover::new(config.failover, count, rand::random::<u16>().into()),
@@ -238,6 +240,7 @@ impl Client {
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
         });
+
         let stop = inner.stop.clone();
         if let Some(every) = inner.config.probe_every {
             inner.tasks.spawn(probe_for_ever(Arc::downgrade(&inner), every, stop.clone()));
@@ -323,7 +326,8 @@ impl Client {
         let limits = limits.bounded();
         let mut until = Instant::now() + limits.whole;
         let mut round = Round::new(&self.inner);
-        let (mut last_no, mut is_unsupported) = (None, false);
+        let mut last_refusal = None;
+        let mut is_unsupported = false;
         let mut best: Option<(Quality, T)> = None;
         let mut passed_over = Vec::new();
         loop {
@@ -337,28 +341,22 @@ impl Client {
             } else {
                 round.next(Purpose::Read, left).await
             };
-            let place = match next {
-                Some(place) => place,
-                None => {
-                    return best
-                        .map(|(_, answer)| answer)
-                        .ok_or_else(|| last_no.map_or_else(|| round.error(), ClientError::Api));
-                }
+            let Some(place) = next else {
+                return match (best, last_refusal) {
+                    (Some((_, answer)), _) => Ok(answer),
+                    (None, Some(refusal)) => Err(ClientError::Api(refusal)),
+                    (None, None) => Err(round.error()),
+                };
             };
-            match self
-                .inner
-                .call::<S, _, _, _>(place, TimeLimits { whole: left, ..limits }, &call)
-                .await
-            {
+
+            let remaining = TimeLimits { whole: left, ..limits };
+            match self.inner.call::<S, _, _, _>(place, remaining, &call).await {
                 Ok(Ok(answer)) if quality(&answer) == Quality::Final => {
                     // Others are asked first from now on.
-                    passed_over.into_iter().for_each(|place| {
-                        self.inner.failed(
-                            place,
-                            false,
-                            "the node could not serve the request".to_owned(),
-                        )
-                    });
+                    for place in passed_over {
+                        let cause = "the node could not serve the request".to_owned();
+                        self.inner.failed(place, false, cause);
+                    }
                     return Ok(answer);
                 }
                 Ok(Ok(answer)) => {
@@ -374,20 +372,22 @@ impl Client {
                     passed_over.push(place);
                 }
                 // Another node may be fresher, or have room.
-                Ok(Err(no)) if is_passing(&no) => {
-                    round.refused(&no, until).await;
-                    last_no = Some(no);
+                Ok(Err(error)) if is_passing(&error) => {
+                    round.refused(&error, until).await;
+                    last_refusal = Some(error);
                 }
                 // During a rolling upgrade, another node may know the read.
-                Ok(Err(no)) if S::NAME == CALL_SERVICE && no.code == ApiError::UNSUPPORTED => {
+                Ok(Err(error))
+                    if S::NAME == CALL_SERVICE && error.code == ApiError::UNSUPPORTED =>
+                {
                     is_unsupported = true;
-                    last_no.get_or_insert(no);
+                    last_refusal.get_or_insert(error);
                 }
-                Ok(Err(no)) => return Err(ClientError::Api(no)),
+                Ok(Err(error)) => return Err(ClientError::Api(error)),
                 // During a rolling upgrade, another node may offer the service.
                 Err(fault) if lacks_service(&fault) => {
                     is_unsupported = true;
-                    last_no.get_or_insert_with(|| {
+                    last_refusal.get_or_insert_with(|| {
                         let message =
                             "the nodes' version does not support this request: upgrade them";
                         ApiError::new(ApiError::UNSUPPORTED, message)
@@ -478,10 +478,13 @@ impl Client {
             reason: change.reason,
             job: change.job,
         };
+
         let outcome = self.write(&request, time).await?;
         if change.request_id.is_some() || !is_rejected_for_its_time(&outcome) {
             return Ok(outcome);
         }
+
+        // The cluster rejected the time in the generated id. `whoami` learns the cluster's time.
         match timeout(left(), self.whoami()).await {
             Ok(Ok(who)) if who.now.is_some() => {
                 request.request_id = self.new_request_id();
@@ -522,29 +525,34 @@ impl Client {
         let mut write = Write::new(request.request_id);
         let mut round = Round::new(&self.inner);
         let mut next = Next::Send;
+
         loop {
-            let asking = match next {
+            let asks_outcome = match next {
                 Next::Send => false,
                 Next::AskOutcome => true,
                 Next::Done(outcome) => return Ok(outcome),
-                Next::NotMade(NotMade::Refused(no)) => return Err(ClientError::Api(no)),
+                Next::NotMade(NotMade::Refused(error)) => return Err(ClientError::Api(error)),
                 Next::NotMade(NotMade::NotSent(_)) => return Err(round.error()),
             };
+
             let left = until.saturating_duration_since(Instant::now());
-            let purpose = if asking { Purpose::Read } else { Purpose::Write };
+            let purpose = if asks_outcome { Purpose::Read } else { Purpose::Write };
             let Some(place) = round.next(purpose, left).await else {
                 next = write.on(Heard::TimeIsUp);
                 continue;
             };
+
+            // Choosing the node may have included a pause.
             let left = until.saturating_duration_since(Instant::now());
-            let heard = if asking {
+            let heard = if asks_outcome {
                 self.ask_outcome(place, request.request_id, left).await
             } else {
                 self.send(place, request, left).await
             };
+
             match &heard {
                 Heard::NotSent(_) | Heard::Lost(_) => round.failing_over(),
-                Heard::Error(no) => round.refused(no, until).await,
+                Heard::Error(error) => round.refused(error, until).await,
                 Heard::Answer(_) | Heard::Outcome(_) | Heard::TimeIsUp => {}
             }
             next = write.on(heard);
@@ -561,7 +569,7 @@ impl Client {
         };
         match self.inner.call::<Changes, _, _, _>(place, TimeLimits::uniform(time), call).await {
             Ok(Ok(reply)) => Heard::Answer(reply),
-            Ok(Err(no)) => Heard::Error(no),
+            Ok(Err(error)) => Heard::Error(error),
             Err(fault) => heard(fault, &self.inner, place),
         }
     }
@@ -570,17 +578,10 @@ impl Client {
         let call = |stub: <Changes as Service>::Stub, context| async move {
             stub.outcome(context, id).await
         };
-        match self
-            .inner
-            .call::<Changes, _, _, _>(
-                place,
-                TimeLimits::uniform(self.inner.config.attempt_timeout.min(left)),
-                call,
-            )
-            .await
-        {
+        let limits = TimeLimits::uniform(self.inner.config.attempt_timeout.min(left));
+        match self.inner.call::<Changes, _, _, _>(place, limits, call).await {
             Ok(Ok(reply)) => Heard::Outcome(reply),
-            Ok(Err(no)) => Heard::Error(no),
+            Ok(Err(error)) => Heard::Error(error),
             Err(fault) => heard(fault, &self.inner, place),
         }
     }
@@ -623,12 +624,9 @@ fn tls_of(ca: &Path, credential: &Credential) -> Result<Arc<rustls::ClientConfig
     Ok(caller_client_config(ca, own)?)
 }
 
-/// The same configuration with the authorities that the file has now: one that was taken out is
-/// trusted no more. If the file can't be read, nothing changes.
-fn with_present_authorities(
-    tls: &Arc<rustls::ClientConfig>,
-    ca: &Path,
-) -> Arc<rustls::ClientConfig> {
+/// Returns `tls` with the CAs that the file has now, so that a removed CA is no longer trusted. If
+/// the file can't be read, nothing changes.
+fn with_current_cas(tls: &Arc<rustls::ClientConfig>, ca: &Path) -> Arc<rustls::ClientConfig> {
     let Ok(mut renewed) = caller_client_config(ca, None) else { return Arc::clone(tls) };
     Arc::make_mut(&mut renewed).client_auth_cert_resolver =
         Arc::clone(&tls.client_auth_cert_resolver);
@@ -639,6 +637,11 @@ fn with_present_authorities(
 fn lacks_service(fault: &CallFault) -> bool {
     let CallFault::NotConnected(error) = fault else { return false };
     matches!(&**error, ConnectError::Refused { refusal, .. } if refusal.code == RefusalCode::SERVICE)
+}
+
+/// Whether the node refused the connection because it is overloaded.
+fn is_busy(error: &ConnectError) -> bool {
+    matches!(error, ConnectError::Refused { refusal, .. } if refusal.code == RefusalCode::BUSY)
 }
 
 impl Inner {
@@ -694,56 +697,61 @@ impl Inner {
         let silence = limits.attempt.min(limits.whole);
         let until = Instant::now() + limits.whole;
         let left = || until.saturating_duration_since(Instant::now());
+
         // A node that is starting accepts connections long before it answers.
         let connecting = silence.min(self.config.attempt_timeout).min(limits.whole);
-        // Over a slow line, whoever has less time than that finds the connection when they ask
-        // again.
-        let is_long = |time: Duration| time >= self.config.attempt_timeout / 2;
-        let connected =
+        let live =
             match arrivals.unless_silent(connecting, left(), self.connection::<S>(place)).await {
-                Ok(connected) => connected.map_err(CallFault::NotConnected),
-                Err(_) => {
-                    if is_long(connecting) {
-                        S::slot(self.node(place)).give_up();
-                    }
-                    let addr = self.config.nodes.get(place).cloned().unwrap_or_default();
-                    Err(CallFault::NotConnected(Arc::new(ConnectError::Unreachable {
-                        addr,
-                        source: std::io::ErrorKind::TimedOut.into(),
-                    })))
-                }
+                Ok(connected) => connected.map_err(CallFault::NotConnected)?,
+                Err(_) => return Err(self.connect_timed_out::<S>(place, connecting)),
             };
-        match connected {
-            Ok(live) => {
-                let asked = Instant::now();
-                // Its time begins once the connection stands: over a slow line that takes longer
-                // than the answer.
-                let time = if S::LONG_ANSWERS { left() } else { silence.min(left()) };
-                let call = call(live.stub.clone(), context_within(time));
-                // People cancel other reads, which may take long.
-                let is_check = limits.measures && !S::LONG_ANSWERS;
-                let waiting = is_check.then(|| Waiting {
-                    inner: self,
-                    place,
-                    live: &live,
-                    asked,
-                    received: arrivals.received(),
-                });
-                let answer =
-                    arrivals.unless_silent(silence + ANSWER_SLACK, time + ANSWER_SLACK, call).await;
-                // The caller hasn't given up.
-                std::mem::forget(waiting);
-                let took = asked.elapsed();
-                let answer = self.judge(place, answer, &live, limits.measures.then_some(took));
-                // A silent connection may hang for as long as TCP likes: the next call makes a new
-                // one.
-                if matches!(answer, Err(CallFault::Late)) && is_long(time) {
-                    live.discard();
-                }
-                answer
-            }
-            Err(fault) => Err(fault),
+
+        // The call's time starts once it is connected, because on a slow link connecting takes longer
+        // than the answer.
+        let asked = Instant::now();
+        let time = if S::LONG_ANSWERS { left() } else { silence.min(left()) };
+        let call = call(live.stub.clone(), context_within(time));
+
+        // People cancel other reads, which may take long.
+        let is_check = limits.measures && !S::LONG_ANSWERS;
+        let waiting = is_check.then(|| Waiting {
+            inner: self,
+            place,
+            live: &live,
+            asked,
+            received: arrivals.received(),
+        });
+        let answer =
+            arrivals.unless_silent(silence + ANSWER_SLACK, time + ANSWER_SLACK, call).await;
+        // The caller hasn't given up.
+        std::mem::forget(waiting);
+
+        let took = asked.elapsed();
+        let answer = self.classify(place, answer, &live, limits.measures.then_some(took));
+        // A silent connection may hang for as long as TCP likes: the next call makes a new one.
+        if matches!(answer, Err(CallFault::Late)) && self.is_long_wait(time) {
+            live.discard();
         }
+        answer
+    }
+
+    /// Returns the fault for a connection that was not made in time. After a long wait, it also
+    /// abandons the attempt to connect.
+    fn connect_timed_out<S: Service>(&self, place: Place, waited: Duration) -> CallFault {
+        if self.is_long_wait(waited) {
+            S::slot(self.node(place)).give_up();
+        }
+        let addr = self.config.nodes.get(place).cloned().unwrap_or_default();
+        CallFault::NotConnected(Arc::new(ConnectError::Unreachable {
+            addr,
+            source: std::io::ErrorKind::TimedOut.into(),
+        }))
+    }
+
+    /// Whether a timeout after this time justifies abandoning a connection. On a slow link, a
+    /// caller with less time finds the connection ready when it retries.
+    fn is_long_wait(&self, time: Duration) -> bool {
+        time >= self.config.attempt_timeout / 2
     }
 
     /// Reports a failed call to `failover`, if the node is to blame.
@@ -765,7 +773,8 @@ impl Inner {
         self.note(&Event::Failed { place, lasting, jitter_permille }, Some((place, cause)));
     }
 
-    fn judge<S: Service, T>(
+    /// Reports an answer to `failover`, or converts a transport error into a `CallFault`.
+    fn classify<S: Service, T>(
         &self,
         place: Place,
         answer: Result<Result<Result<T, ApiError>, RpcError>, tokio::time::error::Elapsed>,
@@ -824,6 +833,7 @@ impl Inner {
             addr: addr.clone(),
             source: std::io::Error::other("the client is closed"),
         });
+
         let credential = self.credential.load_full();
         let token = match &*credential {
             Credential::Token(token) => Some(token.clone()),
@@ -836,39 +846,47 @@ impl Inner {
             net: self.config.net.clone(),
             arrivals: Arc::clone(&self.node(place).arrivals),
         };
-        let (present, ca, tasks) =
-            (Arc::clone(&self.tls), self.config.ca.clone(), self.tasks.clone());
-        let wrong = |addr: &str, cause: String| {
+
+        let shared_tls = Arc::clone(&self.tls);
+        let ca = self.config.ca.clone();
+        let tasks = self.tasks.clone();
+        let tls_error = |addr: &str, cause: String| {
             Arc::new(ConnectError::Tls { addr: addr.to_owned(), cause })
         };
-        let died = addr.clone();
+        let task_addr = addr.clone();
         let connecting = async move {
-            let name = server_name_of(&addr).map_err(|error| wrong(&addr, error.to_string()))?;
-            present.rcu(|tls| with_present_authorities(tls, &ca));
-            let tls = present.load_full();
+            let name =
+                server_name_of(&addr).map_err(|error| tls_error(&addr, error.to_string()))?;
+            shared_tls.rcu(|tls| with_current_cas(tls, &ca));
+            let tls = shared_tls.load_full();
             let mut connected = connect(&net, &addr, Arc::clone(&tls), name.clone(), &hello).await;
+
             // The certificate may have been renewed since it was read.
-            let may_help = connected.as_ref().is_err_and(|error| !error.is_passing())
+            let reload_may_help = connected.as_ref().is_err_and(|error| !error.is_passing())
                 && matches!(&*credential, Credential::Certificate(_));
-            if may_help
+            if reload_may_help
                 && let Ok(renewed) = tls_of(&ca, &credential)
                 && let Ok(again) = connect(&net, &addr, Arc::clone(&renewed), name, &hello).await
             {
                 // Unless the client has got another credential in the meantime.
-                present.compare_and_swap(&tls, renewed);
+                shared_tls.compare_and_swap(&tls, renewed);
                 connected = Ok(again);
             }
             Ok(Live::new(connected.map_err(Arc::new)?, &tasks))
         };
+
         let stop = self.stop.clone();
         let dialling = self.tasks.spawn_on(
             async move { stop.run_until_cancelled(connecting).await.unwrap_or(Err(closed)) },
             &self.runtime,
         );
-        let fallen = move |error: tokio::task::JoinError| {
-            Arc::new(ConnectError::Unreachable { addr: died, source: std::io::Error::other(error) })
+        let task_failed = move |error: tokio::task::JoinError| {
+            Arc::new(ConnectError::Unreachable {
+                addr: task_addr,
+                source: std::io::Error::other(error),
+            })
         };
-        dialling.map(|ended| ended.unwrap_or_else(|error| Err(fallen(error)))).boxed()
+        dialling.map(|ended| ended.unwrap_or_else(|error| Err(task_failed(error)))).boxed()
     }
 
     fn node(&self, place: Place) -> &NodeSlots {
@@ -956,6 +974,7 @@ impl<S: Service> Drop for Waiting<'_, S> {
             .get(self.place)
             .and_then(|node| node.round_trip_us)
             .unwrap_or_default();
+
         // A busy node may be late once, and over a long line every answer takes a while.
         let enough = SILENCE_MIN
             .max(self.inner.config.attempt_timeout / 2)
@@ -998,7 +1017,7 @@ impl Inner {
             )
             .await;
         let answers_checks = self.node(place).answered_check.swap(false, Ordering::Relaxed);
-        let is_busy = |error: &ConnectError| matches!(error, ConnectError::Refused { refusal, .. } if refusal.code == RefusalCode::BUSY);
+
         match asked {
             Ok(Ok(status)) if status.leader.is_some() => {
                 self.note(&Event::Leader { id: status.leader }, None);
@@ -1006,7 +1025,7 @@ impl Inner {
             }
             Ok(Ok(_)) => {}
             // Many callers may not ask this. A node says so only while its state is fresh.
-            Ok(Err(no)) => return !is_passing(&no),
+            Ok(Err(error)) => return !is_passing(&error),
             // Checks have a connection of their own, which may be well.
             Err(CallFault::NotConnected(error)) if is_busy(&error) => {}
             Err(_) if answers_checks => {}
