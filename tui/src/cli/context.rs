@@ -104,11 +104,12 @@ impl<A: Api> Context<'_, A> {
     /// Whether the caller sees the org's own record. Fails if there is no such org: what is read of
     /// it would be empty, as if it had nothing.
     pub async fn sees_org(&self, org: &OrgCode) -> Result<bool, CliError> {
-        let there = self.get(ObjectId::Org(org.clone())).await;
-        if there.is_err() && self.api.call(WhoAmIRequest::new()).await?.org.as_ref() == Some(org) {
+        let record = self.get(ObjectId::Org(org.clone())).await;
+        // The caller's own org exists, even if the caller may not see its record.
+        if record.is_err() && self.api.call(WhoAmIRequest::new()).await?.org.as_ref() == Some(org) {
             return Ok(false);
         }
-        there.map(|_| true)
+        record.map(|_| true)
     }
 
     /// Whether there may be objects of the org that the caller doesn't see. False if no node says
@@ -130,14 +131,14 @@ impl<A: Api> Context<'_, A> {
     /// The time of the cluster's clock. Lengths of time count from there, not from this machine's
     /// clock.
     pub async fn now(&self) -> Result<Tick, CliError> {
-        let untold = || {
+        let unsupported = || {
             CliError::Local(
                 "the cluster's version does not support relative times: specify a date instead \
                  of a duration"
                     .to_owned(),
             )
         };
-        self.api.call(WhoAmIRequest::new()).await?.now.ok_or_else(untold)
+        self.api.call(WhoAmIRequest::new()).await?.now.ok_or_else(unsupported)
     }
 
     /// Converts moments to times. Asks the cluster for the time only if a moment depends on it.
@@ -171,10 +172,11 @@ impl<A: Api> Context<'_, A> {
         }
     }
 
-    /// A new id.
+    /// A new id with the cluster's time, or with the local time if the cluster reports none.
     pub async fn new_id(&self) -> Result<RequestId, CliError> {
         let fresh = self.api.new_request_id();
-        Ok(self.api.call(WhoAmIRequest::new()).await?.now.map_or(fresh, |now| fresh.remade_at(now)))
+        let cluster_time = self.api.call(WhoAmIRequest::new()).await?.now;
+        Ok(cluster_time.map_or(fresh, |now| fresh.remade_at(now)))
     }
 
     /// The state to read. By default, it includes the user's last change.
@@ -207,33 +209,13 @@ impl<A: Api> Context<'_, A> {
     /// Like [`get`](Self::get), at a given state.
     pub async fn get_at(&self, id: ObjectId, at: At) -> Result<(Item, Revision), CliError> {
         let shown = id.to_string();
-        // Suggest no list command for kinds whose command has another name, or that have no list.
-        let kind = shown.split(':').next().unwrap_or_default();
-        const LISTED: [&str; 12] = [
-            "org",
-            "zone",
-            "concept",
-            "store",
-            "till",
-            "resource",
-            "endpoint",
-            "access-group",
-            "user",
-            "role",
-            "application",
-            "credential",
-        ];
-        let remedy = if LISTED.contains(&kind) {
-            format!(": see `bailiwick {kind} list`")
-        } else {
-            String::new()
-        };
+        let hint = list_hint(&shown);
         match self.api.call(GetRequest::new(id, at)).await {
             Ok(reply) => Ok((reply.item, reply.revision)),
-            Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => Err(CallError::Api(
-                ApiError::new(ApiError::NOT_FOUND, format!("`{shown}` not found{remedy}")),
-            )
-            .into()),
+            Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => {
+                let message = format!("`{shown}` not found{hint}");
+                Err(CallError::Api(ApiError::new(ApiError::NOT_FOUND, message)).into())
+            }
             Err(fault) => Err(fault.into()),
         }
     }
@@ -285,6 +267,27 @@ impl<A: Api> Context<'_, A> {
     }
 }
 
+/// The end of a "not found" message, which suggests the command that lists objects of this kind.
+/// It is empty for kinds whose command has another name, or that have no list.
+fn list_hint(object_id: &str) -> String {
+    const LISTED: [&str; 12] = [
+        "org",
+        "zone",
+        "concept",
+        "store",
+        "till",
+        "resource",
+        "endpoint",
+        "access-group",
+        "user",
+        "role",
+        "application",
+        "credential",
+    ];
+    let kind = object_id.split(':').next().unwrap_or_default();
+    if LISTED.contains(&kind) { format!(": see `bailiwick {kind} list`") } else { String::new() }
+}
+
 /// A list, page by page at one revision, up to `limit` rows.
 pub(crate) async fn list_all<A: Api>(
     api: &A,
@@ -295,8 +298,10 @@ pub(crate) async fn list_all<A: Api>(
 ) -> Result<Listed, CallError> {
     let mut attempt = 1;
     loop {
-        match pages(api, query.clone(), limit, at.clone(), built_ins).await {
-            Err(CallError::Api(error)) if moved_on(&error) && attempt < LIST_ATTEMPTS => {
+        match read_pages(api, query.clone(), limit, at.clone(), built_ins).await {
+            Err(CallError::Api(error))
+                if is_revision_unavailable(&error) && attempt < LIST_ATTEMPTS =>
+            {
                 attempt += 1
             }
             listed => return listed,
@@ -304,7 +309,7 @@ pub(crate) async fn list_all<A: Api>(
     }
 }
 
-async fn pages<A: Api>(
+async fn read_pages<A: Api>(
     api: &A,
     mut query: ListQuery,
     limit: Option<usize>,
@@ -319,13 +324,17 @@ async fn pages<A: Api>(
         if query.limit == 0 {
             return Ok(listed);
         }
+
         let reply = built_ins.call(api, ListRequest::new(query.clone(), at)).await?;
+        // All later pages are read at the revision of the first.
         at = At::AtExactly(reply.revision);
         if listed.items.is_empty() {
-            (listed.revision, listed.staleness_ms) = (reply.revision, reply.staleness_ms);
+            listed.revision = reply.revision;
+            listed.staleness_ms = reply.staleness_ms;
         }
         listed.items.extend(reply.window.items);
         listed.more = reply.window.more_after;
+
         match listed.items.last() {
             Some(last) if listed.more => query.anchor = Anchor::After(last.key()),
             Some(_) | None => return Ok(listed),
@@ -352,6 +361,6 @@ pub(crate) async fn no_older<T>(
 
 /// Whether a page failed because the node no longer holds the revision of the first page, or
 /// doesn't hold it yet.
-fn moved_on(error: &ApiError) -> bool {
+fn is_revision_unavailable(error: &ApiError) -> bool {
     matches!(error.code.as_str(), ApiError::COMPACTED | ApiError::BEHIND)
 }
