@@ -706,8 +706,8 @@ impl Inner {
                 Err(_) => return Err(self.connect_timed_out::<S>(place, connecting)),
             };
 
-        // The call's time starts once it is connected, because on a slow link connecting takes longer
-        // than the answer.
+        // The call's time starts once it is connected, because on a slow link connecting takes
+        // longer than the answer.
         let asked = Instant::now();
         let time = if S::LONG_ANSWERS { left() } else { silence.min(left()) };
         let call = call(live.stub.clone(), context_within(time));
