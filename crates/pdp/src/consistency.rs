@@ -207,6 +207,7 @@ impl Reader {
         if self.source.corruption().is_some() {
             return Err(StaleRefusal::Diverged);
         }
+
         let beyond_bound = self.bound.saturating_add(Duration::from_millis(1));
         let staleness = self.source.last_known_age()?.max(beyond_bound);
         if staleness > age_max {
@@ -306,6 +307,7 @@ impl Reader {
         let (cluster, incarnation, revision) = receipt.parts().ok_or_else(|| {
             invalid("invalid format: expected CLUSTER.INCARNATION.REVISION, as returned by a write")
         })?;
+
         match &self.latest().state.cluster {
             Some(own) if *own.id != *cluster => Err(invalid("issued by another cluster").into()),
             Some(own) if own.incarnation != incarnation => {
@@ -316,10 +318,12 @@ impl Reader {
         }
     }
 
+    /// Returns a view that satisfies `at`. A state that is known to be wrong satisfies no level.
     async fn read_within(&self, at: &At, wait: Duration) -> Result<ReadView, ReadError> {
         if self.source.corruption().is_some() {
             return Err(ReadError::Indeterminate(Reason::StateUnavailable));
         }
+
         match at {
             At::Local => self.read_local(wait).await,
             At::MaxStaleness(ms) => self.read_recent(Duration::from_millis(*ms), wait).await,
@@ -361,6 +365,7 @@ impl Reader {
         read.ok().flatten().ok_or(ReadError::Indeterminate(Reason::StateUnavailable))
     }
 
+    /// The latest view, if it is within both `bound` and this reader's own staleness bound.
     fn latest_within(&self, bound: Duration) -> Option<ReadView> {
         // The staleness is read first, so the view is at least as fresh as reported.
         let staleness = self.staleness()?;
@@ -368,6 +373,7 @@ impl Reader {
         is_usable.then(|| ReadView { view: self.source.view(), staleness })
     }
 
+    /// Waits for a read barrier. `failure` is the reason to report if it fails or times out.
     async fn read_barrier(&self, wait: Duration, failure: Reason) -> Result<ReadView, ReadError> {
         let barrier = timeout(wait.min(READ_WAIT), self.source.read_barrier());
         let read = self.until_shutdown(barrier).await?;

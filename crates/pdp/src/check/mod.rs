@@ -52,9 +52,11 @@ impl Pdp {
                 "only `explain` accepts hypothetical changes".to_owned(),
             ));
         }
+
         let authenticated = self.admit_checks(caller, 1)?;
         let permit =
             self.admit_read(&authenticated, &request.at, request_size(&request), deadline).await?;
+
         let pdp = self.clone();
         permit
             .run(async move { pdp.decide_one(&authenticated, &request, deadline, None).await })
@@ -71,6 +73,7 @@ impl Pdp {
         let authenticated = self.admit_checks(caller, request.checks.len())?;
         let permit =
             self.admit_read(&authenticated, &request.at, batch_size(&request), deadline).await?;
+
         let pdp = self.clone();
         permit.run(async move { pdp.decide_batch(&authenticated, &request, deadline).await }).await
     }
@@ -94,6 +97,7 @@ impl Pdp {
             At::MaxStaleness(_) | At::Linearizable => Some(Work::Remote),
             At::AtExactly(_) => Some(Work::Query),
         };
+
         let tenant = Tenant::from_viewer(viewer);
         let memory = self.admission().reserve_memory(tenant, bytes)?;
         match work {
@@ -113,6 +117,7 @@ impl Pdp {
         let _timer = self.metrics().time_check();
         let action = normalize_action(&request.action);
         let parsed = parse_request(authenticated, request, &action)?;
+
         // A test of the policy must not pass on an outdated one.
         let read = if request.is_test {
             self.read_as(authenticated, &request.at, Some(deadline)).await
@@ -127,14 +132,18 @@ impl Pdp {
                 return Ok(self.indeterminate_reply(reason));
             }
         };
+
         let viewer = self.viewer_at(authenticated, &request.at, &read.view)?;
+        // A decision that can be vetoed is recorded below, once its outcome is known.
         let is_live = !request.is_test && veto.is_none() && !is_historical(&request.at);
         let purpose = if is_live { Purpose::Enforce(authenticated) } else { Purpose::Inspect };
+
         let target = parsed.target(&read.view.state, || self.reader().now());
         let selected = target.select(parsed.org, parsed.subject, |it| decide(&read.view.index, it));
         let resource = parsed.resource(&request.resource);
         let decision = self.decide(&viewer, &selected, resource, purpose, &read);
         let reply = build_reply(decision, &read, &read.view.state, &selected);
+
         if let Some(veto) = veto {
             let vetoed = veto(&reply);
             if let Some(reason) = vetoed {
@@ -148,21 +157,22 @@ impl Pdp {
         Ok(reply)
     }
 
-    /// Returns a view that satisfies `at`. The last known policy does so at the default level, and
-    /// if the caller accepts its age.
+    /// Returns a view that satisfies `at`. If stale answers are enabled, this can be the last known
+    /// policy: for `At::MaxStaleness` if the caller accepts its age, and for `At::Local` if there
+    /// is no fresh view.
     async fn read_for_check(
         &self,
         authenticated: &Authenticated,
         at: &At,
         deadline: Instant,
     ) -> Result<ReadView, ReadError> {
-        let accepted = match at {
+        let accepted_stale = match at {
             At::MaxStaleness(ms) => {
                 self.reader().stale_view().filter(|read| read.staleness_ms() <= *ms)
             }
             At::Local | At::AtLeast(_) | At::Linearizable | At::AtExactly(_) => None,
         };
-        let stale = match accepted {
+        let stale = match accepted_stale {
             Some(read) => read,
             None => match self.read_as(authenticated, at, Some(deadline)).await {
                 Err(ReadError::Indeterminate(reason)) if matches!(at, At::Local) => {
@@ -171,11 +181,13 @@ impl Pdp {
                 result => return result,
             },
         };
+
         // The credential may have been looked up before its expiry was applied.
         self.reauthenticate(authenticated)?;
         Ok(stale)
     }
 
+    /// Authenticates the caller, applies its check rate, and verifies that it may check at all.
     fn admit_checks(&self, caller: &CallerIdentity, count: usize) -> Result<Authenticated, Error> {
         let authenticated = self.authenticate(caller)?;
         self.admit_checks_as(&authenticated, count)?;
@@ -198,38 +210,24 @@ impl Pdp {
         let actions: Vec<_> =
             request.checks.iter().map(|(_, action, _)| normalize_action(action)).collect();
         let no_context = CheckContext::default();
-        let mut batch = Vec::with_capacity(request.checks.len());
-        for (index, ((subject, _, resource), action)) in
-            request.checks.iter().zip(&actions).enumerate()
-        {
-            cooperate(index).await;
-            let context = request.contexts.get(index).unwrap_or(&no_context);
-            let parsed = Parsed::new(org, subject, action, resource, context)
-                .map_err(|error| Error::BadRequest(format!("check {index}: {error}")))?;
-            batch.push((parsed, resource.as_str()));
-        }
+        let batch = parse_batch(org, request, &actions, &no_context).await?;
+
         let read = match self.read_for_check(authenticated, &request.at, deadline).await {
             Ok(read) => read,
             Err(ReadError::Failed(error)) => return Err(error),
             Err(ReadError::Indeterminate(reason)) => {
                 batch.iter().for_each(|_| self.metrics().count_decision(reason.into()));
-                let CheckReply { decision, reason, revision, staleness_ms, .. } =
-                    self.indeterminate_reply(reason);
-                let answers = vec![(decision, reason); batch.len()];
-                return Ok(CheckManyReply {
-                    answers,
-                    revision,
-                    staleness_ms,
-                    ..CheckManyReply::default()
-                });
+                return Ok(self.indeterminate_batch_reply(reason, batch.len()));
             }
         };
+
         let viewer = self.viewer_at(authenticated, &request.at, &read.view)?;
         let purpose = if is_historical(&request.at) {
             Purpose::Inspect
         } else {
             Purpose::Enforce(authenticated)
         };
+
         let mut reply = CheckManyReply {
             revision: read.view.revision,
             staleness_ms: read.staleness_ms(),
@@ -238,17 +236,20 @@ impl Pdp {
         let mut places_listed = 0;
         for (index, (parsed, resource)) in batch.iter().enumerate() {
             cooperate(index).await;
+
             let target = parsed.target(&read.view.state, || self.reader().now());
             let selected = target.select(org, parsed.subject, |it| decide(&read.view.index, it));
             let resource = parsed.resource(resource);
             let decision = self.decide(&viewer, &selected, resource, purpose, &read);
             let CheckReply { decision, reason, obligations, places, would_deny, .. } =
                 build_reply(decision, &read, &read.view.state, &selected);
+
             reply.answers.push((decision, reason));
             reply.would_deny.extend(would_deny.map(|reason| (index as u64, reason)));
             if obligations.is_empty() {
                 continue;
             }
+
             reply.obligations.push((index as u64, obligations));
             places_listed += places.len();
             if places_listed > PLACES_MAX {
@@ -273,6 +274,13 @@ impl Pdp {
             ..decision_reply(reason.into())
         }
     }
+
+    fn indeterminate_batch_reply(&self, reason: Reason, count: usize) -> CheckManyReply {
+        let CheckReply { decision, reason, revision, staleness_ms, .. } =
+            self.indeterminate_reply(reason);
+        let answers = vec![(decision, reason); count];
+        CheckManyReply { answers, revision, staleness_ms, ..CheckManyReply::default() }
+    }
 }
 
 /// Converts an action to upper case, in which HTTP methods are matched (AG-4).
@@ -284,8 +292,8 @@ pub fn normalize_action(action: &str) -> Cow<'_, str> {
     }
 }
 
-/// Every credential may check, except an invitation or a platform role. Which subjects it may ask
-/// about is decided for each request.
+/// Every credential may check, except a platform role, an invitation or a follower's key. Which
+/// subjects it may ask about is decided for each request.
 fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
     match viewer.principal {
         Principal::Platform(role) => Err(crate::authn::role_forbidden(role)),
@@ -300,12 +308,14 @@ fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
 }
 
 fn validate_batch(request: &CheckManyRequest) -> Result<(), Error> {
-    let (checks, contexts) = (request.checks.len(), request.contexts.len());
+    let checks = request.checks.len();
     if checks > CHECKS_MAX {
         return Err(Error::BadRequest(format!(
             "too many checks in one batch ({checks}, the limit is {CHECKS_MAX})"
         )));
     }
+
+    let contexts = request.contexts.len();
     if contexts != 0 && contexts != checks {
         return Err(Error::BadRequest(format!(
             "the batch has {contexts} contexts for {checks} checks: send either none, or one per \
@@ -315,6 +325,8 @@ fn validate_batch(request: &CheckManyRequest) -> Result<(), Error> {
     Ok(())
 }
 
+/// The organisation that the request names, or else the caller's own. This authorizes nothing:
+/// `hidden_reason` later hides an organisation that is not the caller's.
 fn resolve_org<'a>(viewer: &'a Viewer, requested: Option<&'a str>) -> Result<&'a str, Error> {
     requested.or(viewer.org().map(|org| org.as_str())).ok_or_else(Error::org_required)
 }
@@ -327,6 +339,27 @@ fn parse_request<'a>(
 ) -> Result<Parsed<'a>, Error> {
     let org = resolve_org(viewer, request.org.as_deref())?;
     Parsed::new(org, &request.subject, action, &request.resource, &request.context)
+}
+
+/// Parses every check of a batch, and pairs it with its resource as the caller wrote it. `actions`
+/// are the checks' actions, normalized.
+async fn parse_batch<'a>(
+    org: &'a str,
+    request: &'a CheckManyRequest,
+    actions: &'a [Cow<'_, str>],
+    no_context: &'a CheckContext,
+) -> Result<Vec<(Parsed<'a>, &'a str)>, Error> {
+    let mut batch = Vec::with_capacity(request.checks.len());
+    for (index, ((subject, _, resource), action)) in request.checks.iter().zip(actions).enumerate()
+    {
+        cooperate(index).await;
+
+        let context = request.contexts.get(index).unwrap_or(no_context);
+        let parsed = Parsed::new(org, subject, action, resource, context)
+            .map_err(|error| Error::BadRequest(format!("check {index}: {error}")))?;
+        batch.push((parsed, resource.as_str()));
+    }
+    Ok(batch)
 }
 
 /// A check whose action has not been looked up yet.

@@ -39,7 +39,8 @@ pub(super) struct Resource<'a> {
 }
 
 impl Pdp {
-    /// Decides a request.
+    /// Decides a request and counts it. If the viewer may not ask about the subject or the place,
+    /// the request is denied with its `hidden_reason`, whatever the policy says.
     pub(super) fn decide(
         &self,
         viewer: &Viewer,
@@ -48,13 +49,16 @@ impl Pdp {
         purpose: Purpose<'_>,
         read: &ReadView,
     ) -> Decision {
-        let (view, request) = (&read.view, &selected.request);
+        let view = &read.view;
+        let request = &selected.request;
+
         let hidden = hidden_reason(viewer, &view.state, request);
         let decision = match (hidden, purpose) {
             (Some(reason), _) => reason.into(),
             (None, Purpose::Enforce(_)) => self.usage().decide(view, request),
             (None, Purpose::Inspect) => decide(&view.index, request),
         };
+
         self.count(selected.reason(decision), read);
         match (purpose, hidden) {
             // The organisation sees probing for places outside one's scope, but no other requests
@@ -91,6 +95,7 @@ impl Pdp {
     ) {
         let request = &selected.request;
         let answer = self.answered(read, decision, selected.reason(decision), vetoed);
+
         // Nobody could read the feed of an unknown organisation.
         if answer.is_denial() && decision.reason != Reason::OrgUnknown {
             let (action, target) = describe(request, selected.label(decision), resource.text);
@@ -105,10 +110,11 @@ impl Pdp {
             };
             self.deny_feed().record(denied, &answer);
         }
+
         self.log(caller, selected, resource, read, decision, vetoed);
     }
 
-    /// A decision as the caller is told it.
+    /// The decision that the caller receives, in which a veto overrides a permit.
     pub(super) fn answered(
         &self,
         read: &ReadView,
@@ -126,6 +132,7 @@ impl Pdp {
         }
     }
 
+    /// Writes a decision to the decision log, if the log samples it.
     fn log(
         &self,
         caller: &Authenticated,
@@ -140,23 +147,10 @@ impl Pdp {
         if !self.decision_log().should_log(answer.is_denial()) {
             return;
         }
+
         let (action, target) = describe(request, selected.label(decision), resource.text);
-        let endpoint = match Ask::parse(&action, resource.text) {
-            Ok(Ask::Endpoint { method, path }) => {
-                let state = &read.view.state;
-                let find = |org| MatchedEndpoint::find(&state.platform, org, method, path).ok();
-                let found = state.orgs.get(request.org).and_then(|org| find(org));
-                Some(found.map_or("*", |endpoint| endpoint.template()))
-            }
-            Ok(Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. })
-            | Err(_) => None,
-        };
-        let store = match request.subject {
-            Subject::Store(id) | Subject::Till(id) => {
-                id.split('/').next().filter(|id| !id.is_empty()).map(|id| format!("store:{id}"))
-            }
-            Subject::User(_) | Subject::Application(_) => None,
-        };
+        let endpoint = endpoint_template(&read.view.state, request.org, &action, resource.text);
+        let store = store_of(request.subject);
         let asked = Asked {
             org: request.org,
             subject: &request.subject.to_string(),
@@ -187,13 +181,16 @@ pub(super) fn hidden_reason(
     if viewer.may_check(state, request.org, request.subject, request.context.place) {
         return None;
     }
+
     if viewer.org().is_some_and(|own| own.as_str() != request.org) {
         return Some(Reason::OrgUnknown);
     }
+
     if viewer.may_check(state, request.org, request.subject, None) {
         // This reveals neither whether the place exists nor whether it is open.
         return Some(Reason::OutOfScope);
     }
+
     Some(match request.subject {
         Subject::Store(_) => Reason::StoreUnknown,
         Subject::Till(_) => Reason::TillUnknown,
@@ -209,6 +206,37 @@ pub(crate) fn loggable_path(path: &str) -> Cow<'_, str> {
     let path = path.split('?').next().and_then(|path| path.split_inclusive('#').next());
     let path = path.unwrap_or_default();
     kind.map_or(path.into(), |kind| format!("{path}?type={kind}").into())
+}
+
+/// The template of the endpoint that a call matches, or `*` if it matches none. `None` if the
+/// request is not a call of an endpoint.
+fn endpoint_template<'a>(
+    state: &'a State,
+    org: &str,
+    action: &str,
+    resource: &str,
+) -> Option<&'a str> {
+    match Ask::parse(action, resource) {
+        Ok(Ask::Endpoint { method, path }) => {
+            let found = state
+                .orgs
+                .get(org)
+                .and_then(|org| MatchedEndpoint::find(&state.platform, org, method, path).ok());
+            Some(found.map_or("*", |endpoint| endpoint.template()))
+        }
+        Ok(Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. })
+        | Err(_) => None,
+    }
+}
+
+/// The place of a store or a till, such as `store:north-7`.
+fn store_of(subject: Subject<'_>) -> Option<String> {
+    match subject {
+        Subject::Store(id) | Subject::Till(id) => {
+            id.split('/').next().filter(|id| !id.is_empty()).map(|id| format!("store:{id}"))
+        }
+        Subject::User(_) | Subject::Application(_) => None,
+    }
 }
 
 /// The action and target of a request, for display.
