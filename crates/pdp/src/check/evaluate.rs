@@ -25,6 +25,14 @@ use crate::consistency::{ReadError, ReadView};
 use crate::decision_log::Asked;
 use crate::{Error, Pdp};
 
+/// A denial that does not come from the index, and must not be recorded as the use of a grant.
+#[derive(Clone, Copy)]
+struct Refusal {
+    decision: Decision,
+    /// Why the caller is denied although `decision` permits the request.
+    vetoed: Option<&'static str>,
+}
+
 impl Pdp {
     /// Decides the evaluations of one request at one revision. AuthZEN has no indeterminate
     /// decision, so that is an error.
@@ -36,6 +44,7 @@ impl Pdp {
         deadline: Instant,
     ) -> Result<EvaluationsReply, Error> {
         self.admit_checks_as(&authenticated, request.items.len())?;
+
         // A batch yields to other requests, so it needs memory even if it waits for nothing.
         let _memory = match request.batch {
             Some(_) => Some(
@@ -46,6 +55,7 @@ impl Pdp {
         };
         let permit =
             self.admit_read(&authenticated, &selection.at, request.bytes, deadline).await?;
+
         let pdp = self.clone();
         permit
             .run(async move {
@@ -63,17 +73,20 @@ impl Pdp {
     ) -> Result<EvaluationsReply, Error> {
         let _timer = request.batch.is_none().then(|| self.metrics().time_check());
         let org = resolve_org(authenticated, org.as_ref().map(OrgCode::as_str))?;
+
         let read = self.read_for_check(authenticated, at, deadline).await.inspect_err(|error| {
             if let ReadError::Indeterminate(reason) = error {
                 request.items.iter().for_each(|_| self.metrics().count_decision((*reason).into()));
             }
         })?;
+
         let viewer = self.viewer_at(authenticated, at, &read.view)?;
         let purpose = if is_historical(at) || request.is_display_only {
             Purpose::Inspect
         } else {
             Purpose::Enforce(authenticated)
         };
+
         let mut answers = Vec::with_capacity(request.items.len());
         let mut places_listed = 0;
         for (index, item) in request.items.iter().enumerate() {
@@ -84,8 +97,11 @@ impl Pdp {
             let Some(batch) = request.batch else {
                 return Ok(reply(EvaluationsBody::Single(answer), &read));
             };
-            let (decision, places) = (answer.decision, answer.place_count());
+
+            let decision = answer.decision;
+            let places = answer.place_count();
             answers.push(if batch.include_reasons { answer } else { answer.without_reasons() });
+
             places_listed += places;
             if places_listed > PLACES_MAX {
                 return Err(Error::BadRequest(format!(
@@ -93,6 +109,7 @@ impl Pdp {
                      {PLACES_MAX} places; send a smaller batch"
                 )));
             }
+
             if batch.stop_at == Some(decision) {
                 break;
             }
@@ -105,6 +122,7 @@ impl Pdp {
         Ok(reply(EvaluationsBody::Batch { evaluations: answers }, &read))
     }
 
+    /// Resolves the names of one evaluation in the view, and decides it.
     fn answer(
         &self,
         viewer: &Viewer,
@@ -113,21 +131,21 @@ impl Pdp {
         purpose: Purpose<'_>,
         read: &ReadView,
     ) -> Answer {
-        let Evaluation { subject, action, resource, properties, accepts_obligations } = evaluation;
-        let (view, state) = (&*read.view, &read.view.state);
+        let Evaluation { subject, action, resource, properties, accepts_obligations: _ } =
+            evaluation;
+        let view = &*read.view;
+        let state = &read.view.state;
+
         // The names and action tables of another organisation must not affect the answer.
         let is_visible = viewer.org().is_none_or(|own| own.as_str() == org);
         let stored = state.orgs.get(org).filter(|_| is_visible).map(|stored| &**stored);
-        let unresolved = |reason| self.deny_unresolved(org, evaluation, purpose, read, reason);
+
         let kind = subjects::kind(&subject.kind);
         let Some(subject) = kind.and_then(|kind| subjects::find(stored, kind, &subject.id)) else {
-            return unresolved(Reason::SubjectUnknown.into());
+            let reason: DecisionReason = Reason::SubjectUnknown.into();
+            return self.deny_unresolved(org, evaluation, purpose, read, reason);
         };
-        let unknown = if stored.is_some() {
-            DecisionReason::ActionUnknown
-        } else {
-            Reason::OrgUnknown.into()
-        };
+
         let resource_type = ResourceType::parse(&resource.kind);
         let mapped = Mapped::new(&state.platform, stored, action, (resource_type, &*resource.id));
         let resource = Resource {
@@ -139,36 +157,73 @@ impl Pdp {
         let target = mapped.target(properties, || self.reader().now());
         let selected = target.select(org, subject, |request| decide(&view.index, request));
         if selected.is_unknown() {
-            return unresolved(unknown);
+            let reason = if stored.is_some() {
+                DecisionReason::ActionUnknown
+            } else {
+                Reason::OrgUnknown.into()
+            };
+            return self.deny_unresolved(org, evaluation, purpose, read, reason);
         }
+
+        // A refusal would reveal that a hidden subject exists, so `Pdp::decide` answers for those.
+        if let Some(refusal) = self.find_refusal(evaluation, &mapped, &selected, view)
+            && hidden_reason(viewer, state, &selected.request).is_none()
+        {
+            return self.deny_refused(refusal, org, &selected, resource, purpose, read);
+        }
+
+        let decision = self.decide(viewer, &selected, resource, purpose, read);
+        Answer::new(decision, &selected, state)
+    }
+
+    /// Finds a reason to deny an evaluation that the index may permit. Records nothing.
+    fn find_refusal(
+        &self,
+        evaluation: &Evaluation,
+        mapped: &Mapped<'_>,
+        selected: &Selected<'_>,
+        view: &PolicyView,
+    ) -> Option<Refusal> {
         let decision = decide(&view.index, &selected.request);
 
-        // These denials are not the index's, and must not be recorded as the use of a grant.
-        let refusal: Option<(Decision, Option<&'static str>)> = if mapped.is_unknown_route {
-            Some((Reason::EndpointUnknown.into(), None))
-        } else if let Some(earliest) = self.reader().earliest_time()
-            && permits_more(&selected, &mapped.target(properties, || earliest), view)
+        if mapped.is_unknown_route {
+            return Some(Refusal { decision: Reason::EndpointUnknown.into(), vetoed: None });
+        }
+
+        // After a jump of the clock that may be an error, a permit must hold at both times.
+        if let Some(earliest) = self.reader().earliest_time()
+            && permits_more(selected, &mapped.target(&evaluation.properties, || earliest), view)
         {
-            Some((decision, Some(DecisionReason::ConditionFailed.as_str())))
-        } else if *accepts_obligations || decision.obligations.is_empty() {
+            let vetoed = Some(DecisionReason::ConditionFailed.as_str());
+            return Some(Refusal { decision, vetoed });
+        }
+
+        // A caller that ignores obligations would take a limited permit for a full one.
+        if evaluation.accepts_obligations || decision.obligations.is_empty() {
             None
         } else {
-            Some((decision, Some(OBLIGATIONS_UNSUPPORTED)))
-        };
-        // A refusal would reveal that a hidden subject exists.
-        let Some((decision, vetoed)) =
-            refusal.filter(|_| hidden_reason(viewer, state, &selected.request).is_none())
-        else {
-            let decision = self.decide(viewer, &selected, resource, purpose, read);
-            return Answer::new(decision, &selected, state);
-        };
+            Some(Refusal { decision, vetoed: Some(OBLIGATIONS_UNSUPPORTED) })
+        }
+    }
+
+    /// Denies an evaluation because of a refusal, and records the denial.
+    fn deny_refused(
+        &self,
+        Refusal { decision, vetoed }: Refusal,
+        org: &str,
+        selected: &Selected<'_>,
+        resource: Resource<'_>,
+        purpose: Purpose<'_>,
+        read: &ReadView,
+    ) -> Answer {
         self.count(decision.reason.into(), read);
         if let Some(reason) = vetoed {
             self.metrics().count_denial(reason);
         }
+
         if let Purpose::Enforce(caller) = purpose {
-            self.usage().traffic().count(state, org, true);
-            self.record(caller, &selected, resource, read, decision, vetoed);
+            self.usage().traffic().count(&read.view.state, org, true);
+            self.record(caller, selected, resource, read, decision, vetoed);
         }
         Answer::denied(vetoed.unwrap_or(decision.reason.as_str()))
     }
@@ -183,6 +238,7 @@ impl Pdp {
         reason: DecisionReason,
     ) -> Answer {
         self.metrics().count_denial(reason.as_str());
+
         if let Purpose::Enforce(caller) = purpose
             && self.decision_log().should_log(true)
         {
@@ -203,7 +259,8 @@ impl Pdp {
     }
 }
 
-/// Whether a request is permitted, and would be denied or limited otherwise with another target.
+/// Whether a request is permitted, but with the `other` target would be denied, or permitted with
+/// different obligations or places.
 fn permits_more(selected: &Selected<'_>, other: &Target<'_>, view: &PolicyView) -> bool {
     let limits = |selected: &Selected<'_>| {
         let decision = decide(&view.index, &selected.request);
