@@ -212,16 +212,15 @@ impl From<Error> for Refusal {
 
 impl From<Refusal> for Answer {
     fn from(Refusal { outcome, reason, message, retry_after_s, .. }: Refusal) -> Self {
-        let (reason, reply) = (reason.to_owned(), CheckReply::default());
         Self {
             outcome,
-            reason,
+            reason: reason.to_owned(),
             message,
             subject: None,
             retry_after_s,
             stale_ms: None,
             age_ms: None,
-            reply,
+            reply: CheckReply::default(),
         }
     }
 }
@@ -240,68 +239,71 @@ impl Pdp {
         if !self.reader().is_fresh() {
             drop(self.reader().read_before(&At::Local, deadline).await);
         }
+
         let authenticated = if call.is_self_check {
             self.authenticate_self_check(call)?
         } else {
             self.authenticate_gateway(&call.gateway)?
         };
+
         let tenant = Tenant::from_viewer(&authenticated);
         self.admission().admit_connection(tenant, connection).map_err(Error::from)?;
         self.admission().admit_checks(tenant, 1)?;
 
-        let subject =
-            self.subject_of(&authenticated, call, deadline).await.inspect_err(|refusal| {
-                if refusal.outcome == Outcome::Unauthenticated {
-                    let path = loggable_path(call.path);
-                    self.decision_log().caller_refused(
-                        &authenticated,
-                        call.method,
-                        &path,
-                        refusal.reason,
-                    );
-                }
-            })?;
-        let request = CheckRequest {
-            subject: subject.clone().unwrap_or_else(|| ANONYMOUS.to_string()),
-            action: call.method.to_owned(),
-            resource: format!("endpoint:{}", call.path),
-            at: At::Local,
-            context: CheckContext {
-                // Gateways do not send the body, whose type may differ from the query's (APP-4).
-                body_type: (!BODILESS_METHODS.contains(&call.method)).then(String::new),
-                by_token: has_jwt(call),
-                ..CheckContext::default()
-            },
-            ..CheckRequest::default()
-        };
+        let subject = self
+            .subject_of(&authenticated, call, deadline)
+            .await
+            .inspect_err(|refusal| self.log_refused_caller(&authenticated, call, refusal))?;
+
+        let request = check_request(call, subject.as_deref());
         let reply = self.decide_one(&authenticated, &request, deadline, Some(veto)).await?;
+        Ok(self.answer_gateway(&authenticated, subject, &request, reply))
+    }
+
+    /// Writes a refusal to the decision log if the gateway's caller failed to authenticate.
+    fn log_refused_caller(&self, gateway: &Authenticated, call: &Call<'_>, refusal: &Refusal) {
+        if refusal.outcome == Outcome::Unauthenticated {
+            let path = loggable_path(call.path);
+            self.decision_log().caller_refused(gateway, call.method, &path, refusal.reason);
+        }
+    }
+
+    /// Converts the reply of a check to the gateway's response. A vetoed permit becomes a denial.
+    fn answer_gateway(
+        &self,
+        authenticated: &Authenticated,
+        subject: Option<String>,
+        request: &CheckRequest,
+        reply: CheckReply,
+    ) -> Answer {
         let stale_ms = Some(reply.staleness_ms).filter(|ms| self.reader().is_stale(*ms));
         let age_ms = self.reader().stale_after_ms().map(|_| reply.staleness_ms);
+
         if let Some(reason) = veto(&reply) {
             // A vetoed call uses no grant, so it has not been counted yet.
             if let Some(org) = authenticated.org() {
                 self.usage().traffic().count(&self.reader().latest().state, org.as_str(), true);
             }
-            let refusal = Refusal::new(Outcome::Deny, reason, explain_veto(&request, &reply));
-            return Ok(Answer { stale_ms, age_ms, ..refusal.into() });
+            let refusal = Refusal::new(Outcome::Deny, reason, explain_veto(request, &reply));
+            return Answer { stale_ms, age_ms, ..refusal.into() };
         }
+
         let outcome = match reply.decision.as_str() {
             "permit" => Outcome::Permit,
             "deny" => Outcome::Deny,
             _ => Outcome::Indeterminate,
         };
-        let reason = reply.reason.clone();
-        let stale_ms = stale_ms.filter(|_| outcome != Outcome::Indeterminate);
-        Ok(Answer {
+        let is_decided = outcome != Outcome::Indeterminate;
+        Answer {
             outcome,
-            reason,
+            reason: reply.reason.clone(),
             message: String::new(),
             subject,
             retry_after_s: None,
-            stale_ms,
-            age_ms: age_ms.filter(|_| outcome != Outcome::Indeterminate),
+            stale_ms: stale_ms.filter(|_| is_decided),
+            age_ms: age_ms.filter(|_| is_decided),
             reply,
-        })
+        }
     }
 
     /// Authenticates a gateway, which must be an enforcement point.
@@ -315,11 +317,12 @@ impl Pdp {
                  client certificate",
             ));
         }
+
         let authenticated = self.authenticate(identity).map_err(|error| match error {
             Error::Unauthenticated(_) if is_copy(&self.reader().latest().state) => {
                 Refusal::gateway(UNKNOWN_TO_FOLLOWER)
             }
-            // The usual advice is for people.
+            // The usual message advises signing in again, which a gateway cannot do.
             Error::Unauthenticated(_) if identity.token_hash.is_some() => Refusal::gateway(
                 "the gateway's key is not a valid credential: it was revoked, has expired, or \
                  belongs to another cluster. Create another with `bailiwick credential create \
@@ -327,6 +330,7 @@ impl Pdp {
             ),
             other => other.into(),
         })?;
+
         match &authenticated.principal {
             Principal::EnforcementPoint { .. } => Ok(authenticated),
             _other => Err(Refusal::gateway(format!(
@@ -337,6 +341,7 @@ impl Pdp {
         }
     }
 
+    /// Authenticates a caller that checks its own access, by the key of a user or an application.
     fn authenticate_self_check(&self, call: &Call<'_>) -> Result<Authenticated, Refusal> {
         if !call.gateway.is_anonymous() {
             return Err(Refusal::gateway(
@@ -344,17 +349,22 @@ impl Pdp {
                  another route, such as `/authorize/request`",
             ));
         }
+
         let key = bearer_token(call.authorization).filter(|token| !jwt::is_jwt(token));
         let key = key.ok_or_else(|| {
             Refusal::caller_unknown(
                 "this route requires the caller's own Bailiwick key in the `Authorization` header",
             )
         })?;
+
+        // There is no gateway on this route, so the key is that of the connection's own client.
         let invalid = |refusal: Refusal| refusal.of_client(auth_log::Reason::InvalidToken);
         let source = call.gateway.source.clone();
-        let authenticated = self
-            .authenticate(&CallerIdentity { source, ..key_identity(key).map_err(invalid)? })
-            .map_err(|error| Refusal::from_error(error, |why| invalid(Refusal::credential(why))))?;
+        let identity = CallerIdentity { source, ..key_identity(key).map_err(invalid)? };
+        let authenticated = self.authenticate(&identity).map_err(|error| {
+            Refusal::from_error(error, |message| invalid(Refusal::credential(message)))
+        })?;
+
         match own_subject(&authenticated) {
             Ok(_) => Ok(authenticated),
             Err(refusal) => Err(Refusal::gateway(refusal.message)),
@@ -371,10 +381,12 @@ impl Pdp {
         let Principal::EnforcementPoint { org } = &authenticated.principal else {
             return own_subject(authenticated).map(Some);
         };
+
         let caller = self.identify_caller(authenticated, org, call, deadline).await;
         if !self.is_open(org, call, ANONYMOUS) {
             return caller.map(Some);
         }
+
         // An open endpoint also admits callers with an invalid token, and unknown or suspended
         // subjects. A check would deny those before it looked at the endpoint.
         let is_permitted = |caller: &String| {
@@ -418,6 +430,7 @@ impl Pdp {
                 Err(error) => certificate_error = Some(error),
             }
         }
+
         match (bearer_token(call.authorization), call.subject) {
             (Some(token), _) if jwt::is_jwt(token) => {
                 self.subject_of_jwt(gateway, org, token, deadline).await
@@ -442,8 +455,8 @@ impl Pdp {
     fn is_withheld(&self, org: &OrgCode, fingerprint: [u8; 32]) -> bool {
         let view = self.reader().latest();
         let extent = view.state.orgs.get(org).and_then(|org| org.extent.as_ref());
-        extent.is_some_and(|it| {
-            it.certificates.contains(&Secret::CertificateFingerprint(fingerprint))
+        extent.is_some_and(|extent| {
+            extent.certificates.contains(&Secret::CertificateFingerprint(fingerprint))
         })
     }
 
@@ -451,16 +464,21 @@ impl Pdp {
         let identity = key_identity(key)?;
         let caller = self.authenticate(&identity).map_err(|error| {
             // Why another organisation's key is invalid must not be revealed to this one.
-            let view = self.reader().latest();
-            let credential = identity
-                .token_hash
-                .and_then(|hash| view.state.credential_with(&Secret::TokenHash(hash)));
-            let is_own = credential.is_some_and(|credential| credential.kind.org() == Some(org));
+            let is_own = self.is_key_of_org(&identity, org);
             Refusal::from_error(error, |reason| {
                 if is_own { Refusal::credential(reason) } else { invalid_key() }
             })
         })?;
         subject_in_org(org, &caller)
+    }
+
+    /// Whether the identity's key belongs to a credential of `org`, valid or not.
+    fn is_key_of_org(&self, identity: &CallerIdentity, org: &OrgCode) -> bool {
+        let view = self.reader().latest();
+        let credential = identity
+            .token_hash
+            .and_then(|hash| view.state.credential_with(&Secret::TokenHash(hash)));
+        credential.is_some_and(|credential| credential.kind.org() == Some(org))
     }
 }
 
@@ -474,6 +492,23 @@ pub fn bearer_token(authorization: Option<&str>) -> Option<&str> {
 pub fn key_identity(key: &str) -> Result<CallerIdentity, Refusal> {
     let key = Token::parse(key).map_err(|error| Refusal::credential(error.to_string()))?;
     Ok(CallerIdentity { token_hash: Some(key.hash()), ..CallerIdentity::default() })
+}
+
+/// The check that decides a call. `subject` is `None` for an anonymous call to an open endpoint.
+fn check_request(call: &Call<'_>, subject: Option<&str>) -> CheckRequest {
+    CheckRequest {
+        subject: subject.map_or_else(|| ANONYMOUS.to_string(), str::to_owned),
+        action: call.method.to_owned(),
+        resource: format!("endpoint:{}", call.path),
+        at: At::Local,
+        context: CheckContext {
+            // Gateways do not send the body, whose type may differ from the query's (APP-4).
+            body_type: (!BODILESS_METHODS.contains(&call.method)).then(String::new),
+            by_token: has_jwt(call),
+            ..CheckContext::default()
+        },
+        ..CheckRequest::default()
+    }
 }
 
 /// Denies a permit that is limited to some places if the gateway cannot pass those on to the API.
