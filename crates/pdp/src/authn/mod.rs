@@ -67,21 +67,9 @@ impl Pdp {
             Some((credential, Viewer::of_credential(&view.state, &credential.id)?))
         });
         let Some((credential, viewer)) = valid else {
-            // A lagging node may not know a credential that was just created.
-            return Err(if view.state.cluster.is_some() && self.reader().is_fresh() {
-                Error::Unauthenticated(explain_failure(&view.state, identity))
-            } else if let (None, Err(NotReady::Corrupt(reason))) =
-                (&view.state.cluster, self.reader().readiness())
-            {
-                Error::Unavailable(reason.to_string())
-            } else {
-                Error::Unavailable(
-                    "cannot authenticate the credential because this node's state is stale: try \
-                     another node"
-                        .to_owned(),
-                )
-            });
+            return Err(self.authentication_error(&view.state, identity));
         };
+
         if let Some(certificate) = &identity.certificate {
             self.seen_certificates().record(&credential.secret, certificate, wall_clock());
         }
@@ -95,6 +83,25 @@ impl Pdp {
             self.usage().record_credential(view.revision, &follower);
         }
         Ok(Authenticated { viewer, identity: identity.clone(), revision: view.revision })
+    }
+
+    /// The error for an identity that has no valid credential in `state`. Only a fresh node rejects
+    /// the identity, because a lagging node may not know a credential that was just created.
+    fn authentication_error(&self, state: &State, identity: &CallerIdentity) -> Error {
+        if state.cluster.is_some() && self.reader().is_fresh() {
+            return Error::Unauthenticated(explain_failure(state, identity));
+        }
+
+        if let (None, Err(NotReady::Corrupt(reason))) = (&state.cluster, self.reader().readiness())
+        {
+            return Error::Unavailable(reason.to_string());
+        }
+
+        Error::Unavailable(
+            "cannot authenticate the credential because this node's state is stale: try \
+             another node"
+                .to_owned(),
+        )
     }
 
     /// Returns a view that satisfies `at`, provided that the caller's credential is still valid.
@@ -111,6 +118,8 @@ impl Pdp {
             Some(deadline) => self.reader().read_before(at, deadline).await?,
             None => self.reader().read(at).await?,
         };
+
+        // A past view says nothing about whether the credential is valid now.
         if read.view.revision != authenticated.revision || matches!(at, At::AtExactly(_)) {
             self.reauthenticate(authenticated)?;
         }
@@ -153,6 +162,7 @@ impl Pdp {
         loop {
             // Sleeping first lets the first request of a new connection report the reason.
             tokio::time::sleep(CONNECTION_RECHECK_INTERVAL).await;
+
             let is_expired = certificate_expiry.is_some_and(|at| wall_clock().0 / 1_000 >= at);
             let is_invalid = credential().is_some_and(|id| {
                 Viewer::of_credential(&self.reader().latest().state, &id).is_none()
@@ -192,19 +202,24 @@ pub fn role_forbidden(role: PlatformRole) -> Error {
     Error::Forbidden(format!("this credential can only {}", role.task()))
 }
 
-/// The credentials that an identity matches, valid or not, in order of precedence.
+/// The credentials that an identity matches, valid or not, in order of precedence: by its token,
+/// by the names in its certificate, and by that certificate's registered fingerprint.
 fn credentials<'a>(
     state: &'a State,
     identity: &'a CallerIdentity,
 ) -> impl Iterator<Item = &'a Arc<Credential>> {
-    let with = |secret: Secret| state.credential_with(&secret);
-    let by_token = identity.token_hash.map(Secret::TokenHash).and_then(with);
-    let registered =
-        identity.certificate_fingerprint.map(Secret::CertificateFingerprint).and_then(with);
+    let find_by_secret = |secret: Secret| state.credential_with(&secret);
+    let by_token = identity.token_hash.map(Secret::TokenHash).and_then(find_by_secret);
+    let registered = identity
+        .certificate_fingerprint
+        .map(Secret::CertificateFingerprint)
+        .and_then(find_by_secret);
+
     let names = identity.certificate.iter().flat_map(|certificate| &certificate.names);
-    let named = names
-        .filter_map(|name| state.credential_named(name))
-        .filter(move |named| !registered.is_some_and(|it| overrides(state, it, named)));
+    let named = names.filter_map(|name| state.credential_named(name)).filter(move |named| {
+        !registered.is_some_and(|registered| overrides(state, registered, named))
+    });
+
     by_token.into_iter().chain(named).chain(registered)
 }
 
@@ -247,6 +262,7 @@ fn explain_inactive(state: &State, credential: &Credential) -> String {
     if state.has_lost_issuer(credential) {
         return format!("sign-in `{id}` has ended, because its issuer was removed or changed");
     }
+
     if bounds.not_after.is_some_and(|until| until <= state.clock) {
         let is_sign_in = state.sign_in_of(credential).is_some();
         let remedy =
@@ -256,6 +272,7 @@ fn explain_inactive(state: &State, credential: &Credential) -> String {
     if !bounds.hold(state.clock) {
         return format!("credential `{id}` is not valid yet");
     }
+
     match kind {
         CredentialKind::Application { application, .. } => {
             format!("credential `{id}`: application `{application}` is suspended or was removed")
