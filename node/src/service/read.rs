@@ -42,7 +42,8 @@ impl Service {
         }
     }
 
-    /// Serves a read. A lookup that has to wait for its quota is rejected before `deadline`.
+    /// Authenticates the caller, and serves a read under the quota for its cost. A lookup that has
+    /// to wait for its quota is rejected before `deadline`.
     pub async fn read_before<R: Read>(
         &self,
         caller: &CallerIdentity,
@@ -50,6 +51,7 @@ impl Service {
         deadline: Instant,
     ) -> Result<R::Reply, Error> {
         let cx = self.admit(caller, request.callers().into(), request.size()).await?;
+
         match request.cost() {
             Cost::Free => request.serve(cx.into()).await,
             Cost::Lookup(at) => {
@@ -94,7 +96,9 @@ impl Service {
                 $(serve!($kind, |request| self.read_before(caller, request, deadline));)*
             };
         }
+
         bailiwick_rpc::with_calls!(serve_policy_reads);
+
         serve!(AssumedChecksRequest, |request| self.check_assuming(caller, request, deadline));
         serve!(AuditFeedRequest, |request| self.audit_feed(caller, request));
         serve!(CheckRequest, |request| self.check(caller, request, deadline));
@@ -105,6 +109,7 @@ impl Service {
         serve!(VerifyAuditRequest, |_| self.verify_audit(caller));
         serve!(VersionsRequest, |_| self.version_report(caller));
         serve!(WatchRequest, |request| self.watch(caller, request));
+
         let message = "the nodes' version does not support this request: upgrade them";
         Err(Error::Other(ApiError::new(ApiError::UNSUPPORTED, message)))
     }
@@ -115,8 +120,11 @@ impl Service {
         if body.len() < LARGE_BYTES {
             return codec::decode(&body).map_err(invalid_message);
         }
-        let (authenticated, admission) = (self.0.pdp.authenticate(caller)?, self.0.pdp.admission());
+
+        let authenticated = self.0.pdp.authenticate(caller)?;
+        let admission = self.0.pdp.admission();
         let memory = admission.reserve_memory(Tenant::from_viewer(&authenticated), body.len())?;
+
         let decode = move || {
             let _memory = memory;
             codec::decode(&body).map_err(invalid_message)

@@ -49,6 +49,7 @@ impl Handler<CallerIdentity> for RpcApi {
         if hello.service == SIGN_IN_SERVICE {
             return Ok(None);
         }
+
         self.0.open_session(who).map(Some).map_err(|error| {
             let code = match error {
                 Error::Unavailable(_) => RefusalCode::UNAVAILABLE,
@@ -84,7 +85,10 @@ impl Handler<CallerIdentity> for RpcApi {
             },
             client_rules: connection.hello.rules,
         };
-        let (expiry, stop) = (connection.certificate_ends(), connection.stop.clone());
+
+        // Serve until the client disconnects or the session ends, as it does after a revocation.
+        let expiry = connection.certificate_ends();
+        let stop = connection.stop.clone();
         Box::pin(async move {
             let mut serving = turns.run(Box::pin(adapter.serve_connection(connection)));
             tokio::select! {
@@ -195,10 +199,8 @@ impl Browse for Adapter {
     }
 
     async fn get(self, context: Context, id: ObjectId, at: At) -> Result<GetReply, ApiError> {
-        Ok(self
-            .service
-            .read_before(&self.caller, GetRequest::new(id, at), context.deadline)
-            .await?)
+        let request = GetRequest::new(id, at);
+        Ok(self.service.read_before(&self.caller, request, context.deadline).await?)
     }
 
     async fn watch(self, _: Context, request: WatchRequest) -> Result<WatchReply, ApiError> {
