@@ -30,10 +30,10 @@ use crate::client::{Client, Quality, TimeLimits};
 use crate::error::ClientError;
 use crate::pool::{Browsing, Changes, Checks, Members, Reporting, Versioning};
 
-/// How long a node waits for a revision or a read index before it answers that it can't tell.
+/// How long a node waits for a revision or a read index before it answers `indeterminate`.
 const NODE_WAIT: Duration = Duration::from_secs(2);
 
-/// Up to so many checks at once are answered about as soon as a single one.
+/// A batch of up to this many checks is answered about as fast as a single check.
 const FEW_CHECKS: usize = 100;
 
 /// How long a change of members may take: an election, a node that catches up, two rounds of the
@@ -56,20 +56,26 @@ macro_rules! call {
 }
 pub(crate) use call;
 
-/// The decision of a node that can't tell.
+/// The decision of a node that has no view at the requested consistency level.
 const INDETERMINATE: &str = "indeterminate";
 
 fn is_decided(reply: &CheckReply) -> bool {
     reply.decision != INDETERMINATE
 }
 
+/// A node that has no usable view answers every check of a batch with `indeterminate`, so the first
+/// answer stands for all.
+fn is_batch_decided(reply: &CheckManyReply) -> bool {
+    reply.answers.first().is_none_or(|(decision, _)| decision != INDETERMINATE)
+}
+
 impl Client {
-    /// Decides one check. A node that can't tell, perhaps because it is cut off from the others, is
-    /// passed over, as it is for `check_many` and `explain`. So is a node that gives a [stale
-    /// answer](Self::is_stale).
+    /// Decides one check. If a node answers `indeterminate`, perhaps because it is partitioned from
+    /// the others, or gives a [stale answer](Self::is_stale), the client fails over to another
+    /// node. `check_many` and `explain` do the same.
     ///
-    /// `Ok` is no permit: the decision may also be `deny`, or `indeterminate` if no node can tell.
-    /// Use [`CheckReply::permits_fully`] unless you meet obligations.
+    /// `Ok` is not a permit: the decision may be `deny`, or `indeterminate` if no node can decide.
+    /// Use [`CheckReply::permits_fully`] unless you enforce obligations.
     pub async fn check(&self, request: CheckRequest) -> Result<CheckReply, ClientError> {
         self.read_until::<Checks, _, _, _>(
             self.limits_of_check(&request.at),
@@ -79,22 +85,19 @@ impl Client {
         .await
     }
 
-    /// Decides several checks at one revision. As for `check`, `Ok` is no permit: see
+    /// Decides several checks at one revision. As for `check`, `Ok` is not a permit: see
     /// [`CheckManyReply::permits_fully`].
     pub async fn check_many(
         &self,
         request: CheckManyRequest,
     ) -> Result<CheckManyReply, ClientError> {
-        let quality = |reply: &CheckManyReply| {
-            let is_decided =
-                reply.answers.first().is_none_or(|(decision, _)| decision != INDETERMINATE);
-            self.quality(is_decided, reply.staleness_ms)
-        };
         let limits = if request.checks.len() <= FEW_CHECKS {
             self.limits_of_check(&request.at)
         } else {
             self.limits_of_long_check(&request.at)
         };
+        let quality =
+            |reply: &CheckManyReply| self.quality(is_batch_decided(reply), reply.staleness_ms);
         self.read_until::<Checks, _, _, _>(limits, call!(check_many, request), quality).await
     }
 
@@ -248,9 +251,7 @@ impl Client {
         &self,
         request: AuditFeedRequest,
     ) -> Result<AuditFeedReply, ClientError> {
-        let (slow, wait) = (self.slow(), Duration::from_millis(request.wait_ms));
-        let (whole, attempt) = (slow.whole.saturating_add(wait), slow.attempt.saturating_add(wait));
-        let limits = TimeLimits { whole, attempt, ..slow };
+        let limits = self.slow_with_wait(Duration::from_millis(request.wait_ms));
         let quality = |reply: &AuditFeedReply| match reply.next {
             Some(_) => Quality::Final,
             None => Quality::Undecided,
@@ -261,9 +262,7 @@ impl Client {
     /// Has every member verify the hash chain of its audit log. Fails with `unsupported` if all
     /// reachable nodes predate this call.
     pub async fn verify_audit(&self) -> Result<AuditVerification, ClientError> {
-        let (slow, wait) = (self.slow(), Duration::from_millis(AUDIT_VERIFY_WAIT_MS));
-        let (whole, attempt) = (slow.whole.saturating_add(wait), slow.attempt.saturating_add(wait));
-        let limits = TimeLimits { whole, attempt, ..slow };
+        let limits = self.slow_with_wait(Duration::from_millis(AUDIT_VERIFY_WAIT_MS));
         self.read::<Reporting, _, _, _>(limits, call!(verify_audit)).await
     }
 
@@ -341,10 +340,12 @@ impl Client {
                 .read::<Browsing, _, _, _>(self.limits_at(&at), call!(list, query, at))
                 .await;
         }
+
         let reply = match query.list.as_selection() {
             Some((List::Users, text)) => self.select_users(text, &query, at).await,
             _ => self.read::<Reporting, _, _, _>(self.slow(), call!(select, query, at)).await,
         };
+
         reply.map_err(|error| match error {
             ClientError::Api(error) if error.code == ApiError::UNSUPPORTED => {
                 let message = "the nodes' version supports neither labels nor this selector: \
@@ -397,7 +398,7 @@ impl Client {
         Ok(status)
     }
 
-    /// Returns the status of one node, chosen by its place in the configuration.
+    /// Returns the status of one node, chosen by its index in the configuration.
     pub async fn node_status(&self, place: usize, hashes: bool) -> Result<NodeStatus, ClientError> {
         let limits = TimeLimits { measures: !hashes, ..self.limits() };
         self.ask_node::<Members, _, _, _>(place, limits, call!(node, hashes)).await
@@ -450,11 +451,21 @@ impl Client {
         TimeLimits { attempt: usual.attempt + NODE_WAIT, measures: false, ..usual }
     }
 
-    /// The time limits of calls that take long to compute: one node may use the usual time of all.
-    /// If it is silent, another has as much.
+    /// The time limits of calls that take long to compute. One attempt may take as long as a whole
+    /// call usually does, and there is time for a second attempt on another node.
     pub(crate) fn slow(&self) -> TimeLimits {
         let usual = self.limits().whole;
         TimeLimits { whole: 2 * usual, attempt: usual, measures: false }
+    }
+
+    /// The time limits of a slow call in which the node also waits for up to `wait`.
+    fn slow_with_wait(&self, wait: Duration) -> TimeLimits {
+        let slow = self.slow();
+        TimeLimits {
+            whole: slow.whole.saturating_add(wait),
+            attempt: slow.attempt.saturating_add(wait),
+            ..slow
+        }
     }
 
     /// The time limits of a check. A node that lacks the revision of a receipt says so before the
