@@ -53,7 +53,9 @@ impl Read for GetRequest {
 }
 
 fn whoami(cx: &Context, now: Tick) -> WhoAmI {
-    let (viewer, view) = (cx.viewer(), cx.latest());
+    let viewer = cx.viewer();
+    let view = cx.latest();
+
     let (kind, user, application) = match &viewer.principal {
         Principal::Operator => ("operator", None, None),
         Principal::User { user, .. } => ("user", Some(user), None),
@@ -65,10 +67,12 @@ fn whoami(cx: &Context, now: Tick) -> WhoAmI {
         Principal::Platform(role) => (role.name(), None, None),
         Principal::Invitation { user, .. } => ("invitation", Some(user), None),
     };
+
     let credential = view.state.credentials.get(&viewer.credential);
     // The audit role can read nothing but the audit log, and sees all of that.
     let sees_all = viewer.principal == Principal::Platform(PlatformRole::Audit)
         || viewer.sees_all(&view.state, viewer.org().map_or("", |org| org.as_str()));
+
     WhoAmI {
         credential: viewer.credential.to_string(),
         label: viewer.label.to_string(),
