@@ -34,8 +34,10 @@ const REFRESH_EVERY_MS: u64 = 500;
 /// Milliseconds after which a list is read again even if no change is known. Otherwise the age in
 /// the header would only grow.
 const LISTS_EVERY_MS: u64 = 5_000;
-/// Milliseconds between reads of the nodes' status: while a screen shows it, and otherwise.
-const STATUS_EVERY_MS: (u64, u64) = (1_000, 5_000);
+/// Milliseconds between reads of the nodes' status while a screen shows it.
+const STATUS_SHOWN_EVERY_MS: u64 = 1_000;
+/// Milliseconds between reads of the nodes' status on the other screens.
+const STATUS_HIDDEN_EVERY_MS: u64 = 5_000;
 /// Milliseconds that a watch waits for a change.
 const WATCH_WAIT_MS: u64 = 20_000;
 /// Milliseconds between watches that return at once without a change, as those of a node that is
@@ -90,7 +92,7 @@ pub enum Fresh {
     Every(u64),
 }
 
-/// A question whose answer is shown.
+/// A read whose answer is shown, and when to repeat it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Query {
     pub key: QueryKey,
@@ -181,7 +183,7 @@ impl Requests {
         self.asked.get(&key).filter(|asked| asked.waiting).map(|asked| asked.at_ms)
     }
 
-    /// The moment of which the last answer tells, by the monotonic clock.
+    /// The time at which the state in the last answer was current, by the monotonic clock.
     pub fn answered(&self, key: QueryKey) -> Option<u64> {
         self.answered.get(&key).copied()
     }
@@ -231,6 +233,7 @@ impl Requests {
             .filter(|asked| asked.generation == ticket.generation && asked.waiting)?;
         asked.took_ms = now_ms.saturating_sub(asked.at_ms);
         asked.waiting = false;
+
         match result {
             Ok(response) => {
                 self.errors.remove(&ticket.key);
@@ -255,6 +258,7 @@ impl Requests {
         if self.asked.get(&key).is_none_or(|last| last.read != read) {
             self.errors.remove(&key);
         }
+
         self.generation += 1;
         let generation = self.generation;
         self.asked
@@ -267,26 +271,30 @@ impl Requests {
 /// answer has aged.
 fn is_due(model: &Model, query: &Query) -> bool {
     let Some(asked) = model.requests.asked.get(&query.key) else { return true };
-    let rested_ms = model.now_ms.saturating_sub(asked.at_ms);
-    asked.read != query.read
-        || match (model.requests.error(query.key), query.fresh) {
-            _ if asked.waiting => false,
-            (Some(error), _) if *error == cancelled() => false,
-            (Some(error), _) if error.is_temporary() => rested_ms >= RETRY_EVERY_MS,
-            // A node won't answer, and sooner asked isn't sooner answered.
-            (Some(_), Fresh::Every(ms)) => rested_ms >= ms.max(RETRY_EVERY_MS),
-            (Some(_), _) => rested_ms >= LISTS_EVERY_MS,
-            (None, _) if model.frozen => false,
-            (None, Fresh::Once) => false,
-            (None, Fresh::Every(ms)) => rested_ms >= ms,
-            // What takes long on a slow line is asked for less often, so that there is room for
-            // others.
-            (None, Fresh::OnChange) => {
-                rested_ms >= LISTS_EVERY_MS.max(10 * asked.took_ms)
-                    || rested_ms >= REFRESH_EVERY_MS.max(2 * asked.took_ms)
-                        && model.revision > asked.revision
-            }
+    if asked.read != query.read {
+        return true;
+    }
+    if asked.waiting {
+        return false;
+    }
+
+    let elapsed_ms = model.now_ms.saturating_sub(asked.at_ms);
+    match (model.requests.error(query.key), query.fresh) {
+        (Some(error), _) if *error == cancelled() => false,
+        (Some(error), _) if error.is_temporary() => elapsed_ms >= RETRY_EVERY_MS,
+        // The error is not temporary, so an early retry would fail too.
+        (Some(_), Fresh::Every(ms)) => elapsed_ms >= ms.max(RETRY_EVERY_MS),
+        (Some(_), _) => elapsed_ms >= LISTS_EVERY_MS,
+        (None, _) if model.frozen => false,
+        (None, Fresh::Once) => false,
+        (None, Fresh::Every(ms)) => elapsed_ms >= ms,
+        // A slow read is repeated less often, so that it leaves bandwidth for the others.
+        (None, Fresh::OnChange) => {
+            elapsed_ms >= LISTS_EVERY_MS.max(10 * asked.took_ms)
+                || elapsed_ms >= REFRESH_EVERY_MS.max(2 * asked.took_ms)
+                    && model.revision > asked.revision
         }
+    }
 }
 
 /// Sends the queries whose answers are shown but missing or out of date.
@@ -294,31 +302,45 @@ pub fn sync(model: &mut Model, fx: &mut Effects) {
     if model.sign_in.is_required {
         return;
     }
+
     let screen = model.view.screen();
-    let nothing_to_ask = screen.needs_org && model.org.is_none();
-    let own = if nothing_to_ask { Ok(Vec::new()) } else { (screen.queries)(model) };
-    if own.is_err() {
+    let lacks_org = screen.needs_org && model.org.is_none();
+    let screen_queries = if lacks_org { Ok(Vec::new()) } else { (screen.queries)(model) };
+    if screen_queries.is_err() {
         // Show no rows, so that the operator can't mark any that the filter was meant to leave out.
         model.lists.remove(&QueryKey::Rows(model.view, 0));
     }
-    let mut queries = own.unwrap_or_default();
+
+    let mut queries = screen_queries.unwrap_or_default();
     queries.extend(dialog::queries(model));
-    // The trial of an import, say, is waited for on its own screen.
+    model.shown = shown_keys(model, &queries);
+
+    for query in queries.into_iter().chain(always(model)) {
+        ask(model, query, fx);
+    }
+
+    scroll_to_cursors(model);
+}
+
+/// The keys of `queries`, and of the other reads whose answers the current screen shows.
+fn shown_keys(model: &Model, queries: &[Query]) -> Vec<QueryKey> {
+    // The data of another view, such as the dry run of an import, is awaited only on that view.
     let asked = model
         .asked
         .keys()
         .copied()
         .filter(|key| !matches!(key, QueryKey::Data(view, _) if *view != model.view));
-    model.shown = queries
+    queries
         .iter()
         .map(|query| query.key)
         .chain(model.view.age_query())
         .chain([QueryKey::WhoAmI])
         .chain(asked)
-        .collect();
-    for query in queries.into_iter().chain(always(model)) {
-        ask(model, query, fx);
-    }
+        .collect()
+}
+
+/// Scrolls every list so that its cursor is visible.
+fn scroll_to_cursors(model: &mut Model) {
     let height = model.list_rows();
     for (key, list) in &mut model.lists {
         let height =
@@ -329,43 +351,16 @@ pub fn sync(model: &mut Model, fx: &mut Effects) {
 
 /// The queries that are sent on every screen.
 fn always(model: &Model) -> Vec<Query> {
-    let every_ms = if model.view.age_query() == Some(QueryKey::Status) {
-        STATUS_EVERY_MS.0
-    } else {
-        STATUS_EVERY_MS.1
-    };
-    let status = Query::read(QueryKey::Status, Read::Status, Fresh::Every(every_ms));
-    let mut queries = vec![status, Query::read(QueryKey::WhoAmI, Read::WhoAmI, Fresh::OnChange)];
+    let whoami = Query::read(QueryKey::WhoAmI, Read::WhoAmI, Fresh::OnChange);
+    let mut queries = vec![status_query(model), whoami];
+
     if model.who.is_some() {
-        queries.push(match &model.org {
-            Some(org) => Query::read(
-                QueryKey::Org,
-                Read::Get(ObjectId::Org(org.clone()), model.at()),
-                Fresh::OnChange,
-            ),
-            None => Query::rows(model, QueryKey::Org, List::Orgs, "").with(|query| query.limit = 1),
-        });
-        // Without a start, the answer only says how far the cluster is.
-        let pause_ms = model
-            .now_ms
-            .saturating_sub(model.requests.answered(QueryKey::Watch).unwrap_or_default());
-        let (from, receipt) = match model.requests.reply(QueryKey::Watch) {
-            Some((_, Response::Watch(reply))) if pause_ms < WATCH_PAUSE_MS => {
-                (Some(reply.next), reply.receipt.clone())
-            }
-            _ => (None, None),
-        };
-        let request = WatchRequest {
-            org: model.org.clone(),
-            from,
-            receipt,
-            max: CHANGES_MAX,
-            wait_ms: if from.is_some() { WATCH_WAIT_MS } else { 0 },
-        };
-        queries.extend((!model.frozen).then(|| {
-            Query::read(QueryKey::Watch, Read::Watch(request), Fresh::Every(WATCH_REST_MS))
-        }));
+        queries.push(org_query(model));
+        if !model.frozen {
+            queries.push(watch_query(model));
+        }
     }
+
     queries.extend(names::query(model));
     queries.extend(together::query(model));
     queries.extend(abilities::queries(model));
@@ -374,16 +369,53 @@ fn always(model: &Model) -> Vec<Query> {
     queries
 }
 
+fn status_query(model: &Model) -> Query {
+    let is_shown = model.view.age_query() == Some(QueryKey::Status);
+    let every_ms = if is_shown { STATUS_SHOWN_EVERY_MS } else { STATUS_HIDDEN_EVERY_MS };
+    Query::read(QueryKey::Status, Read::Status, Fresh::Every(every_ms))
+}
+
+/// The query for the selected organisation, or for the first one if none is selected.
+fn org_query(model: &Model) -> Query {
+    match &model.org {
+        Some(org) => Query::read(
+            QueryKey::Org,
+            Read::Get(ObjectId::Org(org.clone()), model.at()),
+            Fresh::OnChange,
+        ),
+        None => Query::rows(model, QueryKey::Org, List::Orgs, "").with(|query| query.limit = 1),
+    }
+}
+
+/// The long poll for changes, which continues from its last answer if that is recent.
+fn watch_query(model: &Model) -> Query {
+    let answered_ms = model.requests.answered(QueryKey::Watch).unwrap_or_default();
+    let pause_ms = model.now_ms.saturating_sub(answered_ms);
+    let (from, receipt) = match model.requests.reply(QueryKey::Watch) {
+        Some((_, Response::Watch(reply))) if pause_ms < WATCH_PAUSE_MS => {
+            (Some(reply.next), reply.receipt.clone())
+        }
+        // Without a start, the answer only reports the cluster's current position.
+        _ => (None, None),
+    };
+
+    let request = WatchRequest {
+        org: model.org.clone(),
+        from,
+        receipt,
+        max: CHANGES_MAX,
+        wait_ms: if from.is_some() { WATCH_WAIT_MS } else { 0 },
+    };
+    Query::read(QueryKey::Watch, Read::Watch(request), Fresh::Every(WATCH_REST_MS))
+}
+
+/// Sends a query if it is due, or if its list needs another page.
 fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
     let due = is_due(model, &query);
     let Query { key, read, .. } = query;
+
     let sent = match &read {
-        Read::List(wanted, at)
-            if matches!(
-                key,
-                QueryKey::Picker | QueryKey::Palette(_) | QueryKey::Rows(..) | QueryKey::Branch(_)
-            ) =>
-        {
+        Read::List(wanted, at) if is_paged(key) => {
             let list = model.lists.entry(key).or_insert_with(|| Listing::new(wanted.clone()));
             // While a new filter loads, the old rows stay on the screen. The list of a pane depends
             // on the cursor of the main one.
@@ -394,15 +426,28 @@ fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
         read => due.then(|| read.clone()),
     };
     let Some(sent) = sent else { return };
-    let is_detail =
-        matches!(key, QueryKey::Rows(_, 1..) | QueryKey::Data(_, 1..) | QueryKey::Names)
-            && model.view != View::Home;
-    let delay_ms =
-        if is_detail || model.overlay.is_some() || model.is_filtering { REST_MS } else { 0 };
+
+    let delay_ms = debounce_ms(model, key);
     // The delay doesn't count as waiting: the time starts when the read is sent.
     let ticket =
         model.requests.issue(key, read, model.revision, model.now_ms.saturating_add(delay_ms));
     fx.push(Effect::Read { ticket, read: built_ins::restrict(model, key, sent), delay_ms });
+}
+
+/// Whether the rows of this query are kept in a [`Listing`], which reads them page by page.
+fn is_paged(key: QueryKey) -> bool {
+    matches!(
+        key,
+        QueryKey::Picker | QueryKey::Palette(_) | QueryKey::Rows(..) | QueryKey::Branch(_)
+    )
+}
+
+/// How long to delay a read that the next keystroke is likely to replace.
+fn debounce_ms(model: &Model, key: QueryKey) -> u64 {
+    let is_detail =
+        matches!(key, QueryKey::Rows(_, 1..) | QueryKey::Data(_, 1..) | QueryKey::Names)
+            && model.view != View::Home;
+    if is_detail || model.overlay.is_some() || model.is_filtering { REST_MS } else { 0 }
 }
 
 /// The error of a read that Esc gave up.
@@ -417,6 +462,8 @@ pub fn on_list(model: &mut Model, key: QueryKey, result: Result<Response, CallEr
         // The rows of an earlier filter must not pass for those of an invalid selector.
         *list = Listing::new(list.query.clone());
     }
+
+    // Only a list that arrived whole can be sorted here.
     let mut window = if let Ok(Response::List(reply)) = result { Some(reply.window) } else { None };
     if let Some(whole) = window.as_mut().filter(|window| !window.more_before && !window.more_after)
     {
@@ -426,6 +473,7 @@ pub fn on_list(model: &mut Model, key: QueryKey, result: Result<Response, CallEr
         let order = model.lists.get(&key).map(|list| list.order).unwrap_or_default();
         sort(model, key, order, &mut whole.items);
     }
+
     if let Some(list) = model.lists.get_mut(&key) {
         list.on_page(window);
     }
