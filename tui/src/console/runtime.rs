@@ -30,14 +30,14 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::effect::{Effect, Effects, Msg, Read, Response};
 use super::model::{Model, Tone, WAIT_CANCEL_MS};
-use super::query::QueryKey;
+use super::query::{QueryKey, Ticket};
 use super::screens::{rights, view};
 use super::terminal::SUSPEND;
 use super::update::update;
 use super::widgets::canvas::width;
 use crate::api::{Api, CallError};
 use crate::built_ins::BuiltIns;
-use crate::cli::answer::{answer, run_confirmed};
+use crate::cli::answer::{Request, answer, run_confirmed};
 use crate::cli::exit::{CliError, Exit};
 use crate::cli::{attachments, denies, list_all, rows};
 
@@ -105,20 +105,18 @@ pub async fn run<B: Backend, A: Api, H: Host>(
         writes: JoinSet::new(),
         started: Instant::now(),
     };
+
     runtime.read_size()?;
     // The first frame is painted before anything is asked.
     runtime.draw()?;
-    let (mut drawn, mut is_drawn) = (Instant::now(), false);
+    let mut drawn_at = Instant::now();
+    let mut is_drawn = false;
     runtime.clock()?;
     runtime.model.health = health.borrow_and_update().clone();
 
     while !runtime.model.quit {
-        let clock = if runtime.model.waiting_ms().is_some_and(|waiting| waiting < WAIT_CANCEL_MS) {
-            CLOCK_WAITING
-        } else {
-            CLOCK
-        };
-        let wake_at = if is_drawn { Instant::now() + clock } else { drawn + FRAME };
+        let clock = clock_interval(runtime.model);
+        let wake_at = if is_drawn { Instant::now() + clock } else { drawn_at + FRAME };
         let first = tokio::select! {
             biased;
             Some(signal) = signals.next() => {
@@ -137,6 +135,8 @@ pub async fn run<B: Backend, A: Api, H: Host>(
             Ok(()) = health.changed() => Some(Msg::Health(health.borrow_and_update().clone())),
             () = sleep_until(wake_at) => None,
         };
+
+        // Handle everything that has arrived before drawing.
         runtime.clock()?;
         if let Some(msg) = first {
             runtime.take(msg)?;
@@ -152,14 +152,21 @@ pub async fn run<B: Backend, A: Api, H: Host>(
             runtime.take(msg)?;
         }
         while runtime.writes.try_join_next().is_some() {}
-        is_drawn = Instant::now() >= drawn + FRAME;
+
+        is_drawn = Instant::now() >= drawn_at + FRAME;
         if is_drawn {
             runtime.draw()?;
-            drawn = Instant::now();
+            drawn_at = Instant::now();
         }
     }
+
     runtime.end(&mut inbox).await;
     Ok(())
+}
+
+fn clock_interval(model: &Model) -> Duration {
+    let has_begun_waiting = model.waiting_ms().is_some_and(|waiting| waiting < WAIT_CANCEL_MS);
+    if has_begun_waiting { CLOCK_WAITING } else { CLOCK }
 }
 
 impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
@@ -191,92 +198,95 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
 
     fn perform(&mut self, effects: Effects) -> Result<(), B::Error> {
         for effect in effects {
-            let (api, answers) = (self.api.clone(), self.answers.clone());
             match effect {
-                Effect::Read { ticket, read, delay_ms } => {
-                    let task = tokio::spawn(send_result(answers, async move {
-                        sleep(Duration::from_millis(delay_ms)).await;
-                        let result = match read {
-                            Read::Answer(asking) => {
-                                let told = spawn_blocking(move || {
-                                    Handle::current().block_on(answer(&*api, &asking))
-                                })
-                                .await;
-                                told.unwrap_or_else(|lost| {
-                                    Err(CallError::Refused(lost.to_string()))
-                                })
-                                .map(Response::Answer)
-                            }
-                            read => request(&*api, read).await,
-                        };
-                        Msg::Reply { ticket, result }
-                    }));
-                    if let Some(older) = self.reads.insert(ticket.key, task) {
-                        older.abort();
-                    }
-                }
+                Effect::Read { ticket, read, delay_ms } => self.start_read(ticket, read, delay_ms),
                 Effect::Cancel(ticket) => {
                     if let Some(task) = self.reads.remove(&ticket.key) {
                         task.abort();
                     }
                 }
                 Effect::Write(request) => {
-                    self.writes.spawn(send_result(answers, async move {
+                    let api = self.api.clone();
+                    self.writes.spawn(send_result(self.answers.clone(), async move {
                         Msg::Written { id: request.request_id, written: api.submit(request).await }
                     }));
                 }
                 Effect::AskOutcome { id, delay_ms } => {
-                    tokio::spawn(send_result(answers, async move {
+                    let api = self.api.clone();
+                    tokio::spawn(send_result(self.answers.clone(), async move {
                         sleep(Duration::from_millis(delay_ms)).await;
                         Msg::Outcome { id, result: api.call(OutcomeRequest::new(id)).await }
                     }));
                 }
-                Effect::Run(asking) => {
-                    let (progress, ended) = (answers.clone(), answers.clone());
-                    // The command line's output can't move between threads, so it gets a thread of
-                    // its own. It stops when the console has ended.
-                    let running = spawn_blocking(move || {
-                        let emit = |line| drop(progress.send(Msg::Progress(line)));
-                        let on_batch = |applied| drop(progress.send(Msg::Batches(applied)));
-                        Handle::current().block_on(async {
-                            tokio::select! {
-                                result = run_confirmed(&*api, &asking, emit, &on_batch) => result,
-                                () = ended.closed() => Ok(Exit::Failed),
-                            }
-                        })
-                    });
-                    self.writes.spawn(send_result(answers, async move {
-                        let ended = running
-                            .await
-                            .unwrap_or_else(|lost| Err(CliError::Local(lost.to_string())));
-                        Msg::Ended(ended.map_err(|trouble| trouble.to_string()))
-                    }));
-                }
+                Effect::Run(command) => self.start_command(command),
                 Effect::Mail(invitation, code) => {
-                    self.writes.spawn(send_result(answers, async move {
+                    self.writes.spawn(send_result(self.answers.clone(), async move {
                         Msg::Mailed(invitation.send(&code).await)
                     }));
                 }
                 Effect::Copy(text) => self.host.copy(&text),
-                Effect::Dump => {
-                    // A dialog with a token may have opened since the key was pressed. The token
-                    // must not get into the file.
-                    self.model.masked = true;
-                    let screen = self.draw().map(|frame| text_of(frame.buffer))?;
-                    self.model.masked = false;
-                    match self.host.dump(&screen) {
-                        Ok(path) => {
-                            self.model.notify(Tone::Good, format!("screen saved to {path}"))
-                        }
-                        Err(why) => {
-                            self.model.notify(Tone::Bad, format!("cannot save the screen: {why}"))
-                        }
-                    }
-                }
+                Effect::Dump => self.save_screen()?,
                 Effect::Redraw => self.redraw()?,
                 Effect::CaptureMouse(capture) => self.host.capture_mouse(capture),
                 Effect::Suspend => self.suspend()?,
             }
+        }
+        Ok(())
+    }
+
+    /// Starts a read after a delay, and aborts the read in progress for the same query.
+    fn start_read(&mut self, ticket: Ticket, read: Read, delay_ms: u64) {
+        let api = self.api.clone();
+        let task = tokio::spawn(send_result(self.answers.clone(), async move {
+            sleep(Duration::from_millis(delay_ms)).await;
+            let result = match read {
+                Read::Answer(command) => answer_on_own_thread(api, command).await,
+                read => request(&*api, read).await,
+            };
+            Msg::Reply { ticket, result }
+        }));
+
+        if let Some(older) = self.reads.insert(ticket.key, task) {
+            older.abort();
+        }
+    }
+
+    /// Starts a confirmed import or cluster operation, which reports its progress in messages.
+    fn start_command(&mut self, command: Request) {
+        let api = self.api.clone();
+        let progress = self.answers.clone();
+        let console = self.answers.clone();
+
+        // The command line's output can't move between threads, so it gets a thread of its own. It
+        // stops when the console has ended.
+        let running = spawn_blocking(move || {
+            let emit = |line| drop(progress.send(Msg::Progress(line)));
+            let on_batch = |applied| drop(progress.send(Msg::Batches(applied)));
+            Handle::current().block_on(async {
+                tokio::select! {
+                    result = run_confirmed(&*api, &command, emit, &on_batch) => result,
+                    () = console.closed() => Ok(Exit::Failed),
+                }
+            })
+        });
+
+        self.writes.spawn(send_result(self.answers.clone(), async move {
+            let ended =
+                running.await.unwrap_or_else(|error| Err(CliError::Local(error.to_string())));
+            Msg::Ended(ended.map_err(|error| error.to_string()))
+        }));
+    }
+
+    fn save_screen(&mut self) -> Result<(), B::Error> {
+        // A dialog with a token may have opened since the key was pressed. The token must not get
+        // into the file.
+        self.model.masked = true;
+        let screen = self.draw().map(|frame| text_of(frame.buffer))?;
+        self.model.masked = false;
+
+        match self.host.dump(&screen) {
+            Ok(path) => self.model.notify(Tone::Good, format!("screen saved to {path}")),
+            Err(why) => self.model.notify(Tone::Bad, format!("cannot save the screen: {why}")),
         }
         Ok(())
     }
@@ -321,6 +331,15 @@ impl<B: Backend, A: Api, H: Host> Runtime<'_, B, A, H> {
 /// message any more.
 async fn send_result(answers: UnboundedSender<Msg>, task: impl Future<Output = Msg>) {
     let _unheard = answers.send(task.await);
+}
+
+/// Answers a command line on a blocking thread, because its output can't move between threads.
+async fn answer_on_own_thread<A: Api>(
+    api: Arc<A>,
+    command: Request,
+) -> Result<Response, CallError> {
+    let joined = spawn_blocking(move || Handle::current().block_on(answer(&*api, &command))).await;
+    joined.unwrap_or_else(|error| Err(CallError::Refused(error.to_string()))).map(Response::Answer)
 }
 
 /// The screen as text: one line for each row, without trailing blanks.
@@ -454,8 +473,10 @@ async fn read_usage<A: Api>(api: &A, request: UsageRequest) -> Result<UsageReply
         all.rows.extend(page.rows);
         all.windows.extend(page.windows);
         all.silent.extend(page.silent);
-        (all.next, all.since) = (page.next, all.since.max(page.since));
+        all.next = page.next;
+        all.since = all.since.max(page.since);
     }
+
     all.silent.sort_unstable();
     all.silent.dedup();
     Ok(all)
