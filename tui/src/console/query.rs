@@ -315,8 +315,8 @@ pub fn sync(model: &mut Model, fx: &mut Effects) {
     queries.extend(dialog::queries(model));
     model.shown = shown_keys(model, &queries);
 
-    for query in queries.into_iter().chain(always(model)) {
-        ask(model, query, fx);
+    for query in queries.into_iter().chain(common_queries(model)) {
+        send_if_due(model, query, fx);
     }
 
     scroll_to_cursors(model);
@@ -350,7 +350,7 @@ fn scroll_to_cursors(model: &mut Model) {
 }
 
 /// The queries that are sent on every screen.
-fn always(model: &Model) -> Vec<Query> {
+fn common_queries(model: &Model) -> Vec<Query> {
     let whoami = Query::read(QueryKey::WhoAmI, Read::WhoAmI, Fresh::OnChange);
     let mut queries = vec![status_query(model), whoami];
 
@@ -410,7 +410,7 @@ fn watch_query(model: &Model) -> Query {
 }
 
 /// Sends a query if it is due, or if its list needs another page.
-fn ask(model: &mut Model, query: Query, fx: &mut Effects) {
+fn send_if_due(model: &mut Model, query: Query, fx: &mut Effects) {
     let due = is_due(model, &query);
     let Query { key, read, .. } = query;
 
