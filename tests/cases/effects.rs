@@ -9,10 +9,10 @@ use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_storage::codec::{EncodedStep, encode_effects};
+use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::year::Year;
+use bailiwick_testkit::year::retailer::Size;
 use bailiwick_tests::harness::restored::Original;
-use bailiwick_tests::year::Year;
-use bailiwick_tests::year::dice::Dice;
-use bailiwick_tests::year::retailer::Size;
 
 const START: u64 = 1_750_000_000_000;
 const SIZE: Size = Size { stores: 60, tills: 200, users: 80, applications: 14, bundles: 24 };

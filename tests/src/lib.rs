@@ -7,7 +7,3 @@
 pub mod compat;
 pub mod harness;
 pub mod tidy;
-/// A generated year of changes at a retailer. The tests of `policy` run it in memory; here real
-/// nodes are compared with it.
-#[path = "../../crates/policy/tests/support/year/mod.rs"]
-pub mod year;

@@ -9,6 +9,9 @@ use serde_json::Value;
 /// The prefix of the names of all crates here.
 pub const PREFIX: &str = "bailiwick-";
 
+/// The crate of generators, which the tests of every crate may use.
+const TESTKIT: &str = "testkit";
+
 /// The other crates here that a crate uses, without [`PREFIX`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Edges {
@@ -157,7 +160,7 @@ pub fn table(architecture: &str, prefix: &str) -> BTreeMap<String, Allowed> {
 }
 
 /// Returns the differences between edges and table. Tests may not add an edge that the crate itself
-/// doesn't have.
+/// doesn't have, except to `testkit`.
 pub fn edge_faults(
     edges: &BTreeMap<String, Edges>,
     table: &BTreeMap<String, Allowed>,
@@ -182,7 +185,8 @@ pub fn edge_faults(
                 .map(|used| format!("`{name}` may use `{used}`, and doesn't: mend the table")),
         );
         // The tests of a crate may use the crate itself.
-        let dev = edges.dev.iter().filter(|used| *used != name && !allowed.contains(*used));
+        let dev = edges.dev.iter().filter(|used| *used != name && *used != TESTKIT);
+        let dev = dev.filter(|used| !allowed.contains(*used));
         faults.extend(dev.map(|used| format!("tests of `{name}` use `{used}`, and may not")));
     }
     faults.extend(
@@ -274,6 +278,11 @@ mod tests {
         assert_eq!(
             edge_faults(&edges(&[], &["rpc"]), &table),
             ["tests of `policy` use `rpc`, and may not"]
+        );
+        assert_eq!(edge_faults(&edges(&[], &["testkit"]), &table), [""; 0]);
+        assert_eq!(
+            edge_faults(&edges(&["testkit"], &[]), &table),
+            ["`policy` uses `testkit`, and may not"]
         );
     }
 

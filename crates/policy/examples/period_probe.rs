@@ -5,15 +5,6 @@
 //! `scripts/bench period`
 
 #![expect(clippy::disallowed_types, reason = "this is no policy: it measures it")]
-#![expect(
-    dead_code,
-    clippy::indexing_slicing,
-    clippy::expect_used,
-    reason = "the year is the tests' own"
-)]
-
-#[path = "../tests/support/year/mod.rs"]
-mod year;
 
 use std::error::Error;
 use std::time::Instant;
@@ -23,9 +14,8 @@ use bailiwick_policy::decide::request::{Ask, Context};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::holders::period::PeriodSearch;
 use bailiwick_policy::report::who_can::{PageOf, SubjectKind, SubjectlessRequest};
-
-use year::Year;
-use year::retailer::{ORG, Size};
+use bailiwick_testkit::year::Year;
+use bailiwick_testkit::year::retailer::{ORG, Size};
 
 const SIZE: Size =
     Size { stores: 5_000, tills: 20_000, users: 3_000, applications: 200, bundles: 300 };

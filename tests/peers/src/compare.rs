@@ -8,8 +8,8 @@ use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::platform::Platform;
+use bailiwick_testkit::corpus::{ORG, Question};
 
-use crate::corpus::{ORG, Question};
 use crate::scene::Made;
 use crate::translate::{Plant, Translation};
 

@@ -12,12 +12,12 @@ use bailiwick_policy::decide::request::Verdict;
 use bailiwick_policy::decide::target::Asked;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::index::Index;
+use bailiwick_testkit::corpus::{ORG, Question};
 use cedar_policy::{Authorizer, Context, Decision, Entities, EntityUid, PolicySet, Request};
 use serde_json::json;
 
 use crate::chance::Chance;
 use crate::compare::{Counts, Difference};
-use crate::corpus::{ORG, Question};
 use crate::scene::Made;
 use crate::translate::Translation;
 

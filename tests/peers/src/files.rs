@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::Verdict;
 use bailiwick_policy::platform::Platform;
+use bailiwick_testkit::corpus::{Cluster, ORG, Scene};
 use serde_json::Value;
 
-use crate::corpus::{Cluster, ORG, Scene};
 use crate::scene::Made;
 use crate::translate::Translation;
 

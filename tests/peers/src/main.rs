@@ -4,7 +4,6 @@
 mod chance;
 mod compare;
 mod conditions;
-mod corpus;
 mod files;
 mod options;
 mod scene;

@@ -37,7 +37,7 @@ fn a_scene_is_the_same_from_its_file() {
 fn the_answers_on_file_alone_notice_each_rule_read_wrongly() {
     let catalogue = files::catalogue().expect("a catalogue");
     let scenes = files::scenes(&corpus()).expect("scenes");
-    let differs = |scene: &crate::corpus::Scene, plant| {
+    let differs = |scene: &bailiwick_testkit::corpus::Scene, plant| {
         let translation = Translation::from_scene(scene, &scene.catalogue(&catalogue), Some(plant))
             .expect("a translation");
         let mut questions = scene.questions().expect("questions").into_iter();

@@ -9,8 +9,8 @@ use std::time::Instant;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::platform::Platform;
+use bailiwick_testkit::corpus::ORG;
 
-use crate::corpus::ORG;
 use crate::scene::Made;
 use crate::translate::Translation;
 

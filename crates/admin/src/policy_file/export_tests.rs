@@ -1,9 +1,5 @@
 //! The export of any organisation loads without a cluster, and decides as the organisation does.
 
-#[expect(dead_code, reason = "other tests also undo the year")]
-#[path = "../../../policy/tests/support/year/mod.rs"]
-mod year;
-
 use std::collections::BTreeSet;
 
 use bailiwick_policy::command::Assign;
@@ -14,10 +10,10 @@ use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::temporary_places::Widening;
 use bailiwick_policy::version::VersionRange;
+use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::year::Year;
+use bailiwick_testkit::year::retailer::{ORG, Size, id, org};
 
-use self::year::Year;
-use self::year::dice::Dice;
-use self::year::retailer::{ORG, Size, id, org};
 use super::*;
 use crate::yaml::Budget;
 

@@ -13,6 +13,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentKind, Stored};
 use bailiwick_policy::usage::{RecentUses, used_by};
+use bailiwick_testkit::answers::permitted_samples;
 use proptest::collection::vec;
 use proptest::prelude::*;
 

@@ -11,10 +11,10 @@ use std::sync::Arc;
 use bailiwick_policy::object::{Group, GroupKind};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_testkit::policy_files::{OneField, changes, exported, settled};
 use proptest::prelude::*;
 use serde_json::Value;
 
-use crate::support::files::{OneField, changes, exported, settled};
 use crate::support::state;
 
 fn applied(state: &State, file: &Value, prune: bool) -> State {

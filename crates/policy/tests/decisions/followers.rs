@@ -13,6 +13,7 @@ use bailiwick_policy::reach::Reach;
 use bailiwick_policy::report::projection::{Projector, assemble};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
+use bailiwick_testkit::answers::permitted_samples;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};

@@ -6,6 +6,7 @@ use bailiwick_policy::impact::{Impact, impact};
 use bailiwick_policy::object::{Clock, Entity, Meta, User, UserType};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
+use bailiwick_testkit::answers::exact;
 use proptest::collection::vec;
 use proptest::prelude::*;
 

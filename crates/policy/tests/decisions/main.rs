@@ -6,7 +6,6 @@
     reason = "a test that reaches beyond its own fixtures is to fail there"
 )]
 
-#[path = "../support/mod.rs"]
 mod support;
 
 mod access_rules;

@@ -10,11 +10,7 @@ use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::platform::Platform;
-
-#[path = "../../../../tests/peers/src/corpus/mod.rs"]
-mod corpus;
-
-use corpus::{Cluster, ORG, Question, Scene};
+use bailiwick_testkit::corpus::{Cluster, ORG, Question, Scene};
 
 /// The least number of questions in the files. Fewer mean that files were lost.
 const QUESTIONS_MIN: usize = 5_000;

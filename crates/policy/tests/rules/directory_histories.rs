@@ -12,8 +12,8 @@ use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_testkit::random::Dice;
 
-use crate::dice::Dice;
 use crate::directories::*;
 use crate::group_sets::{at, group_sets};
 use crate::histories::{

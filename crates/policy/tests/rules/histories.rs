@@ -26,10 +26,10 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::temporary_places::settled;
 use bailiwick_policy::version::ClusterVersion;
+use bailiwick_testkit::random::Dice;
 
 use sha2::{Digest, Sha256};
 
-use crate::dice::Dice;
 use crate::maker::{approve, propose};
 use crate::people::*;
 use crate::world::*;

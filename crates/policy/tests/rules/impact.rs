@@ -12,9 +12,9 @@ use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
+use bailiwick_testkit::answers::{Answers, reached};
 use proptest::prelude::*;
 
-use crate::answers::{Answers, reached};
 use crate::sequences::{play, steps, world_of_own_endpoints};
 use crate::world::*;
 

@@ -6,10 +6,6 @@
     reason = "a test that reaches beyond its own fixtures is to fail there"
 )]
 
-#[path = "../support/answers.rs"]
-mod answers;
-#[path = "../support/year/dice.rs"]
-mod dice;
 mod past;
 mod people;
 mod world;

@@ -11,13 +11,13 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
+use bailiwick_testkit::answers::exact;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
 
 use crate::ac::*;
-use crate::answers::exact;
 use crate::app::{DAY, HOUR, break_glass, create_role, register, rotate};
 use crate::document::difference;
 use crate::maker::{approve, propose};

@@ -9,9 +9,9 @@ use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::temporary_places::{attachment_id, settled};
+use bailiwick_testkit::random::Dice;
 
 use crate::attachments::compound;
-use crate::dice::Dice;
 use crate::histories::{self, PLACES, SETS, USERS, fault, some, wish};
 use crate::people::*;
 use crate::temporary_places::{HOUR, advance, enrol, hours, promote};

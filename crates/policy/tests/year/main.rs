@@ -6,22 +6,17 @@
     reason = "a test that reaches beyond its own fixtures is to fail there"
 )]
 
-#[path = "../support/files.rs"]
-mod files;
-#[path = "../support/year/mod.rs"]
-mod year;
-
 use std::collections::BTreeMap;
 
 use bailiwick_policy::codec;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::outcome::Outcome;
-
-use year::dice::Dice;
-use year::mirror::Mirror;
-use year::retailer::{ORG, Size, org};
-use year::{Excuse, Year};
+use bailiwick_testkit::policy_files;
+use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::year::mirror::Mirror;
+use bailiwick_testkit::year::retailer::{ORG, Size, org};
+use bailiwick_testkit::year::{Excuse, Year};
 
 /// Some moment of 2025, in milliseconds since 1970.
 const START: u64 = 1_750_000_000_000;
@@ -204,7 +199,7 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
     let (year, _, _) = lived(9);
     let mut dice = Dice::new(9);
     // Values come from other objects of the kind; descriptions are often alike.
-    let mut others = files::exported(&year.mirror.state.orgs[ORG]);
+    let mut others = policy_files::exported(&year.mirror.state.orgs[ORG]);
     others["resources"]
         .as_object_mut()
         .expect("resources")
@@ -218,14 +213,15 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
     let (mut applied, mut equal) = (BTreeMap::<String, usize>::new(), 0);
     for _draw in 0..400 {
         let mut mirror = year.mirror.clone();
-        let present = files::exported(&mirror.state.orgs[ORG]);
+        let present = policy_files::exported(&mirror.state.orgs[ORG]);
         let draw = [dice.below(1 << 20), dice.below(1 << 20), dice.below(1 << 20)];
-        let Some(one) = files::OneField::drawn(&present, &others, draw) else { continue };
-        let changes = files::changes(&mirror.state, &mirror.state.orgs[ORG], &one.file(), false)
-            .expect("a good document");
+        let Some(one) = policy_files::OneField::drawn(&present, &others, draw) else { continue };
+        let changes =
+            policy_files::changes(&mirror.state, &mirror.state.orgs[ORG], &one.file(), false)
+                .expect("a good document");
         if changes.is_empty() {
             equal += 1;
-            assert_eq!(one.laid_over(&present), files::settled(&present), "{one:?}");
+            assert_eq!(one.laid_over(&present), policy_files::settled(&present), "{one:?}");
             continue;
         }
         let Outcome::Committed { .. } =
@@ -234,13 +230,13 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
             continue;
         };
         assert_eq!(
-            files::settled(&files::exported(&mirror.state.orgs[ORG])),
+            policy_files::settled(&policy_files::exported(&mirror.state.orgs[ORG])),
             one.laid_over(&present),
             "{one:?}"
         );
         *applied.entry(one.path[0].clone()).or_default() += 1;
     }
-    let kinds = files::exported(&year.mirror.state.orgs[ORG]);
+    let kinds = policy_files::exported(&year.mirror.state.orgs[ORG]);
     let missing: Vec<&String> = kinds
         .as_object()
         .expect("sections")

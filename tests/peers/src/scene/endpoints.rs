@@ -2,10 +2,10 @@
 
 use bailiwick_policy::access::{Class, Level};
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
+use bailiwick_testkit::corpus::ORG;
 
 use super::staff::known_scopes;
 use super::{Making, id};
-use crate::corpus::ORG;
 
 /// Resources.
 const RESOURCES: [&str; 4] = ["Customer", "Order", "Points", "Store"];

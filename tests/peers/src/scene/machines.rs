@@ -3,10 +3,10 @@
 use bailiwick_policy::command::{Assign, Command, GroupRef, NewKey};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::{ApplicationType, Secret};
+use bailiwick_testkit::corpus::ORG;
 
 use super::staff::{bounds, known_scopes};
 use super::{Making, id};
-use crate::corpus::ORG;
 
 /// Applications.
 pub const APPLICATIONS: [&str; 5] = ["widget", "sync", "erp", "shop", "clock"];

@@ -16,9 +16,9 @@ use std::str::FromStr;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::{ApplicationId, Tick};
 use bailiwick_policy::platform::Platform;
+use bailiwick_testkit::corpus::{Cluster, ORG, Question, Scene};
 
 use crate::chance::Chance;
-use crate::corpus::{Cluster, ORG, Question, Scene};
 
 /// A scene with the state that its commands made.
 pub struct Made {

@@ -2,12 +2,12 @@
 //! neither.
 
 use bailiwick_policy::platform::Platform;
+use bailiwick_testkit::corpus::{Question, Scene};
 
 use super::machines::APPLICATIONS;
 use super::shops::{CONCEPTS, STORES, TILLS, ZONES};
 use super::staff::USERS;
 use crate::chance::Chance;
-use crate::corpus::{Question, Scene};
 
 /// Paths that are no endpoint's, or not as they look.
 const ODD: [&str; 14] = [

@@ -7,11 +7,11 @@ use bailiwick_policy::model::memberships::{PlaceMembers, Placement};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::permission::ADMINISTRATION;
 use bailiwick_policy::place::Place;
+use bailiwick_testkit::corpus::ORG;
 
 use super::staff::{USER_GROUPS, USERS, bounds, places};
 use super::table::{Fact, TESTS, draw_tests};
 use super::{Making, id};
-use crate::corpus::ORG;
 
 /// The hours that [`hours`] sets. Every request lies in the week of Monday, 7 January 2030.
 const IS_OPEN: &str = r#"if context.day == 2 then false

@@ -6,9 +6,9 @@ use bailiwick_policy::command::{
 };
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::{EndpointId, ObjectId};
+use bailiwick_testkit::corpus::ORG;
 
 use super::{Making, id};
-use crate::corpus::ORG;
 
 /// Zones, of which each may lie in one before it.
 pub const ZONES: [&str; 5] = ["north", "south", "coast", "harbour", "pier"];

@@ -7,10 +7,10 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Audience, UserType};
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_testkit::corpus::ORG;
 
 use super::shops::{CONCEPTS, STORES, ZONES};
 use super::{Making, id};
-use crate::corpus::ORG;
 
 /// Custom entities; not every scene has both.
 const ENTITIES: [&str; 2] = ["gift", "parcel"];

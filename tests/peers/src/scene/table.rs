@@ -5,10 +5,10 @@ use bailiwick_policy::action_table::{Row, Table};
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_testkit::corpus::ORG;
 
 use super::shops::STORES;
 use super::{Making, id};
-use crate::corpus::ORG;
 
 /// The name of a fact, and its tests in both languages.
 pub(super) type Fact = (&'static str, &'static [(&'static str, &'static str)]);

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::routes::{Of, routes};
 use super::world::{World, uid};
 use super::{Plant, Source};
-use crate::corpus::ORG;
+use bailiwick_testkit::corpus::ORG;
 
 pub(super) fn translate(source: &Source<'_>, world: &mut World) {
     world.entity(uid("Org", ORG)).has("active", !source.org().suspended).has("known", true);

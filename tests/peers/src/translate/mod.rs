@@ -22,9 +22,9 @@ use std::fmt;
 use bailiwick_policy::document::{Document, OrgPart};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::platform::Platform;
+use bailiwick_testkit::corpus::{Question, Scene};
 use cedar_policy::{Authorizer, Decision, Entities, PolicySet, Request, Response};
 
-use crate::corpus::{Question, Scene};
 pub use plant::Plant;
 use request::Names;
 use routes::Routes;

@@ -6,10 +6,10 @@
 
 use bailiwick_policy::document::AssignedPart;
 use bailiwick_policy::place::Place;
+use bailiwick_testkit::corpus::ORG;
 
 use super::world::{Uid, World, list, uid};
 use super::{Plant, Source};
-use crate::corpus::ORG;
 
 /// That an instance is the principal's own, or a list, or yet to be made (AC-18).
 pub(super) const MINE: &str = "(context.creates || !context.instance || (context has created_by && context.created_by == principal) || \

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::routes::{Routes, query_once};
 use super::world::{Uid, uid};
-use crate::corpus::{ORG, Question};
+use bailiwick_testkit::corpus::{ORG, Question};
 
 /// What a question is read with.
 pub(super) struct Names {

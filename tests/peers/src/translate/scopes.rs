@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use bailiwick_policy::document::AssignedPart;
 use bailiwick_policy::ids::ScopeId;
+use bailiwick_testkit::corpus::ORG;
 use serde_json::Value;
 
 use super::members::{self, Members};
@@ -14,7 +15,6 @@ use super::places::{Looks, MINE, limits, within};
 use super::routes::{Of, routes};
 use super::world::{Uid, World, list, uid};
 use super::{Plant, Source};
-use crate::corpus::ORG;
 
 /// What of scopes there is.
 pub(super) struct Scopes<'a> {

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use bailiwick_testkit::random::Dice;
 use bailiwick_tests::harness::Cluster;
-use bailiwick_tests::year::dice::Dice;
 
 /// Whether today's nodes honour `BAILIWICK_PLANT`. They are built with the same profile as this.
 pub const CAN_PLANT: bool = cfg!(debug_assertions);

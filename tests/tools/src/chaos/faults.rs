@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bailiwick_rpc::api::{MemberChange, MemberChangeRequest};
 
+use bailiwick_testkit::random::Dice;
 use bailiwick_tests::harness::Cluster;
-use bailiwick_tests::year::dice::Dice;
 
 /// A fault.
 #[derive(Clone, PartialEq, Eq, Debug)]

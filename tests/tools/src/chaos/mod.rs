@@ -17,9 +17,9 @@ mod summary;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use bailiwick_testkit::random::Dice;
 use bailiwick_tests::harness::upgrade::{self, UPGRADE_EVENT};
 use bailiwick_tests::harness::{Cluster, Disk, Namespaces, Route, Settings, Story, Stream, seed};
-use bailiwick_tests::year::dice::Dice;
 
 use builds::{Builds, CAN_PLANT, Phase};
 use judge::{Asker, Groups, History};

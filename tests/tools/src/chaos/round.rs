@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use super::builds::{Builds, Phase};
 use super::faults::Fault;
 use super::{Judged, ORG, WRITERS};
+use bailiwick_testkit::random::Dice;
 use bailiwick_tests::harness::upgrade::UPGRADE;
 use bailiwick_tests::harness::{Cluster, Story, Stream, promised};
-use bailiwick_tests::year::dice::Dice;
 
 /// The shortest and the longest time that a fault lasts, in milliseconds.
 const LASTS_MS: (usize, usize) = (500, 8_000);

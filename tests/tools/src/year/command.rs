@@ -5,8 +5,8 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::Instant;
 
+use bailiwick_testkit::year::retailer::{ORG, Size};
 use bailiwick_tests::harness::{Cluster, Settings};
-use bailiwick_tests::year::retailer::{ORG, Size};
 use clap::Args;
 use serde_json::{Value, json};
 

@@ -14,11 +14,11 @@ use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::{At, AuditEntry, AuditQuery, SubmitRequest, encode_command};
 use bailiwick_storage::content_hash;
 
+use bailiwick_testkit::year::mirror::{Mirror, REASON};
+use bailiwick_testkit::year::retailer::{ORG, Size};
+use bailiwick_testkit::year::{Excuse, Step, Year};
 use bailiwick_tests::harness::cluster::NAME;
 use bailiwick_tests::harness::{BOUND, Cluster, code, new_id, until};
-use bailiwick_tests::year::mirror::{Mirror, REASON};
-use bailiwick_tests::year::retailer::{ORG, Size};
-use bailiwick_tests::year::{Excuse, Step, Year};
 
 /// How long one change may take, an election included.
 const CHANGE_MAX: Duration = Duration::from_secs(30);

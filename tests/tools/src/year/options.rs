@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use bailiwick_tests::year::retailer::Size;
+use bailiwick_testkit::year::retailer::Size;
 
 /// Reads `stores,tills,users,applications,bundles`.
 pub fn size(text: &str) -> Result<Size, String> {

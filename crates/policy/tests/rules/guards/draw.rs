@@ -20,10 +20,10 @@ use bailiwick_policy::report::reviews::{ItemFilter, review_page};
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus};
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
+use bailiwick_testkit::random::Dice;
 
 use super::user_of;
 use crate::attachments::{compound, external};
-use crate::dice::Dice;
 use crate::histories::{GROUPS, PLACES, SETS, USERS, at, bounds, some, verb, wish};
 use crate::maker::{approval, approve, decline, propose, withdraw};
 use crate::people::*;

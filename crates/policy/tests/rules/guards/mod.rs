@@ -30,12 +30,12 @@ use bailiwick_policy::review::ReviewCommand;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 use bailiwick_policy::version::ClusterVersion;
+use bailiwick_testkit::random::Dice;
 
 use crate::ac::controls;
 use crate::chain;
 use crate::credential_terms::bind;
 use crate::deferred::rename_user_group;
-use crate::dice::Dice;
 use crate::directories::{create_directory, group_id, link};
 use crate::group_sets::{at, group_sets};
 use crate::histories::{self, run_length};

@@ -16,11 +16,11 @@ use bailiwick_policy::report::holders::period::{PeriodSearch, Tenure};
 use bailiwick_policy::report::holders::{NamedPlace, Sought, Source, holders};
 use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest};
 use bailiwick_policy::stored::Stored;
+use bailiwick_testkit::random::Dice;
 
 use super::draw;
 use crate::ac::{create_entity, create_scope, edit_control, give_at, join};
 use crate::deferred::rename_user_group;
-use crate::dice::Dice;
 use crate::histories::run_length;
 use crate::people::{places, put_users};
 use crate::world::{World, id, put_stores, resume, store_id, suspend, till_id, zones};

@@ -15,11 +15,8 @@ use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-mod answers;
-pub mod files;
 mod people;
 mod rules;
-pub use answers::*;
 pub use people::*;
 pub use rules::*;
 

@@ -3,11 +3,9 @@
 //! undone, starting with the last. A test that does the same on real nodes compares their state
 //! with this one.
 //!
-//! `dice` draws random numbers, `retailer` creates the org, `changes` draws changes, and `mirror`
-//! holds the state.
+//! `retailer` creates the org, `changes` draws changes, and `mirror` holds the state.
 
 pub mod changes;
-pub mod dice;
 pub mod mirror;
 pub mod retailer;
 
@@ -19,8 +17,8 @@ use bailiwick_policy::outcome::{AuditRow, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::inverse;
 use bailiwick_policy::stored::{Delta, Stored};
 
+use crate::random::Dice;
 use changes::Draw;
-use dice::Dice;
 use mirror::Mirror;
 use retailer::{ORG, Size};
 

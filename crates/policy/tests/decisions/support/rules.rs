@@ -16,7 +16,7 @@ pub const RULES: [&str; 4] = ["till", "north", "late", "override"];
 /// `gift/read` is also a standard action, which a scope permits.
 pub const RULE_ACTIONS: [&str; 3] = ["refund/issue", "refund/void", "gift/read"];
 
-/// The requests of [`permitted_samples`] pass and fail each of these.
+/// The requests of `answers::permitted_samples` pass and fail each of these.
 const TESTS: [&str; 6] = [
     "resource.amount in 0..50",
     "resource.amount <= 30",

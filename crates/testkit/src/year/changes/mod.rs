@@ -15,8 +15,8 @@ use bailiwick_policy::object::Group;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::state::{OrgState, State};
 
-use super::dice::Dice;
 use super::retailer::{ORG, id};
+use crate::random::Dice;
 
 /// What a change is drawn from.
 pub struct Draw<'a> {

@@ -1,11 +1,6 @@
 //! Policy files with one field each, made from the documents of an org, for property tests over
 //! every kind of object.
 
-#![expect(
-    clippy::indexing_slicing,
-    reason = "a test that reaches beyond its own fixtures is to fail there"
-)]
-
 use std::collections::BTreeSet;
 
 use bailiwick_policy::access::Level;

@@ -11,7 +11,7 @@ use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
 
-use super::dice::Dice;
+use crate::random::Dice;
 
 /// The org's code.
 pub const ORG: &str = "retailer";
