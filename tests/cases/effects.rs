@@ -9,7 +9,7 @@ use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_storage::codec::{EncodedStep, encode_effects};
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 use bailiwick_testkit::year::Year;
 use bailiwick_testkit::year::retailer::Size;
 use bailiwick_tests::harness::restored::Original;
@@ -36,10 +36,10 @@ fn requests(seed: u64) -> Vec<Envelope> {
     };
     year.mirror.journal = Some(vec![init]);
     year.build(SIZE, &[]);
-    let mut dice = Dice::new(seed);
+    let mut rng = SeededRng::new(seed);
     for _ in 0..CHANGES {
         let now = year.mirror.now;
-        match dice.below(50) {
+        match rng.below(50) {
             0 => {
                 // The first request after the clock goes back is refused as expired.
                 year.mirror.now -= 2 * STAMP_BACK_MS;
@@ -51,9 +51,9 @@ fn requests(seed: u64) -> Vec<Envelope> {
         }
         year.go_on();
         if let Some(journal) = &mut year.mirror.journal
-            && dice.one_in(10)
+            && rng.one_in(10)
         {
-            journal.push(journal[journal.len() - 1 - dice.below(5)].clone());
+            journal.push(journal[journal.len() - 1 - rng.below(5)].clone());
         }
     }
     year.mirror.journal.expect("the journal was set")
@@ -66,10 +66,10 @@ async fn a_year_of_effects_equals_a_year_of_commands_in_any_batches() {
         let (mut by_commands, mut by_effects) = (Original::default(), Original::default());
         // The leader plans under the rules of version 1, so that both logs have the same rules.
         let (mut leader, mut follows) = (State::default(), None);
-        let (mut dice, mut rest) = (Dice::new(seed), requests.as_slice());
+        let (mut rng, mut rest) = (SeededRng::new(seed), requests.as_slice());
         while !rest.is_empty() {
             let batch;
-            (batch, rest) = rest.split_at(rest.len().min(1 + dice.below(20)));
+            (batch, rest) = rest.split_at(rest.len().min(1 + rng.below(20)));
             let mut steps = Vec::new();
             for envelope in batch {
                 by_commands.commit(envelope).await;

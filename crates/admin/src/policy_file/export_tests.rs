@@ -10,7 +10,7 @@ use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::temporary_places::Widening;
 use bailiwick_policy::version::VersionRange;
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 use bailiwick_testkit::year::Year;
 use bailiwick_testkit::year::retailer::{ORG, Size, id, org};
 
@@ -56,26 +56,29 @@ const TEXTS: [&str; 8] =
     ["'007'", "'no'", "'null'", "'1e3'", "'a: #b'", "'<<'", "!!str '${A}'", "'- [x]'"];
 const SCOPES: [&str; 3] = ["retailer.stock", "wish.wish_read", "wish.wish_readOwn"];
 
-fn choose<'a, T: ToString + 'a>(dice: &mut Dice, all: impl IntoIterator<Item = &'a T>) -> String {
+fn choose<'a, T: ToString + 'a>(
+    rng: &mut SeededRng,
+    all: impl IntoIterator<Item = &'a T>,
+) -> String {
     let all: Vec<&T> = all.into_iter().collect();
-    dice.choose(&all).map(|chosen| chosen.to_string()).unwrap_or_default()
+    rng.choose(&all).map(|chosen| chosen.to_string()).unwrap_or_default()
 }
 
 /// Draws a policy file, and returns its position in [`FILES`] and its commands.
-fn draw_file(dice: &mut Dice, state: &State, now: u64) -> (usize, Vec<Command>) {
+fn draw_file(rng: &mut SeededRng, state: &State, now: u64) -> (usize, Vec<Command>) {
     let retailer = &state.orgs[ORG];
-    let kind = dice.below(FILES.len());
+    let kind = rng.below(FILES.len());
     let mut text = FILES[kind].to_owned();
     for (word, choice) in [
-        ("ZONE", choose(dice, retailer.zones.keys())),
-        ("STORE", choose(dice, retailer.stores.keys())),
-        ("USER", choose(dice, retailer.users.keys())),
-        ("SET", choose(dice, retailer.sets.keys())),
-        ("SCOPE", choose(dice, &SCOPES)),
-        ("RULE", choose(dice, &["till", "007"])),
-        ("FLAG", choose(dice, &[true, true, false])),
-        ("TIME", (now + (1 + dice.below(500) as u64) * HOUR).to_string()),
-        ("TEXT", choose(dice, &TEXTS)),
+        ("ZONE", choose(rng, retailer.zones.keys())),
+        ("STORE", choose(rng, retailer.stores.keys())),
+        ("USER", choose(rng, retailer.users.keys())),
+        ("SET", choose(rng, retailer.sets.keys())),
+        ("SCOPE", choose(rng, &SCOPES)),
+        ("RULE", choose(rng, &["till", "007"])),
+        ("FLAG", choose(rng, &[true, true, false])),
+        ("TIME", (now + (1 + rng.below(500) as u64) * HOUR).to_string()),
+        ("TEXT", choose(rng, &TEXTS)),
     ] {
         text = text.replace(word, &choice);
     }
@@ -85,11 +88,11 @@ fn draw_file(dice: &mut Dice, state: &State, now: u64) -> (usize, Vec<Command>) 
 }
 
 /// Draws a command that neither the year nor a file has.
-fn draw_command(dice: &mut Dice, retailer: &OrgState, now: u64) -> Command {
-    let user = id(&choose(dice, retailer.users.keys()));
-    let store = id(&choose(dice, retailer.stores.keys()));
-    let zone = id(&choose(dice, retailer.zones.keys()));
-    let target = match dice.below(6) {
+fn draw_command(rng: &mut SeededRng, retailer: &OrgState, now: u64) -> Command {
+    let user = id(&choose(rng, retailer.users.keys()));
+    let store = id(&choose(rng, retailer.stores.keys()));
+    let zone = id(&choose(rng, retailer.zones.keys()));
+    let target = match rng.below(6) {
         0 => ObjectId::User(org(), user),
         1 => ObjectId::Store(org(), store),
         2 => ObjectId::Zone(org(), zone),
@@ -185,21 +188,21 @@ fn assert_export_is_faithful(state: &State, now: Tick, seen: &mut BTreeSet<Strin
 
 /// Plays a history, and notes which kinds of file and of decision it had.
 fn play(seed: u64, seen: &mut BTreeSet<String>) {
-    let mut dice = Dice::new(seed + 1_000_000);
+    let mut rng = SeededRng::new(seed + 1_000_000);
     let mut year = Year::new("year", seed, START, (HOUR, 150 * HOUR));
     year.mirror.state.cluster_version = VersionRange::SUPPORTED.max;
     year.build(SIZE, &[]);
 
     for step in 1..=STEPS {
-        let now = year.mirror.now + dice.below(12) as u64 * HOUR;
+        let now = year.mirror.now + rng.below(12) as u64 * HOUR;
         year.mirror.at(now);
-        match dice.below(12) {
+        match rng.below(12) {
             0 => {
-                let command = draw_command(&mut dice, &year.mirror.state.orgs[ORG], now);
+                let command = draw_command(&mut rng, &year.mirror.state.orgs[ORG], now);
                 year.mirror.operate(command);
             }
             1..=4 => {
-                let (kind, commands) = draw_file(&mut dice, &year.mirror.state, now);
+                let (kind, commands) = draw_file(&mut rng, &year.mirror.state, now);
                 for command in commands {
                     seen.extend(year.mirror.operate(command).row.map(|_| FILES[kind].to_owned()));
                 }

@@ -12,7 +12,7 @@ use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 
 use crate::directories::*;
 use crate::group_sets::{at, group_sets};
@@ -26,14 +26,14 @@ use crate::world::*;
 const DIRECTORIES: [(&str, &str); 2] = [("okta", "zone:North"), ("entra", "store:south-1")];
 const HIRES: [&str; 4] = ["h1", "h2", "h3", "h4"];
 
-fn user(dice: &mut Dice) -> &'static str {
-    if dice.one_in(2) { some(dice, &HIRES) } else { some(dice, &USERS) }
+fn user(rng: &mut SeededRng) -> &'static str {
+    if rng.one_in(2) { some(rng, &HIRES) } else { some(rng, &USERS) }
 }
 
 /// Draws a request of a directory, about any user or group.
-pub fn request(dice: &mut Dice, world: &World, step: usize) -> Command {
-    let (name, group) = (user(dice), some(dice, &GROUPS));
-    match dice.below(40) {
+pub fn request(rng: &mut SeededRng, world: &World, step: usize) -> Command {
+    let (name, group) = (user(rng), some(rng, &GROUPS));
+    match rng.below(40) {
         0..=5 => hire(name, attributes(name)),
         6..=9 => edit(world, name, |user| user.active = false),
         10..=16 => edit(world, name, |user| user.active = true),
@@ -46,23 +46,23 @@ pub fn request(dice: &mut Dice, world: &World, step: usize) -> Command {
         }
         23..=33 => members(group, &[name], &[]),
         34..=37 => members(group, &[], &[name]),
-        _ => wish(dice, world, &[], step as u64),
+        _ => wish(rng, world, &[], step as u64),
     }
 }
 
 /// Draws a local change of links, suspensions, or the permission sets of a group.
-pub fn administration(dice: &mut Dice) -> Command {
-    let directory = DIRECTORIES[usize::from(dice.one_in(4))].0;
-    let (user, group) = (user_id(user(dice)), group_id(some(dice, &GROUPS)));
-    match dice.below(16) {
+pub fn administration(rng: &mut SeededRng) -> Command {
+    let directory = DIRECTORIES[usize::from(rng.one_in(4))].0;
+    let (user, group) = (user_id(user(rng)), group_id(some(rng, &GROUPS)));
+    match rng.below(16) {
         0..=3 => link(directory, user),
         4..=6 => link(directory, group),
-        7 => unlink(if dice.one_in(2) { user } else { group }),
+        7 => unlink(if rng.one_in(2) { user } else { group }),
         8 | 9 => suspend(user),
         10 | 11 => resume(user),
         _ => {
-            let set = at(some(dice, &SETS), &[some(dice, &PLACES)]);
-            group_sets(some(dice, &GROUPS), verb(dice), vec![set])
+            let set = at(some(rng, &SETS), &[some(rng, &PLACES)]);
+            group_sets(some(rng, &GROUPS), verb(rng), vec![set])
         }
     }
 }
@@ -180,7 +180,7 @@ fn note_suspensions(suspended: &mut BTreeSet<ObjectId>, command: &Command, state
 
 /// Plays a history. Returns the accepted changes of directories, and how many of them gave access.
 fn play(seed: u64, steps: usize) -> (usize, usize) {
-    let (mut dice, mut world) = (Dice::new(seed), histories::acme());
+    let (mut rng, mut world) = (SeededRng::new(seed), histories::acme());
     world.state.cluster_version = NEWEST;
     for (byte, (name, place)) in (70..).zip(DIRECTORIES) {
         world.ok(create_directory(name, place, byte));
@@ -192,12 +192,12 @@ fn play(seed: u64, steps: usize) -> (usize, usize) {
     let (mut rows, mut suspended) = (Vec::<AuditRow>::new(), BTreeSet::new());
     let (mut judged, mut gains) = (0, 0);
     for step in 0..steps {
-        let directory = dice.one_in(2).then(|| DIRECTORIES[usize::from(dice.one_in(4))]);
-        let person = if dice.one_in(2) { "ann" } else { some(&mut dice, &USERS) };
+        let directory = rng.one_in(2).then(|| DIRECTORIES[usize::from(rng.one_in(4))]);
+        let person = if rng.one_in(2) { "ann" } else { some(&mut rng, &USERS) };
         let command = match directory {
-            Some(_) => request(&mut dice, &world, step),
-            None if dice.one_in(3) => administration(&mut dice),
-            None => wish(&mut dice, &world, &rows, step as u64),
+            Some(_) => request(&mut rng, &world, step),
+            None if rng.one_in(3) => administration(&mut rng),
+            None => wish(&mut rng, &world, &rows, step as u64),
         };
         let actor = directory.map_or_else(|| format!("acme-{person}"), |it| it.0.to_owned());
         let before = world.state.clone();

@@ -26,7 +26,7 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::temporary_places::settled;
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 
 use sha2::{Digest, Sha256};
 
@@ -388,15 +388,15 @@ pub fn fault_with(
     None
 }
 
-pub fn some<'a>(dice: &mut Dice, all: &[&'a str]) -> &'a str {
-    dice.choose(all).copied().unwrap_or_default()
+pub fn some<'a>(rng: &mut SeededRng, all: &[&'a str]) -> &'a str {
+    rng.choose(all).copied().unwrap_or_default()
 }
 
-pub fn bounds(dice: &mut Dice, now: u64) -> Bounds {
-    let moment = |dice: &mut Dice| {
-        dice.one_in(3).then(|| Tick(now + 3_600_000 * (1 + dice.below(4) as u64)))
+pub fn bounds(rng: &mut SeededRng, now: u64) -> Bounds {
+    let moment = |rng: &mut SeededRng| {
+        rng.one_in(3).then(|| Tick(now + 3_600_000 * (1 + rng.below(4) as u64)))
     };
-    let (from, until) = (moment(dice), moment(dice));
+    let (from, until) = (moment(rng), moment(rng));
     if from.is_some() && until <= from {
         Bounds { not_before: from, not_after: None }
     } else {
@@ -404,52 +404,52 @@ pub fn bounds(dice: &mut Dice, now: u64) -> Bounds {
     }
 }
 
-pub fn at(dice: &mut Dice) -> Vec<Place> {
-    let count = dice.below(3);
-    (0..count).map(|_| some(dice, &PLACES).parse().expect("a place")).collect()
+pub fn at(rng: &mut SeededRng) -> Vec<Place> {
+    let count = rng.below(3);
+    (0..count).map(|_| some(rng, &PLACES).parse().expect("a place")).collect()
 }
 
-pub fn verb(dice: &mut Dice) -> Verb {
-    [Verb::Add, Verb::Add, Verb::Remove, Verb::Set][dice.below(4)]
+pub fn verb(rng: &mut SeededRng) -> Verb {
+    [Verb::Add, Verb::Add, Verb::Remove, Verb::Set][rng.below(4)]
 }
 
 /// Draws a command of any kind that can transfer rights.
-pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> Command {
+pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) -> Command {
     let org = || id::<OrgCode>("acme");
     let now = world.now;
-    let scope = |dice: &mut Dice| id::<ScopeId>(some(dice, &SCOPES));
-    match dice.below(26) {
+    let scope = |rng: &mut SeededRng| id::<ScopeId>(some(rng, &SCOPES));
+    match rng.below(26) {
         0 | 1 => {
             let assign = Assign {
-                bounds: bounds(dice, now),
-                ..Assign::new(some(dice, &CONTROLS)).at(at(dice))
+                bounds: bounds(rng, now),
+                ..Assign::new(some(rng, &CONTROLS)).at(at(rng))
             };
-            let verb = verb(dice);
+            let verb = verb(rng);
             let assign = if verb == Verb::Remove { Assign::new(&*assign.bundle.0) } else { assign };
             Command::AssignControls {
                 org: org(),
-                group: some(dice, &GROUPS).into(),
+                group: some(rng, &GROUPS).into(),
                 verb,
                 controls: vec![assign],
                 users: Vec::new(),
             }
         }
         2 | 3 => {
-            let verb = verb(dice);
-            let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { bounds(dice, now) };
+            let verb = verb(rng);
+            let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { bounds(rng, now) };
             Command::AssignMembers {
                 org: org(),
-                group: some(dice, &GROUPS).into(),
+                group: some(rng, &GROUPS).into(),
                 verb,
-                users: vec![id(some(dice, &USERS))],
+                users: vec![id(some(rng, &USERS))],
                 bounds,
                 applications: Vec::new(),
             }
         }
         4 | 5 => {
             let assign =
-                Assign { bounds: bounds(dice, now), ..Assign::new(some(dice, &SETS)).at(at(dice)) };
-            let (user, verb) = (id(some(dice, &USERS)), verb(dice));
+                Assign { bounds: bounds(rng, now), ..Assign::new(some(rng, &SETS)).at(at(rng)) };
+            let (user, verb) = (id(some(rng, &USERS)), verb(rng));
             let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { assign.bounds };
             Command::AssignSets {
                 org: org(),
@@ -461,11 +461,11 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
         }
         6 => Command::EditControl {
             org: org(),
-            control: some(dice, &CONTROLS).into(),
+            control: some(rng, &CONTROLS).into(),
             name: None,
             description: None,
-            verb: verb(dice),
-            scopes: vec![scope(dice)],
+            verb: verb(rng),
+            scopes: vec![scope(rng)],
             audience: None,
         },
         7 => Command::CreateControl {
@@ -473,10 +473,10 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
             name: id(&format!("New {number}")),
             description: "".into(),
             audience: None,
-            scopes: vec![scope(dice)],
+            scopes: vec![scope(rng)],
         },
-        8 => forced(ObjectId::Control(org(), id(some(dice, &CONTROLS)))),
-        9 => forced(ObjectId::UserGroup(org(), id(some(dice, &GROUPS)))),
+        8 => forced(ObjectId::Control(org(), id(some(rng, &CONTROLS)))),
+        9 => forced(ObjectId::UserGroup(org(), id(some(rng, &GROUPS)))),
         10 => {
             let zone = [
                 Field::Keep,
@@ -487,25 +487,25 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
             ];
             let concept = [Field::Keep, Field::Clear, Field::To(id("Outlet"))];
             let row = StoreRow {
-                zone: dice.choose(&zone).cloned().unwrap_or_default(),
-                concept: dice.choose(&concept).cloned().unwrap_or_default(),
-                ..StoreRow::new(id(some(dice, &STORES)))
+                zone: rng.choose(&zone).cloned().unwrap_or_default(),
+                concept: rng.choose(&concept).cloned().unwrap_or_default(),
+                ..StoreRow::new(id(some(rng, &STORES)))
             };
             put_stores(PutMode::Edit, vec![row])
         }
         11 => zones(&[(
-            some(dice, &["North", "North-a", "South"]),
-            some(dice, &["North", "South", ""]),
+            some(rng, &["North", "North-a", "South"]),
+            some(rng, &["North", "South", ""]),
         )]),
         12 => {
-            let (method, path) = dice.choose(&ENDPOINTS).copied().unwrap_or_default();
-            let scopes = (0..dice.below(3)).map(|_| scope(dice)).collect();
+            let (method, path) = rng.choose(&ENDPOINTS).copied().unwrap_or_default();
+            let scopes = (0..rng.below(3)).map(|_| scope(rng)).collect();
             let row = EndpointRow {
-                open: dice.one_in(4).then(|| dice.one_in(2)),
-                scopes: if dice.one_in(2) { Field::To(scopes) } else { Field::Keep },
-                all_scopes: dice.one_in(4).then(|| dice.one_in(2)),
-                permissions: if dice.one_in(4) {
-                    Field::To(vec![id(some(dice, &PERMISSIONS))])
+                open: rng.one_in(4).then(|| rng.one_in(2)),
+                scopes: if rng.one_in(2) { Field::To(scopes) } else { Field::Keep },
+                all_scopes: rng.one_in(4).then(|| rng.one_in(2)),
+                permissions: if rng.one_in(4) {
+                    Field::To(vec![id(some(rng, &PERMISSIONS))])
                 } else {
                     Field::Keep
                 },
@@ -514,7 +514,7 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
             put_endpoints(PutMode::Import, vec![row])
         }
         13 => {
-            let (method, path) = dice.choose(&ENDPOINTS).copied().unwrap_or_default();
+            let (method, path) = rng.choose(&ENDPOINTS).copied().unwrap_or_default();
             remove(ObjectId::Endpoint(
                 org(),
                 id(&format!("{method} {}", path.replace("{id}", "{}"))),
@@ -524,43 +524,43 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
             org: org(),
             application: id("erp"),
             name: None,
-            group: if dice.one_in(2) {
-                Field::To(some(dice, &["POS", "Admin"]).into())
+            group: if rng.one_in(2) {
+                Field::To(some(rng, &["POS", "Admin"]).into())
             } else {
                 Field::Keep
             },
-            scopes: Some(vec![scope(dice)]),
+            scopes: Some(vec![scope(rng)]),
             source: Field::Keep,
             external: None,
         },
-        15 => allocate(&[some(dice, &STORES)], Some(some(dice, &["POS", "Admin"]))),
+        15 => allocate(&[some(rng, &STORES)], Some(some(rng, &["POS", "Admin"]))),
         16 => {
-            let target = store_id(some(dice, &STORES));
-            if dice.one_in(2) { suspend(target) } else { resume(target) }
+            let target = store_id(some(rng, &STORES));
+            if rng.one_in(2) { suspend(target) } else { resume(target) }
         }
         17 => put_users(
             PutMode::Create,
-            vec![user_row(&format!("new-{number}"), &[some(dice, &PLACES)])],
+            vec![user_row(&format!("new-{number}"), &[some(rng, &PLACES)])],
         ),
         18 => edit_set(
-            some(dice, &SETS),
-            &[("Member Care/Customer Profile", some(dice, &["V", "VE", "E"]))],
+            some(rng, &SETS),
+            &[("Member Care/Customer Profile", some(rng, &["V", "VE", "E"]))],
         ),
-        19 => Command::Remove { target: store_id(some(dice, &STORES)), force: true },
+        19 => Command::Remove { target: store_id(some(rng, &STORES)), force: true },
         20 => put_users(
             PutMode::Edit,
-            vec![UserRow { places: Field::To(at(dice)), ..UserRow::new(id(some(dice, &USERS))) }],
+            vec![UserRow { places: Field::To(at(rng)), ..UserRow::new(id(some(rng, &USERS))) }],
         ),
         // Sends changes that no command would make, as an undo.
         21 => {
-            let control = world.acme_state().controls.values().nth(dice.below(4)).cloned();
-            let group = world.acme_state().user_groups.values().nth(dice.below(3)).cloned();
+            let control = world.acme_state().controls.values().nth(rng.below(4)).cloned();
+            let group = world.acme_state().user_groups.values().nth(rng.below(3)).cloned();
             let (Some(control), Some(group)) = (control, group) else { return default(None) };
-            let filled = Control { scopes: vec![scope(dice)].into(), ..(*control).clone() };
+            let filled = Control { scopes: vec![scope(rng)].into(), ..(*control).clone() };
             let grant = ControlGrant {
                 control: filled.id.clone(),
                 places: Vec::new(),
-                bounds: bounds(dice, now),
+                bounds: bounds(rng, now),
             };
             let given = UserGroup { controls: vec![grant].into(), ..(*group).clone() };
             let objects = [Stored::Control(filled.into()), Stored::UserGroup(given.into())];
@@ -571,7 +571,7 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
         _undo => {
             let latest = rows.iter().rev().take(12).collect::<Vec<_>>();
             latest
-                .get(dice.below(latest.len()))
+                .get(rng.below(latest.len()))
                 .map_or_else(|| default(Some("POS")), |row| undo(row))
         }
     }
@@ -580,15 +580,15 @@ pub fn wish(dice: &mut Dice, world: &World, rows: &[AuditRow], number: u64) -> C
 /// Plays a history. Returns the number of accepted changes by people who aren't owners, and all
 /// accepted changes.
 fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRow>) {
-    let mut dice = Dice::new(seed);
+    let mut rng = SeededRng::new(seed);
     let mut world = acme();
     world.state.cluster_version = version;
     let (mut rows, mut judged) = (Vec::new(), 0);
     for step in 0..steps {
-        let mut actor = some(&mut dice, &USERS);
-        let command = wish(&mut dice, &world, &rows, step as u64);
+        let mut actor = some(&mut rng, &USERS);
+        let command = wish(&mut rng, &world, &rows, step as u64);
         // In one of eight cases the command is proposed, and approved by another person.
-        let proposed = dice.one_in(8);
+        let proposed = rng.one_in(8);
         let before = world.state.clone();
         let sent = if proposed {
             Command::Propose { org: id("acme"), command: command.clone().into(), lasts_ms: None }
@@ -600,7 +600,7 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
             let proposal = world.acme_state().proposals.keys().next().copied();
             if let Some(proposal) = proposal {
                 let approval = Command::Approve { org: id("acme"), proposal };
-                let approver = some(&mut dice, &USERS);
+                let approver = some(&mut rng, &USERS);
                 let intent = world
                     .acme_state()
                     .attachments
@@ -661,20 +661,20 @@ fn version_1_plans_the_recorded_changes() {
 fn um_4_delayed_approvals_change_only_what_was_proposed() {
     let (mut approved, mut merged) = (0, 0);
     for seed in 1..=3 {
-        let (mut dice, mut world) = (Dice::new(seed), acme());
+        let (mut rng, mut world) = (SeededRng::new(seed), acme());
         world.state.cluster_version = NEWEST;
         let mut pending = VecDeque::new();
         for step in 0..400 {
-            let command = wish(&mut dice, &world, &[], step);
+            let command = wish(&mut rng, &world, &[], step);
             if matches!(command, Command::Remove { .. } | Command::Suspend { .. }) {
                 continue;
             }
-            let actor = if dice.one_in(2) { "ann" } else { some(&mut dice, &USERS) };
+            let actor = if rng.one_in(2) { "ann" } else { some(&mut rng, &USERS) };
             let credential = by(&format!("acme-{actor}"));
             let Some(direct) = world.clone().try_as(credential.clone(), command.clone()).row else {
                 continue;
             };
-            if dice.one_in(2) {
+            if rng.one_in(2) {
                 world.try_as(credential, command);
             } else if let Some(row) = world.try_as(credential, propose(command)).row {
                 pending.push_back((row.request_id, actor, direct));

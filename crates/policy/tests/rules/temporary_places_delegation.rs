@@ -9,7 +9,7 @@ use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::temporary_places::{attachment_id, settled};
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 
 use crate::attachments::compound;
 use crate::histories::{self, PLACES, SETS, USERS, fault, some, wish};
@@ -111,23 +111,23 @@ fn assert_settled(state: &State) {
 fn um_32_no_history_with_temporary_places_gives_more_than_its_actor_may() {
     let (mut widened, mut judged) = (0, 0);
     for seed in 1..=2 {
-        let (mut dice, mut world) = (Dice::new(seed), histories::acme());
+        let (mut rng, mut world) = (SeededRng::new(seed), histories::acme());
         world.state.cluster_version = NEWEST;
         world.ok(give("adm", "Care", "org"));
         let mut rows = Vec::new();
         for step in 0..200 {
             let hour = (world.now - START) / HOUR;
-            if dice.one_in(20) {
+            if rng.one_in(20) {
                 world.now += HOUR;
                 world.ok_as(Actor::System, Command::Tick { to: Tick(world.now) });
             }
-            let period = hours([0, hour + 2][dice.below(2)], hour + 3 + dice.below(2) as u64);
-            let (user, place) = (some(&mut dice, &USERS), some(&mut dice, &PLACES));
-            let (actor, command) = match dice.below(6) {
-                0 => ("ann", promote(user, some(&mut dice, &SETS), &[place], period)),
+            let period = hours([0, hour + 2][rng.below(2)], hour + 3 + rng.below(2) as u64);
+            let (user, place) = (some(&mut rng, &USERS), some(&mut rng, &PLACES));
+            let (actor, command) = match rng.below(6) {
+                0 => ("ann", promote(user, some(&mut rng, &SETS), &[place], period)),
                 1 => ("adm", promote(user, "care", &[place], period)),
-                2 => (some(&mut dice, &USERS[..3]), enrol(&[user], &[place], period)),
-                _ => (some(&mut dice, &USERS), wish(&mut dice, &world, &rows, step)),
+                2 => (some(&mut rng, &USERS[..3]), enrol(&[user], &[place], period)),
+                _ => (some(&mut rng, &USERS), wish(&mut rng, &world, &rows, step)),
             };
             let before = world.state.clone();
             let executed = world.try_as(by(&format!("acme-{actor}")), command);

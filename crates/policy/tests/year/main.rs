@@ -13,7 +13,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_testkit::policy_files;
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 use bailiwick_testkit::year::mirror::Mirror;
 use bailiwick_testkit::year::retailer::{ORG, Size, org};
 use bailiwick_testkit::year::{Excuse, Year};
@@ -197,7 +197,7 @@ fn the_same_seed_is_the_same_year() {
 #[test]
 fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
     let (year, _, _) = lived(9);
-    let mut dice = Dice::new(9);
+    let mut rng = SeededRng::new(9);
     // Values come from other objects of the kind; descriptions are often alike.
     let mut others = policy_files::exported(&year.mirror.state.orgs[ORG]);
     others["resources"]
@@ -214,7 +214,7 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
     for _draw in 0..400 {
         let mut mirror = year.mirror.clone();
         let present = policy_files::exported(&mirror.state.orgs[ORG]);
-        let draw = [dice.below(1 << 20), dice.below(1 << 20), dice.below(1 << 20)];
+        let draw = [rng.below(1 << 20), rng.below(1 << 20), rng.below(1 << 20)];
         let Some(one) = policy_files::OneField::drawn(&present, &others, draw) else { continue };
         let changes =
             policy_files::changes(&mirror.state, &mirror.state.orgs[ORG], &one.file(), false)

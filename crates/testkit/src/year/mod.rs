@@ -17,7 +17,7 @@ use bailiwick_policy::outcome::{AuditRow, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::inverse;
 use bailiwick_policy::stored::{Delta, Stored};
 
-use crate::random::Dice;
+use crate::random::SeededRng;
 use changes::Draw;
 use mirror::Mirror;
 use retailer::{ORG, Size};
@@ -34,7 +34,7 @@ pub struct Year {
     pub done: Vec<Done>,
     /// Draws that were refused or would have changed nothing.
     pub refused: usize,
-    dice: Dice,
+    rng: SeededRng,
     number: u64,
     break_glass_ms: (u64, u64),
     burnt: BTreeSet<StoreCode>,
@@ -69,7 +69,7 @@ impl Year {
             mirror,
             done: Vec::new(),
             refused: 0,
-            dice: Dice::new(seed),
+            rng: SeededRng::new(seed),
             number: 0,
             break_glass_ms,
             burnt: BTreeSet::new(),
@@ -79,7 +79,7 @@ impl Year {
     /// Creates the org. Returns the commands, each of which must have been accepted.
     pub fn build(&mut self, size: Size, listed: &[(String, String)]) -> Vec<Command> {
         let stores = retailer::listed(listed, size.stores);
-        let commands = retailer::commands(size, &stores, &self.mirror.state, &mut self.dice);
+        let commands = retailer::commands(size, &stores, &self.mirror.state, &mut self.rng);
         for command in &commands {
             let executed = self.mirror.operate(command.clone());
             assert!(
@@ -106,8 +106,8 @@ impl Year {
 
     fn draw(&mut self) -> Option<Step> {
         // One step in fifty undoes one of the last ten changes.
-        if self.dice.one_in(50) {
-            let back = 1 + self.dice.below(10);
+        if self.rng.one_in(50) {
+            let back = 1 + self.rng.below(10);
             return self
                 .done
                 .len()
@@ -119,7 +119,7 @@ impl Year {
         let org = state.orgs.get(ORG)?;
         let (now, break_glass_ms, number) = (self.mirror.now, self.break_glass_ms, self.number);
         let mut draw = Draw {
-            dice: &mut self.dice,
+            rng: &mut self.rng,
             state: &state,
             org,
             now,

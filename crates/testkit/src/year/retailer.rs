@@ -11,7 +11,7 @@ use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
 
-use crate::random::Dice;
+use crate::random::SeededRng;
 
 /// The org's code.
 pub const ORG: &str = "retailer";
@@ -67,7 +67,7 @@ pub fn commands(
     size: Size,
     stores: &[(StoreCode, Name)],
     state: &State,
-    dice: &mut Dice,
+    rng: &mut SeededRng,
 ) -> Vec<Command> {
     let mut all = vec![Command::CreateOrg {
         org: org(),
@@ -76,15 +76,15 @@ pub fn commands(
         owner_name: id("Owner"),
     }];
     all.push(endpoints());
-    all.extend(bundles(size.bundles, state, dice));
+    all.extend(bundles(size.bundles, state, rng));
     all.push(Command::SetDefault { org: org(), group: Some("group-1".into()), observe: false });
-    all.extend(places(stores, size, dice));
-    all.extend(people(size, stores, dice));
-    all.extend(applications(size, dice));
+    all.extend(places(stores, size, rng));
+    all.extend(people(size, stores, rng));
+    all.extend(applications(size, rng));
     let given = stores
         .iter()
         .step_by(3)
-        .map(|(store, _)| AllocationRow { store: store.clone(), group: group(size, dice) });
+        .map(|(store, _)| AllocationRow { store: store.clone(), group: group(size, rng) });
     all.extend(batches(given, |rows| Command::PutAllocations { org: org(), rows }));
     all.push(Command::EditSettings {
         org: org(),
@@ -95,9 +95,9 @@ pub fn commands(
     all
 }
 
-fn group(size: Size, dice: &mut Dice) -> Option<GroupRef> {
+fn group(size: Size, rng: &mut SeededRng) -> Option<GroupRef> {
     let count = size.bundles.div_ceil(4).max(1);
-    Some(GroupRef::from(&*format!("group-{}", 1 + dice.below(count))))
+    Some(GroupRef::from(&*format!("group-{}", 1 + rng.below(count))))
 }
 
 fn batches<T>(rows: impl Iterator<Item = T>, put: impl Fn(Vec<T>) -> Command) -> Vec<Command> {
@@ -115,7 +115,7 @@ fn batches<T>(rows: impl Iterator<Item = T>, put: impl Fn(Vec<T>) -> Command) ->
 }
 
 /// Ten regions of four districts, three concepts, the stores and their tills.
-fn places(stores: &[(StoreCode, Name)], size: Size, dice: &mut Dice) -> Vec<Command> {
+fn places(stores: &[(StoreCode, Name)], size: Size, rng: &mut SeededRng) -> Vec<Command> {
     let zone = |code: String, parent: Option<String>| ZoneRow {
         name: Some(id(&code)),
         parent: parent.map_or(Field::Keep, |parent| Field::To(id(&parent))),
@@ -142,13 +142,13 @@ fn places(stores: &[(StoreCode, Name)], size: Size, dice: &mut Dice) -> Vec<Comm
         .iter()
         .map(|(code, name)| StoreRow {
             name: Some(name.clone()),
-            zone: Field::To(id(&format!("district-{}", dice.below(40)))),
-            concept: if dice.one_in(4) {
+            zone: Field::To(id(&format!("district-{}", rng.below(40)))),
+            concept: if rng.one_in(4) {
                 Field::Keep
             } else {
-                Field::To(id(["supercenter", "market", "outlet"][dice.below(3)]))
+                Field::To(id(["supercenter", "market", "outlet"][rng.below(3)]))
             },
-            time_zone: if dice.one_in(5) {
+            time_zone: if rng.one_in(5) {
                 Field::To("America/Chicago".into())
             } else {
                 Field::Keep
@@ -197,22 +197,22 @@ fn endpoints() -> Command {
 }
 
 /// Draws cells of an access group, over some of the resources.
-pub fn cells(dice: &mut Dice) -> Vec<Grant> {
+pub fn cells(rng: &mut SeededRng) -> Vec<Grant> {
     let resources: std::collections::BTreeSet<usize> =
-        (0..1 + dice.below(5)).map(|_| dice.below(20)).collect();
-    let cell = |r: usize, dice: &mut Dice| {
+        (0..1 + rng.below(5)).map(|_| rng.below(20)).collect();
+    let cell = |r: usize, rng: &mut SeededRng| {
         let class = if r % 4 == 3 { Class::Config } else { Class::Data };
         Grant::whole(
             id(&format!("Resource {r}")),
             class,
-            Levels::from_bits_truncate(1 + dice.below(3) as u8),
+            Levels::from_bits_truncate(1 + rng.below(3) as u8),
         )
     };
-    resources.into_iter().map(|r| cell(r, dice)).collect()
+    resources.into_iter().map(|r| cell(r, rng)).collect()
 }
 
 /// Draws modules that custom permission sets may grant. Modules for admins only are left out.
-pub fn modules(state: &State, dice: &mut Dice) -> Vec<ModuleGrant> {
+pub fn modules(state: &State, rng: &mut SeededRng) -> Vec<ModuleGrant> {
     let offered: Vec<_> = state
         .platform
         .modules
@@ -221,33 +221,33 @@ pub fn modules(state: &State, dice: &mut Dice) -> Vec<ModuleGrant> {
             !module.id.as_str().starts_with("Administration") && !module.offered.is_empty()
         })
         .collect();
-    let one = |dice: &mut Dice| {
-        let module = dice.choose(&offered)?;
-        let actions = Actions::from_bits_truncate(1 + dice.below(31) as u8) & module.offered;
+    let one = |rng: &mut SeededRng| {
+        let module = rng.choose(&offered)?;
+        let actions = Actions::from_bits_truncate(1 + rng.below(31) as u8) & module.offered;
         (!actions.is_empty()).then(|| ModuleGrant { module: module.id.clone(), actions })
     };
-    (0..1 + dice.below(4)).filter_map(|_| one(dice)).collect()
+    (0..1 + rng.below(4)).filter_map(|_| one(rng)).collect()
 }
 
 /// Some scopes of the platform.
-pub fn scopes(state: &State, dice: &mut Dice) -> Vec<ScopeId> {
-    (0..1 + dice.below(3))
-        .filter_map(|_| dice.choose(&state.platform.scopes).map(|scope| scope.id.clone()))
+pub fn scopes(state: &State, rng: &mut SeededRng) -> Vec<ScopeId> {
+    (0..1 + rng.below(3))
+        .filter_map(|_| rng.choose(&state.platform.scopes).map(|scope| scope.id.clone()))
         .collect()
 }
 
 /// Draws privileges that applications may have.
-pub fn rights(state: &State, dice: &mut Dice) -> Vec<PrivilegeId> {
+pub fn rights(state: &State, rng: &mut SeededRng) -> Vec<PrivilegeId> {
     let all: Vec<_> = state
         .platform
         .privileges
         .iter()
         .filter(|one| one.kind != bailiwick_policy::platform::PrivilegeKind::Internal)
         .collect();
-    (0..1 + dice.below(3)).filter_map(|_| dice.choose(&all).map(|one| one.id.clone())).collect()
+    (0..1 + rng.below(3)).filter_map(|_| rng.choose(&all).map(|one| one.id.clone())).collect()
 }
 
-fn bundles(count: usize, state: &State, dice: &mut Dice) -> Vec<Command> {
+fn bundles(count: usize, state: &State, rng: &mut SeededRng) -> Vec<Command> {
     let mut all = vec![
         Command::CreateScope {
             org: org(),
@@ -262,16 +262,16 @@ fn bundles(count: usize, state: &State, dice: &mut Dice) -> Vec<Command> {
             org: org(),
             name: id(&format!("Group {n}")),
             description: "".into(),
-            grants: cells(dice),
+            grants: cells(rng),
         });
         all.push(Command::CreateSet {
             org: org(),
             name: id(&format!("Set {n}")),
             description: "".into(),
-            grants: modules(state, dice),
+            grants: modules(state, rng),
             clone_of: None,
         });
-        let scopes = scopes(state, dice);
+        let scopes = scopes(state, rng);
         all.push(Command::CreateControl {
             org: org(),
             name: id(&format!("Control {n}")),
@@ -285,7 +285,7 @@ fn bundles(count: usize, state: &State, dice: &mut Dice) -> Vec<Command> {
             id: role,
             name,
             description: "".into(),
-            rights: rights(state, dice),
+            rights: rights(state, rng),
         });
         // The audience of a user group is that of its members: one in five is for customers.
         let audience = if n % 5 == 0 { Audience::Customer } else { Audience::Employee };
@@ -307,16 +307,16 @@ fn bundles(count: usize, state: &State, dice: &mut Dice) -> Vec<Command> {
     all
 }
 
-fn people(size: Size, stores: &[(StoreCode, Name)], dice: &mut Dice) -> Vec<Command> {
+fn people(size: Size, stores: &[(StoreCode, Name)], rng: &mut SeededRng) -> Vec<Command> {
     let bundles = size.bundles.div_ceil(4).max(1);
     let customer = |n: usize| n.is_multiple_of(5);
     let rows: Vec<UserRow> = (1..=size.users)
         .map(|n| {
             let store =
-                dice.choose(stores).map_or(Place::Org, |(store, _)| Place::Store(store.clone()));
+                rng.choose(stores).map_or(Place::Org, |(store, _)| Place::Store(store.clone()));
             let places = [
                 Place::Org,
-                Place::Zone(id(&format!("region-{}", dice.below(10)))),
+                Place::Zone(id(&format!("region-{}", rng.below(10)))),
                 store.clone(),
                 store,
             ];
@@ -329,7 +329,7 @@ fn people(size: Size, stores: &[(StoreCode, Name)], dice: &mut Dice) -> Vec<Comm
                     Audience::Employee
                 }),
                 email: Field::To(format!("user-{n}@retailer.example").into()),
-                places: dice
+                places: rng
                     .choose(&places)
                     .map_or(Field::Keep, |place| Field::To(vec![place.clone()])),
                 ..UserRow::new(id(&format!("user-{n}")))
@@ -368,8 +368,8 @@ fn people(size: Size, stores: &[(StoreCode, Name)], dice: &mut Dice) -> Vec<Comm
         }
     }
     for user in employees.iter().step_by(5) {
-        let set = Assign::new(format!("set-{}", 1 + dice.below(bundles)))
-            .at(vec![Place::Zone(id(&format!("region-{}", dice.below(10))))]);
+        let set = Assign::new(format!("set-{}", 1 + rng.below(bundles)))
+            .at(vec![Place::Zone(id(&format!("region-{}", rng.below(10))))]);
         all.push(Command::AssignSets {
             org: org(),
             user: user.clone(),
@@ -381,7 +381,7 @@ fn people(size: Size, stores: &[(StoreCode, Name)], dice: &mut Dice) -> Vec<Comm
     all
 }
 
-fn applications(size: Size, dice: &mut Dice) -> Vec<Command> {
+fn applications(size: Size, rng: &mut SeededRng) -> Vec<Command> {
     let bundles = size.bundles.div_ceil(4).max(1);
     (1..=size.applications)
         .map(|n| Command::RegisterApplication {
@@ -394,9 +394,9 @@ fn applications(size: Size, dice: &mut Dice) -> Vec<Command> {
                 ApplicationType::Application
             },
             roles: (!n.is_multiple_of(3))
-                .then(|| vec![Assign::new(format!("role-{}", 1 + dice.below(bundles)))]),
+                .then(|| vec![Assign::new(format!("role-{}", 1 + rng.below(bundles)))]),
             scopes: Vec::new(),
-            group: if n.is_multiple_of(4) { group(size, dice) } else { None },
+            group: if n.is_multiple_of(4) { group(size, rng) } else { None },
             source: None,
             external: n.is_multiple_of(6),
             key: (!n.is_multiple_of(2)).then(|| NewKey {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 use bailiwick_tests::harness::Cluster;
 
 /// Whether today's nodes honour `BAILIWICK_PLANT`. They are built with the same profile as this.
@@ -25,12 +25,12 @@ pub struct Builds {
     old: Option<PathBuf>,
     new: PathBuf,
     /// Separate from the faults' generator, because the number of restarts depends on timing.
-    dice: Dice,
+    rng: SeededRng,
 }
 
 impl Builds {
     pub fn new(phase: Phase, old: Option<PathBuf>, new: PathBuf, seed: u64) -> Self {
-        Self { phase, old, new, dice: Dice::new(!seed) }
+        Self { phase, old, new, rng: SeededRng::new(!seed) }
     }
 
     /// Whether any node runs the old build.
@@ -40,7 +40,7 @@ impl Builds {
 
     /// Starts a node that is down on a random build, and returns a description for the summary.
     pub async fn restart(&mut self, cluster: &Cluster, id: u64) -> &'static str {
-        let heads = self.dice.one_in(2);
+        let heads = self.rng.one_in(2);
         let (program, plant, description) = match (self.phase, &self.old) {
             (Phase::Version1, Some(old)) if heads => (old, None, "restart on the old build"),
             // At version 1 every node plans, so different rules would make the nodes diverge.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bailiwick_rpc::api::{MemberChange, MemberChangeRequest};
 
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 use bailiwick_tests::harness::Cluster;
 
 /// A fault.
@@ -36,23 +36,22 @@ pub enum Fault {
 
 impl Fault {
     /// Draws a fault, which often hits the leader.
-    pub async fn draw(dice: &mut Dice, cluster: &Cluster) -> Self {
+    pub async fn draw(rng: &mut SeededRng, cluster: &Cluster) -> Self {
         let all: Vec<u64> = cluster.nodes().iter().map(|node| node.id).collect();
         let leader = cluster.leader().await;
-        let one =
-            if dice.one_in(3) { leader } else { dice.choose(&all).copied().unwrap_or(leader) };
+        let one = if rng.one_in(3) { leader } else { rng.choose(&all).copied().unwrap_or(leader) };
         let other = all.iter().copied().find(|id| *id != one).unwrap_or(one);
-        let some = |dice: &mut Dice| if dice.one_in(3) { all.clone() } else { vec![one] };
-        match dice.below(13) {
-            0 => Self::Killed(some(dice)),
-            1 | 2 => Self::PowerLost(some(dice)),
+        let some = |rng: &mut SeededRng| if rng.one_in(3) { all.clone() } else { vec![one] };
+        match rng.below(13) {
+            0 => Self::Killed(some(rng)),
+            1 | 2 => Self::PowerLost(some(rng)),
             3 => Self::Paused(one),
             4 => Self::CutOff(one),
             5 => Self::Deaf(one, other),
-            6 => Self::WrongClock(one, ["+2d", "-1h", "+40s"][dice.below(3)]),
+            6 => Self::WrongClock(one, ["+2d", "-1h", "+40s"][rng.below(3)]),
             7 => Self::DiskHangs(one),
             8 | 9 => {
-                let nodes = match dice.below(3) {
+                let nodes = match rng.below(3) {
                     0 => vec![one],
                     1 => {
                         let majority = all.iter().copied().filter(|id| *id != one);
@@ -60,7 +59,7 @@ impl Fault {
                     }
                     _ => all.clone(),
                 };
-                Self::SlowDisks(nodes, Duration::from_millis([50, 250, 500, 500][dice.below(4)]))
+                Self::SlowDisks(nodes, Duration::from_millis([50, 250, 500, 500][rng.below(4)]))
             }
             10 => {
                 // A node that is still starting does not handle SIGTERM yet.
@@ -68,7 +67,7 @@ impl Fault {
                 Self::Stopped(one)
             }
             11 => Self::Transfer(leader, if one == leader { other } else { one }),
-            _full => Self::DiskFull(one, [0, 10, 100][dice.below(3)]),
+            _full => Self::DiskFull(one, [0, 10, 100][rng.below(3)]),
         }
     }
 

@@ -17,7 +17,7 @@ mod summary;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 use bailiwick_tests::harness::upgrade::{self, UPGRADE_EVENT};
 use bailiwick_tests::harness::{Cluster, Disk, Namespaces, Route, Settings, Story, Stream, seed};
 
@@ -60,9 +60,9 @@ pub fn unsupported() -> Option<String> {
 /// At the first thing that isn't as promised.
 pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
     let namespaces = Namespaces::create().unwrap_or_else(|why| panic!("{why}"));
-    let mut dice = Dice::new(plan.seed);
-    let starts_at_version_1 = dice.one_in(2) || plan.old.is_some();
-    let upgrade_after = plan.lasts * (50 + dice.below(25) as u32) / 100;
+    let mut rng = SeededRng::new(plan.seed);
+    let starts_at_version_1 = rng.one_in(2) || plan.old.is_some();
+    let upgrade_after = plan.lasts * (50 + rng.below(25) as u32) / 100;
     let phase = if starts_at_version_1 { Phase::Version1 } else { Phase::Version2 };
     let builds = Builds::new(phase, plan.old.clone(), settings.node_program.clone(), plan.seed);
     let settings = Settings {
@@ -89,7 +89,7 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
     let askers: Vec<Asker> =
         cluster.nodes().iter().map(|node| Asker::start(&cluster, node.id, ORG, &stores)).collect();
     let judged = Judged::default();
-    let mut rounds = Rounds { cluster: &cluster, writers: &writers, story, dice, builds, judged };
+    let mut rounds = Rounds { cluster: &cluster, writers: &writers, story, rng, builds, judged };
     let began = Instant::now();
     // A run at version 1 ends only after at least one attempt to upgrade under faults.
     while began.elapsed() < plan.lasts || rounds.builds.phase == Phase::Version1 {

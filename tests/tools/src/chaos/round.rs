@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::builds::{Builds, Phase};
 use super::faults::Fault;
 use super::{Judged, ORG, WRITERS};
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 use bailiwick_tests::harness::upgrade::UPGRADE;
 use bailiwick_tests::harness::{Cluster, Story, Stream, promised};
 
@@ -23,7 +23,7 @@ pub struct Rounds<'a> {
     pub cluster: &'a Cluster,
     pub writers: &'a Stream,
     pub story: &'a Story,
-    pub dice: Dice,
+    pub rng: SeededRng,
     pub builds: Builds,
     pub judged: Judged,
 }
@@ -32,9 +32,9 @@ impl Rounds<'_> {
     /// Runs one round. While the upgrade is due, `cluster upgrade` races with the faults.
     pub async fn run_one(&mut self) {
         let faults = self.draw_faults().await;
-        let lasts = LASTS_MS.0 + self.dice.below(LASTS_MS.1 - LASTS_MS.0);
+        let lasts = LASTS_MS.0 + self.rng.below(LASTS_MS.1 - LASTS_MS.0);
         let lasts = Duration::from_millis(lasts as u64);
-        let lead = Duration::from_millis(self.dice.below(UPGRADE_LEAD_MS) as u64);
+        let lead = Duration::from_millis(self.rng.below(UPGRADE_LEAD_MS) as u64);
         self.story.phase(&format!("{faults:?} for {lasts:?}"));
 
         let mut upgrade = None;
@@ -59,9 +59,9 @@ impl Rounds<'_> {
     }
 
     async fn draw_faults(&mut self) -> Vec<Fault> {
-        let mut faults = vec![Fault::draw(&mut self.dice, self.cluster).await];
-        if self.dice.one_in(3) {
-            let second = Fault::draw(&mut self.dice, self.cluster).await;
+        let mut faults = vec![Fault::draw(&mut self.rng, self.cluster).await];
+        if self.rng.one_in(3) {
+            let second = Fault::draw(&mut self.rng, self.cluster).await;
             if !second.meets(&faults[0]) {
                 faults.push(second);
             }

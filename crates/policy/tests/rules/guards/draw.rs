@@ -20,7 +20,7 @@ use bailiwick_policy::report::reviews::{ItemFilter, review_page};
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus};
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 
 use super::user_of;
 use crate::attachments::{compound, external};
@@ -89,19 +89,19 @@ generators! {
 }
 
 /// Draws the next change. It may let time pass first.
-pub fn next(dice: &mut Dice, world: &mut World, rows: &[AuditRow], number: u64) -> Sent {
-    let mut draw = Draw { dice, world, rows, number };
+pub fn next(rng: &mut SeededRng, world: &mut World, rows: &[AuditRow], number: u64) -> Sent {
+    let mut draw = Draw { rng, world, rows, number };
     if let Some(sent) = overlap::next(&mut draw).or_else(|| draw.backlog()) {
         return sent;
     }
 
     let all = || GENERATORS.iter().flat_map(|(_, weight, it)| std::iter::repeat_n(it, *weight));
-    let generator = draw.dice.nth(all().count(), all()).expect("a generator");
+    let generator = draw.rng.nth(all().count(), all()).expect("a generator");
     generator(&mut draw)
 }
 
 pub struct Draw<'a> {
-    dice: &'a mut Dice,
+    rng: &'a mut SeededRng,
     world: &'a mut World,
     rows: &'a [AuditRow],
     number: u64,
@@ -111,7 +111,7 @@ impl Draw<'_> {
     /// Sends a change as someone who may be allowed to: the first of a few people who is, if any.
     fn by_person(&mut self, change: impl FnOnce(&mut Self) -> Command) -> Sent {
         let mut command = change(self);
-        if self.world.acme_state().approval_required() && self.dice.one_in(2) {
+        if self.world.acme_state().approval_required() && self.rng.one_in(2) {
             command = propose(command);
         }
         (self.sender_of(&command), command)
@@ -119,7 +119,7 @@ impl Draw<'_> {
 
     fn sender_of(&mut self, command: &Command) -> Actor {
         let people = [(); 4].map(|()| by(&self.user_credential()));
-        let fallback = by(some(self.dice, &["acme-ann", "acme-bob", "acme-bob", "sid"]));
+        let fallback = by(some(self.rng, &["acme-ann", "acme-bob", "acme-bob", "sid"]));
         people.into_iter().find(|actor| self.is_accepted(actor, command)).unwrap_or(fallback)
     }
 
@@ -143,17 +143,17 @@ impl Draw<'_> {
             .filter(|it| user_of(state, it).is_some() && it.as_str() != "beta-ann")
             .filter(|it| Viewer::of_credential(state, it).is_some())
             .collect();
-        self.dice.choose(&all).map_or_else(|| "acme-ann".to_owned(), ToString::to_string)
+        self.rng.choose(&all).map_or_else(|| "acme-ann".to_owned(), ToString::to_string)
     }
 
     fn user(&mut self) -> &'static str {
-        if self.dice.one_in(8) { "bob" } else { some(self.dice, &USERS[1..]) }
+        if self.rng.one_in(8) { "bob" } else { some(self.rng, &USERS[1..]) }
     }
 
     /// A user who is suspended or removed, if there is one.
     fn leaver(&mut self) -> &'static str {
         let leavers = Vec::from_iter(USERS.into_iter().filter(|user| !self.is_active(user)));
-        self.dice.choose(&leavers).copied().unwrap_or_else(|| self.user())
+        self.rng.choose(&leavers).copied().unwrap_or_else(|| self.user())
     }
 
     fn is_active(&self, user: &str) -> bool {
@@ -162,7 +162,7 @@ impl Draw<'_> {
 
     /// The ID or a name of a user group.
     fn group(&mut self) -> &'static str {
-        if self.dice.one_in(2) { some(self.dice, &NAMES) } else { some(self.dice, &GROUPS) }
+        if self.rng.one_in(2) { some(self.rng, &NAMES) } else { some(self.rng, &GROUPS) }
     }
 
     /// A secret. If it is in use already, the change is rejected.
@@ -171,7 +171,7 @@ impl Draw<'_> {
     }
 
     fn soon(&mut self) -> u64 {
-        self.world.now + (1 + self.dice.below(4) as u64) * HOUR / 2
+        self.world.now + (1 + self.rng.below(4) as u64) * HOUR / 2
     }
 
     /// The start of the present hour. Periods count from it, so that they share their boundaries.
@@ -181,11 +181,11 @@ impl Draw<'_> {
 
     fn period(&mut self) -> Bounds {
         let hour = self.hour();
-        bounds(self.dice, hour)
+        bounds(self.rng, hour)
     }
 
     fn basic(&mut self) -> Sent {
-        match self.dice.below(64) {
+        match self.rng.below(64) {
             0 => {
                 self.world.now = self.soon();
                 (Actor::System, Command::Tick { to: Tick(self.world.now) })
@@ -198,7 +198,7 @@ impl Draw<'_> {
             17 | 18 => self.by_person(|it| revoke(&it.user_credential())),
             19 => self.by_person(|it| approval(!it.world.acme_state().approval_required())),
             20..=24 => self.by_person(|it| {
-                deferred::rename_user_group(some(it.dice, &GROUPS), some(it.dice, &NAMES))
+                deferred::rename_user_group(some(it.rng, &GROUPS), some(it.rng, &NAMES))
             }),
             25..=32 => self.by_person(Self::limits),
             33..=44 => self.hiring(),
@@ -208,8 +208,8 @@ impl Draw<'_> {
 
     fn settlement(&mut self) -> Command {
         let proposals: Vec<_> = self.world.acme_state().proposals.keys().copied().collect();
-        let Some(proposal) = self.dice.choose(&proposals).copied() else { return self.change() };
-        match self.dice.below(8) {
+        let Some(proposal) = self.rng.choose(&proposals).copied() else { return self.change() };
+        match self.rng.below(8) {
             0 => decline(proposal),
             1 => withdraw(proposal),
             _ => approve(proposal),
@@ -219,7 +219,7 @@ impl Draw<'_> {
     /// A change of the policy that can be deferred.
     fn change(&mut self) -> Command {
         let user = self.user();
-        match self.dice.below(28) {
+        match self.rng.below(28) {
             0..=3 => self.group_sets(),
             4 | 5 => Command::AssignMembers {
                 org: id("acme"),
@@ -229,15 +229,15 @@ impl Draw<'_> {
                 bounds: self.period(),
                 applications: Vec::new(),
             },
-            6 => retyped(user, [UserType::Standard, UserType::Admin][self.dice.below(2)]),
+            6 => retyped(user, [UserType::Standard, UserType::Admin][self.rng.below(2)]),
             7 => {
                 let email = Field::To(format!("{}@a.example", self.number).into());
                 put_users(PutMode::Edit, vec![UserRow { email, ..UserRow::new(id(user)) }])
             }
-            8 => put_users(PutMode::Create, vec![user_row(user, &[some(self.dice, &PLACES)])]),
-            9 => directory_histories::administration(self.dice),
+            8 => put_users(PutMode::Create, vec![user_row(user, &[some(self.rng, &PLACES)])]),
+            9 => directory_histories::administration(self.rng),
             10 => {
-                let (place, set) = (some(self.dice, &PLACES), some(self.dice, &["care", "desk"]));
+                let (place, set) = (some(self.rng, &PLACES), some(self.rng, &["care", "desk"]));
                 let assign = group_sets::at(set, &["zone:North", place]);
                 let sets = vec![Assign { bounds: self.period(), ..assign }];
                 let (org, user, permissions) = (id("acme"), id(user), Vec::new());
@@ -248,32 +248,32 @@ impl Draw<'_> {
             _ => {
                 let mut world = self.world.clone();
                 world.now = self.hour();
-                wish(self.dice, &world, &[], self.number)
+                wish(self.rng, &world, &[], self.number)
             }
         }
     }
 
     /// A change of an action table, or of the entity that carries it.
     fn limits(&mut self) -> Command {
-        let (entity, scope) = ENTITIES[self.dice.below(ENTITIES.len())];
+        let (entity, scope) = ENTITIES[self.rng.below(ENTITIES.len())];
         let target = ObjectId::Entity(id("acme"), id(entity));
         if self.world.state.get(&target).is_none() {
             return create_entity(entity);
         }
 
-        match self.dice.below(6) {
-            0 | 1 => Command::Remove { target, force: self.dice.one_in(2) },
+        match self.rng.below(6) {
+            0 | 1 => Command::Remove { target, force: self.rng.one_in(2) },
             2 => {
                 let clear = AttachmentEdit::Clear { target, kind: AttachmentKind::ActionTable };
                 compound(Vec::new(), vec![clear])
             }
-            _ => limit(entity, scope, [50, 500, 50_000][self.dice.below(3)]),
+            _ => limit(entity, scope, [50, 500, 50_000][self.rng.below(3)]),
         }
     }
 
     fn credential(&mut self) -> Command {
         let (user, name) = (self.user(), format!("new-{}", self.number));
-        match self.dice.below(8) {
+        match self.rng.below(8) {
             0 | 1 => invite(user, &name, self.byte(), 4 * HOUR),
             2 => app::rotate("erp", self.byte(), None, None),
             3 => Command::PutIssuer { org: id("acme"), issuer: issuers::issuer(&name) },
@@ -292,11 +292,11 @@ impl Draw<'_> {
 
     fn undo(&mut self) -> Command {
         let latest = &self.rows[self.rows.len().saturating_sub(12)..];
-        self.dice.choose(latest).map_or_else(|| default(Some("POS")), undo)
+        self.rng.choose(latest).map_or_else(|| default(Some("POS")), undo)
     }
 
     fn proposal(&mut self) -> Command {
-        propose(match self.dice.below(8) {
+        propose(match self.rng.below(8) {
             0..=2 => self.schedule(),
             3 => self.compound(),
             _ => self.change(),
@@ -305,7 +305,7 @@ impl Draw<'_> {
 
     fn compound(&mut self) -> Command {
         let text = format!("client-{}", self.number);
-        match self.dice.below(6) {
+        match self.rng.below(6) {
             0 | 1 => compound(vec![self.change(), self.change()], Vec::new()),
             2 => compound(Vec::new(), vec![external(user_id(self.user()), &text)]),
             3 => compound(vec![self.change()], vec![labels::label("north-1", &["size=large"])]),
@@ -320,22 +320,22 @@ impl Draw<'_> {
     fn provision(&mut self) -> Command {
         let number = self.number as usize;
         let [first, others @ ..] =
-            [(); 4].map(|()| directory_histories::request(self.dice, self.world, number));
+            [(); 4].map(|()| directory_histories::request(self.rng, self.world, number));
         others.into_iter().find(|it| self.is_accepted(&by("okta"), it)).unwrap_or(first)
     }
 
     fn set_active(&mut self) -> Command {
-        let user = if self.dice.one_in(2) { self.leaver() } else { self.user() };
+        let user = if self.rng.one_in(2) { self.leaver() } else { self.user() };
         let active = !self.is_active(user);
         let mut users = vec![id(user)];
-        users.extend(self.dice.one_in(2).then(|| id::<UserId>(self.user())));
+        users.extend(self.rng.one_in(2).then(|| id::<UserId>(self.user())));
         Mutation::SetUsersActive { org: id("acme"), users, active }.into_command()
     }
 
     /// Each user has one session at the provider, which began with the history.
     fn sign_in(&mut self) -> Command {
-        let user = some(self.dice, &["bob", "nor"]);
-        if self.dice.one_in(3) {
+        let user = some(self.rng, &["bob", "nor"]);
+        if self.rng.one_in(3) {
             let own = self.world.state.credentials_of(user_id(user));
             let bytes = own.filter_map(|it| it.id.as_str().strip_prefix("sso-")?.parse().ok());
             return sign_ins::end(bytes.last().unwrap_or_default());
@@ -345,8 +345,8 @@ impl Draw<'_> {
     }
 
     fn group_sets(&mut self) -> Command {
-        let (verb, set) = (verb(self.dice), some(self.dice, &["care", "care", "desk", "keeper"]));
-        let mut assign = Assign::new(set).at(at(self.dice));
+        let (verb, set) = (verb(self.rng), some(self.rng, &["care", "care", "desk", "keeper"]));
+        let mut assign = Assign::new(set).at(at(self.rng));
         if verb != Verb::Remove {
             assign.bounds = self.period();
         }
@@ -359,10 +359,10 @@ impl Draw<'_> {
     }
 
     fn widening_of(&mut self, user: &str) -> Command {
-        let place = some(self.dice, &PLACES);
+        let place = some(self.rng, &PLACES);
         let bounds = self.period();
-        if self.dice.one_in(2) {
-            temporary_places::promote(user, some(self.dice, &SETS), &[place], bounds)
+        if self.rng.one_in(2) {
+            temporary_places::promote(user, some(self.rng, &SETS), &[place], bounds)
         } else {
             temporary_places::enrol(&[user], &[place], bounds)
         }
@@ -374,27 +374,27 @@ impl Draw<'_> {
     }
 
     fn reassignment_of(&mut self, user: &str) -> Command {
-        let other = some(self.dice, &PLACES);
+        let other = some(self.rng, &PLACES);
         let held =
             self.world.acme_state().users.get(user).map(|it| it.more().clone()).unwrap_or_default();
-        let named = if self.dice.one_in(3) { Vec::new() } else { vec![user] };
-        match self.dice.below(7) {
+        let named = if self.rng.one_in(3) { Vec::new() } else { vec![user] };
+        match self.rng.below(7) {
             0..=3 => {
                 let from =
-                    self.dice.choose(&held.places).map_or("org".to_owned(), ToString::to_string);
+                    self.rng.choose(&held.places).map_or("org".to_owned(), ToString::to_string);
                 reassignment::relocate(user, &from, other)
             }
             4 => {
                 let new = format!("like-{}", self.number);
-                let copy = if self.dice.one_in(6) { self.user() } else { &new };
-                reassignment::copy(copy, self.dice.one_in(2).then_some(other), user)
+                let copy = if self.rng.one_in(6) { self.user() } else { &new };
+                reassignment::copy(copy, self.rng.one_in(2).then_some(other), user)
             }
             5 => {
-                let from = self.dice.choose(&held.sets).map_or("care", |it| it.set.as_str());
+                let from = self.rng.choose(&held.sets).map_or("care", |it| it.set.as_str());
                 reassignment::transfer(
                     Transferable::PermissionSet,
                     from,
-                    some(self.dice, &SETS),
+                    some(self.rng, &SETS),
                     &named,
                 )
             }
@@ -405,7 +405,7 @@ impl Draw<'_> {
     }
 
     fn schedule(&mut self) -> Command {
-        let change = match self.dice.below(10) {
+        let change = match self.rng.below(10) {
             0 => self.compound(),
             1 => self.widening(),
             2..=4 => self.group_sets(),
@@ -419,7 +419,7 @@ impl Draw<'_> {
         let all = self.world.acme_state().records.schedules().map(|(_, schedule)| schedule);
         let pending: Vec<&Schedule> =
             all.filter(|it| it.status == ScheduleStatus::Pending).collect();
-        self.dice.choose(&pending).map_or((ScheduleId(0), 0), |it| (it.id, it.due.0))
+        self.rng.choose(&pending).map_or((ScheduleId(0), 0), |it| (it.id, it.due.0))
     }
 
     /// Advances the clock to the next schedule, and runs it.
@@ -439,8 +439,8 @@ impl Draw<'_> {
     }
 
     fn retention(&mut self) -> Sent {
-        let days = (!self.dice.one_in(4)).then_some(30);
-        let actor = if self.dice.one_in(4) { "sid" } else { "operator-1" };
+        let days = (!self.rng.one_in(4)).then_some(30);
+        let actor = if self.rng.one_in(4) { "sid" } else { "operator-1" };
         (by(actor), Mutation::SetAuditRetention { days }.into_command())
     }
 
@@ -454,14 +454,14 @@ impl Draw<'_> {
         let (viewer, all) = (self.world.viewer("operator-1"), ItemFilter::default());
         let request = match review_page(state, &viewer, org, &review, &all, None, usize::MAX) {
             None => ReviewCommand::Create { id: review, name: None, place: id("org"), due: None },
-            Some(_) if self.dice.one_in(10) => {
+            Some(_) if self.rng.one_in(10) => {
                 ReviewCommand::Close { id: review, undecided: Vec::new(), is_last: true }
             }
-            Some(_) if self.dice.one_in(10) => ReviewCommand::Delete { id: review, part: 0 },
+            Some(_) if self.rng.one_in(10) => ReviewCommand::Delete { id: review, part: 0 },
             Some(page) => ReviewCommand::Decide {
                 id: review,
-                verdict: [Verdict::Confirmed, Verdict::Revoked][self.dice.below(2)],
-                rights: self.dice.choose(&page.items).map(SeenRight::from).into_iter().collect(),
+                verdict: [Verdict::Confirmed, Verdict::Revoked][self.rng.below(2)],
+                rights: self.rng.choose(&page.items).map(SeenRight::from).into_iter().collect(),
                 comment: None,
             },
         };

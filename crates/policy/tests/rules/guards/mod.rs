@@ -30,7 +30,7 @@ use bailiwick_policy::review::ReviewCommand;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Delta;
 use bailiwick_policy::version::ClusterVersion;
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 
 use crate::ac::controls;
 use crate::chain;
@@ -173,12 +173,12 @@ impl Coverage {
 }
 
 fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
-    let (mut dice, mut rows) = (Dice::new(seed), Vec::<AuditRow>::new());
+    let (mut rng, mut rows) = (SeededRng::new(seed), Vec::<AuditRow>::new());
     let (mut pending, mut identity) = (pending::Ledger::default(), identity::Ledger::default());
     let mut gains = gains::Ledger::default();
     let mut reviewed = reviewed::Ledger::default();
     for number in 0..STEPS {
-        let (actor, command) = draw::next(&mut dice, &mut world, &rows, number);
+        let (actor, command) = draw::next(&mut rng, &mut world, &rows, number);
         let (before, mutation) = (world.clone(), Mutation::from(&command));
         let executed = world.try_as(actor.clone(), command.clone());
         let (Some(row), Outcome::Committed { warnings, .. }) = (executed.row, executed.outcome)

@@ -16,7 +16,7 @@ use bailiwick_policy::report::holders::period::{PeriodSearch, Tenure};
 use bailiwick_policy::report::holders::{NamedPlace, Sought, Source, holders};
 use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest};
 use bailiwick_policy::stored::Stored;
-use bailiwick_testkit::random::Dice;
+use bailiwick_testkit::random::SeededRng;
 
 use super::draw;
 use crate::ac::{create_entity, create_scope, edit_control, give_at, join};
@@ -239,12 +239,12 @@ fn an_owner_is_listed_for_a_store_that_closes_outside_their_places() {
 fn a_period_lists_what_who_can_lists_at_each_revision() {
     let ((changes, first), mut ended) = (run_length(200), 0);
     for seed in (first..).take(changes.div_ceil(STEPS)) {
-        let (mut world, mut dice, mut rows) = (world(), Dice::new(seed), Vec::new());
+        let (mut world, mut rng, mut rows) = (world(), SeededRng::new(seed), Vec::new());
         let viewer = world.viewer("sid");
         let mut views = vec![PolicyView::new(world.state.clone())];
         for number in 0..STEPS {
             let mut drawn = world.clone();
-            let (mut actor, mut command) = draw::next(&mut dice, &mut drawn, &rows, number as u64);
+            let (mut actor, mut command) = draw::next(&mut rng, &mut drawn, &rows, number as u64);
             world.now = drawn.now;
             if drawn.state.revision != world.state.revision {
                 // The draw has let time pass. That entry is needed too.
@@ -258,7 +258,7 @@ fn a_period_lists_what_who_can_lists_at_each_revision() {
         for (number, (action, resource)) in
             RIGHTS.into_iter().cycle().take(2 * RIGHTS.len()).enumerate()
         {
-            let place = if number < RIGHTS.len() { None } else { PLACES[dice.below(PLACES.len())] };
+            let place = if number < RIGHTS.len() { None } else { PLACES[rng.below(PLACES.len())] };
             let ask = Ask::parse(action, resource).expect("a right");
             let request = SubjectlessRequest {
                 org: "acme",
@@ -266,8 +266,8 @@ fn a_period_lists_what_who_can_lists_at_each_revision() {
                 context: Context { place, ..Context::default() },
             };
             let (start, end) =
-                (dice.below(views.len() / 3), views.len() - 1 - dice.below(views.len() / 3));
-            let size = if dice.one_in(2) { 5 } else { 1_000 };
+                (rng.below(views.len() / 3), views.len() - 1 - rng.below(views.len() / 3));
+            let size = if rng.one_in(2) { 5 } else { 1_000 };
             let Some(tenures) = report(&views[end], &rows, views[start].revision, request, size)
             else {
                 continue;

@@ -10,13 +10,13 @@ use super::super::retailer::{scopes, secret};
 use super::Draw;
 
 fn some(draw: &mut Draw<'_>) -> Option<ApplicationId> {
-    draw.dice.nth(draw.org.applications.len(), draw.org.applications.keys()).cloned()
+    draw.rng.nth(draw.org.applications.len(), draw.org.applications.keys()).cloned()
 }
 
 /// Draws a role for applications: one of the org's own, or a predefined one.
 fn role(draw: &mut Draw<'_>) -> Option<String> {
     let own =
-        draw.dice.nth(draw.org.roles.len(), draw.org.roles.keys()).map(|role| role.to_string());
+        draw.rng.nth(draw.org.roles.len(), draw.org.roles.keys()).map(|role| role.to_string());
     let predefined: Vec<&RoleId> = draw
         .state
         .platform
@@ -25,23 +25,23 @@ fn role(draw: &mut Draw<'_>) -> Option<String> {
         .filter(|role| !role.internal)
         .map(|role| &role.id)
         .collect();
-    let predefined = draw.dice.choose(&predefined).map(|role| role.to_string());
-    if draw.dice.one_in(2) { own } else { predefined }
+    let predefined = draw.rng.choose(&predefined).map(|role| role.to_string());
+    if draw.rng.one_in(2) { own } else { predefined }
 }
 
 /// Registers an application without a key, since registering a key can't be undone.
 pub fn register(draw: &mut Draw<'_>) -> Option<Command> {
-    let roles = if draw.dice.one_in(3) {
+    let roles = if draw.rng.one_in(3) {
         None
     } else {
         Some(role(draw).into_iter().map(Assign::new).collect())
     };
-    let scopes = if draw.dice.one_in(3) { scopes(draw.state, draw.dice) } else { Vec::new() };
+    let scopes = if draw.rng.one_in(3) { scopes(draw.state, draw.rng) } else { Vec::new() };
     Some(Command::RegisterApplication {
         org: draw.org(),
         id: draw.fresh("new-app"),
         name: draw.name("New application"),
-        kind: if draw.dice.one_in(5) {
+        kind: if draw.rng.one_in(5) {
             ApplicationType::Extension
         } else {
             ApplicationType::Application
@@ -50,7 +50,7 @@ pub fn register(draw: &mut Draw<'_>) -> Option<Command> {
         scopes,
         group: None,
         source: Some("a marketplace".into()),
-        external: draw.dice.one_in(3),
+        external: draw.rng.one_in(3),
         key: None,
     })
 }
@@ -58,20 +58,20 @@ pub fn register(draw: &mut Draw<'_>) -> Option<Command> {
 pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
     let application = some(draw)?;
     let (mut name, mut group, mut granted, mut source) = (None, Field::Keep, None, Field::Keep);
-    match draw.dice.below(4) {
+    match draw.rng.below(4) {
         0 => name = Some(draw.name("Application")),
-        1 if draw.dice.one_in(3) => group = Field::Clear,
+        1 if draw.rng.one_in(3) => group = Field::Clear,
         1 => group = Field::To(draw.group().filter(|group| group.active)?.id.clone().into()),
-        2 => granted = Some(scopes(draw.state, draw.dice)),
+        2 => granted = Some(scopes(draw.state, draw.rng)),
         _source => {
-            source = if draw.dice.one_in(3) {
+            source = if draw.rng.one_in(3) {
                 Field::Clear
             } else {
                 Field::To(format!("vendor {}", draw.number).into())
             }
         }
     }
-    let external = draw.dice.one_in(4).then(|| draw.dice.one_in(2));
+    let external = draw.rng.one_in(4).then(|| draw.rng.one_in(2));
     Some(Command::EditApplication {
         org: draw.org(),
         application,
@@ -85,7 +85,7 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
 
 pub fn roles(draw: &mut Draw<'_>) -> Option<Command> {
     let application = some(draw)?;
-    let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(3)];
+    let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.rng.below(3)];
     let mut assign = Assign::new(role(draw)?);
     if verb != Verb::Remove {
         assign.bounds = draw.bounds();
@@ -99,16 +99,16 @@ pub fn rotate_key(draw: &mut Draw<'_>) -> Option<Command> {
     let application = some(draw).filter(|id| id.as_str().starts_with("app-"))?;
     let key =
         NewKey { id: draw.fresh("key"), secret: secret((1 << 41) + draw.number), lasts_ms: None };
-    let overlap_ms = draw.dice.one_in(2).then_some(60 * 60 * 1_000);
+    let overlap_ms = draw.rng.one_in(2).then_some(60 * 60 * 1_000);
     Some(Command::RotateKey { org: draw.org(), application, key, overlap_ms })
 }
 
 /// Edits the org's settings, or its name.
 pub fn settings(draw: &mut Draw<'_>) -> Option<Command> {
-    if draw.dice.one_in(3) {
+    if draw.rng.one_in(3) {
         return Some(Command::EditOrg { org: draw.org(), name: draw.name("Retailer") });
     }
-    let contact = if draw.dice.one_in(2) {
+    let contact = if draw.rng.one_in(2) {
         Field::Clear
     } else {
         Field::To(format!("desk-{}@retailer.example", draw.number).into())
@@ -116,7 +116,7 @@ pub fn settings(draw: &mut Draw<'_>) -> Option<Command> {
     Some(Command::EditSettings {
         org: draw.org(),
         contact,
-        least_privilege_registration: Some(draw.dice.one_in(2)),
+        least_privilege_registration: Some(draw.rng.one_in(2)),
         approval_required: None,
     })
 }
@@ -125,12 +125,11 @@ pub fn settings(draw: &mut Draw<'_>) -> Option<Command> {
 pub fn file(draw: &mut Draw<'_>) -> Option<Command> {
     let mut document = Document::from_org(draw.org);
     let zones = document.zones.len();
-    draw.dice.nth(zones, document.zones.values_mut())?.name = draw.name("Zone");
+    draw.rng.nth(zones, document.zones.values_mut())?.name = draw.name("Zone");
     let sets = document.permission_sets.len();
-    draw.dice.nth(sets, document.permission_sets.values_mut())?.name = draw.name("Set");
+    draw.rng.nth(sets, document.permission_sets.values_mut())?.name = draw.name("Set");
     let applications = document.applications.len();
-    draw.dice.nth(applications, document.applications.values_mut())?.name =
-        draw.name("Application");
+    draw.rng.nth(applications, document.applications.values_mut())?.name = draw.name("Application");
     let changes = document.changes(draw.state, draw.org, false).ok()?;
     Some(Command::Apply { org: draw.org(), changes: codec::changes(changes) })
 }

@@ -9,13 +9,13 @@ use super::super::retailer::{modules, rights, scopes};
 use super::Draw;
 
 fn set(draw: &mut Draw<'_>) -> Option<Reference> {
-    draw.dice.nth(draw.org.sets.len(), draw.org.sets.keys()).map(|id| id.as_str().into())
+    draw.rng.nth(draw.org.sets.len(), draw.org.sets.keys()).map(|id| id.as_str().into())
 }
 
 /// Creates a permission set, from scratch or as a clone of another.
 pub fn new_set(draw: &mut Draw<'_>) -> Option<Command> {
-    let clone_of = if draw.dice.one_in(3) { set(draw) } else { None };
-    let grants = modules(draw.state, draw.dice);
+    let clone_of = if draw.rng.one_in(3) { set(draw) } else { None };
+    let grants = modules(draw.state, draw.rng);
     Some(Command::CreateSet {
         org: draw.org(),
         name: draw.name("Set"),
@@ -27,11 +27,11 @@ pub fn new_set(draw: &mut Draw<'_>) -> Option<Command> {
 
 pub fn edit_set(draw: &mut Draw<'_>) -> Option<Command> {
     let set = set(draw)?;
-    let mut grants: Vec<ModuleGrant> = modules(draw.state, draw.dice);
-    if let (true, Some(grant)) = (draw.dice.one_in(3), grants.first_mut()) {
+    let mut grants: Vec<ModuleGrant> = modules(draw.state, draw.rng);
+    if let (true, Some(grant)) = (draw.rng.one_in(3), grants.first_mut()) {
         grant.actions = Actions::empty();
     }
-    let name = draw.dice.one_in(4).then(|| draw.name("Set"));
+    let name = draw.rng.one_in(4).then(|| draw.name("Set"));
     Some(Command::EditSet {
         org: draw.org(),
         set,
@@ -43,13 +43,13 @@ pub fn edit_set(draw: &mut Draw<'_>) -> Option<Command> {
 
 /// A new access control, or an edit of one.
 pub fn control(draw: &mut Draw<'_>) -> Option<Command> {
-    let mut named = scopes(draw.state, draw.dice);
-    if draw.dice.one_in(3) {
-        named.extend(draw.dice.nth(draw.org.scopes.len(), draw.org.scopes.keys()).cloned());
+    let mut named = scopes(draw.state, draw.rng);
+    if draw.rng.one_in(3) {
+        named.extend(draw.rng.nth(draw.org.scopes.len(), draw.org.scopes.keys()).cloned());
     }
-    if draw.dice.one_in(2) {
+    if draw.rng.one_in(2) {
         let audience =
-            [None, None, Some(Audience::Employee), Some(Audience::Customer)][draw.dice.below(4)];
+            [None, None, Some(Audience::Employee), Some(Audience::Customer)][draw.rng.below(4)];
         return Some(Command::CreateControl {
             org: draw.org(),
             name: draw.name("Control"),
@@ -58,9 +58,9 @@ pub fn control(draw: &mut Draw<'_>) -> Option<Command> {
             scopes: named,
         });
     }
-    let control = draw.dice.nth(draw.org.controls.len(), draw.org.controls.keys())?.as_str().into();
-    let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(3)];
-    let name = draw.dice.one_in(4).then(|| draw.name("Control"));
+    let control = draw.rng.nth(draw.org.controls.len(), draw.org.controls.keys())?.as_str().into();
+    let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.rng.below(3)];
+    let name = draw.rng.one_in(4).then(|| draw.name("Control"));
     Some(Command::EditControl {
         org: draw.org(),
         control,
@@ -74,8 +74,8 @@ pub fn control(draw: &mut Draw<'_>) -> Option<Command> {
 
 /// A new user group, or an edit of one.
 pub fn user_group(draw: &mut Draw<'_>) -> Option<Command> {
-    if draw.dice.one_in(2) {
-        let audience = if draw.dice.one_in(4) { Audience::Customer } else { Audience::Employee };
+    if draw.rng.one_in(2) {
+        let audience = if draw.rng.one_in(4) { Audience::Customer } else { Audience::Employee };
         return Some(Command::CreateUserGroup {
             org: draw.org(),
             name: draw.name("People"),
@@ -84,8 +84,8 @@ pub fn user_group(draw: &mut Draw<'_>) -> Option<Command> {
         });
     }
     let group =
-        draw.dice.nth(draw.org.user_groups.len(), draw.org.user_groups.keys())?.as_str().into();
-    let name = draw.dice.one_in(2).then(|| draw.name("People"));
+        draw.rng.nth(draw.org.user_groups.len(), draw.org.user_groups.keys())?.as_str().into();
+    let name = draw.rng.one_in(2).then(|| draw.name("People"));
     Some(Command::EditUserGroup {
         org: draw.org(),
         group,
@@ -97,19 +97,19 @@ pub fn user_group(draw: &mut Draw<'_>) -> Option<Command> {
 /// Assigns access controls to a user group: the org's own and predefined ones.
 pub fn controls_of_group(draw: &mut Draw<'_>) -> Option<Command> {
     let group =
-        draw.dice.nth(draw.org.user_groups.len(), draw.org.user_groups.keys())?.as_str().into();
+        draw.rng.nth(draw.org.user_groups.len(), draw.org.user_groups.keys())?.as_str().into();
     let own = draw
-        .dice
+        .rng
         .nth(draw.org.controls.len(), draw.org.controls.keys())
         .map(|control| control.to_string());
     let predefined =
-        draw.dice.choose(&draw.state.platform.controls).map(|control| control.id.to_string());
-    let control = if draw.dice.one_in(3) { predefined } else { own }?;
-    let verb = [Verb::Add, Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(4)];
+        draw.rng.choose(&draw.state.platform.controls).map(|control| control.id.to_string());
+    let control = if draw.rng.one_in(3) { predefined } else { own }?;
+    let verb = [Verb::Add, Verb::Add, Verb::Set, Verb::Remove][draw.rng.below(4)];
     let mut assign = Assign::new(control);
     if verb != Verb::Remove {
         (assign.places, assign.bounds) =
-            (if draw.dice.one_in(2) { Vec::new() } else { draw.places() }, draw.bounds());
+            (if draw.rng.one_in(2) { Vec::new() } else { draw.places() }, draw.bounds());
     }
     Some(Command::AssignControls {
         org: draw.org(),
@@ -122,8 +122,8 @@ pub fn controls_of_group(draw: &mut Draw<'_>) -> Option<Command> {
 
 /// A new role, or an edit of one.
 pub fn role(draw: &mut Draw<'_>) -> Option<Command> {
-    let rights = rights(draw.state, draw.dice);
-    if draw.dice.one_in(2) {
+    let rights = rights(draw.state, draw.rng);
+    if draw.rng.one_in(2) {
         return Some(Command::CreateRole {
             org: draw.org(),
             id: draw.fresh("new-role"),
@@ -132,12 +132,12 @@ pub fn role(draw: &mut Draw<'_>) -> Option<Command> {
             rights,
         });
     }
-    let role = draw.dice.nth(draw.org.roles.len(), draw.org.roles.keys())?.as_str().into();
-    let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(3)];
+    let role = draw.rng.nth(draw.org.roles.len(), draw.org.roles.keys())?.as_str().into();
+    let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.rng.below(3)];
     Some(Command::EditRole {
         org: draw.org(),
         role,
-        name: draw.dice.one_in(4).then(|| draw.name("Role")),
+        name: draw.rng.one_in(4).then(|| draw.name("Role")),
         description: None,
         verb,
         rights,
@@ -146,8 +146,8 @@ pub fn role(draw: &mut Draw<'_>) -> Option<Command> {
 
 /// Creates a scope, or an entity with its four scopes.
 pub fn scope(draw: &mut Draw<'_>) -> Option<Command> {
-    if draw.dice.one_in(2) {
-        let own = draw.dice.one_in(4);
+    if draw.rng.one_in(2) {
+        let own = draw.rng.one_in(4);
         return Some(Command::CreateScope {
             org: draw.org(),
             id: draw.fresh("retailer.scope"),
@@ -165,29 +165,28 @@ pub fn scope(draw: &mut Draw<'_>) -> Option<Command> {
 /// Removes a bundle, sometimes by force from those who have it; or a scope or an entity.
 pub fn remove(draw: &mut Draw<'_>) -> Option<Command> {
     let org = draw.org();
-    let target = match draw.dice.below(6) {
-        0 => ObjectId::Set(org, draw.dice.nth(draw.org.sets.len(), draw.org.sets.keys())?.clone()),
+    let target = match draw.rng.below(6) {
+        0 => ObjectId::Set(org, draw.rng.nth(draw.org.sets.len(), draw.org.sets.keys())?.clone()),
         1 => ObjectId::Control(
             org,
-            draw.dice.nth(draw.org.controls.len(), draw.org.controls.keys())?.clone(),
+            draw.rng.nth(draw.org.controls.len(), draw.org.controls.keys())?.clone(),
         ),
         2 => ObjectId::UserGroup(
             org,
-            draw.dice.nth(draw.org.user_groups.len(), draw.org.user_groups.keys())?.clone(),
+            draw.rng.nth(draw.org.user_groups.len(), draw.org.user_groups.keys())?.clone(),
         ),
         3 => {
-            ObjectId::Role(org, draw.dice.nth(draw.org.roles.len(), draw.org.roles.keys())?.clone())
+            ObjectId::Role(org, draw.rng.nth(draw.org.roles.len(), draw.org.roles.keys())?.clone())
         }
         4 => ObjectId::Scope(
             org,
-            draw.dice.nth(draw.org.scopes.len(), draw.org.scopes.keys())?.clone(),
+            draw.rng.nth(draw.org.scopes.len(), draw.org.scopes.keys())?.clone(),
         ),
         _entity => ObjectId::Entity(
             org,
-            draw.dice.nth(draw.org.entities.len(), draw.org.entities.keys())?.clone(),
+            draw.rng.nth(draw.org.entities.len(), draw.org.entities.keys())?.clone(),
         ),
     };
-    let force =
-        draw.dice.one_in(3) && !matches!(target, ObjectId::Scope(..) | ObjectId::Entity(..));
+    let force = draw.rng.one_in(3) && !matches!(target, ObjectId::Scope(..) | ObjectId::Entity(..));
     Some(Command::Remove { target, force })
 }

@@ -20,8 +20,8 @@ fn custom(draw: &mut Draw<'_>) -> Option<GroupRef> {
 }
 
 pub fn allocate(draw: &mut Draw<'_>) -> Option<Command> {
-    let group = if draw.dice.one_in(5) { None } else { Some(some(draw)?) };
-    let observe = group.is_some() && draw.dice.one_in(5);
+    let group = if draw.rng.one_in(5) { None } else { Some(some(draw)?) };
+    let observe = group.is_some() && draw.rng.one_in(5);
     Some(Command::Allocate {
         org: draw.org(),
         stores: draw.stores(5),
@@ -42,12 +42,12 @@ pub fn allocate_by_rows(draw: &mut Draw<'_>) -> Option<Command> {
 
 pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
     let group = custom(draw)?;
-    let mut grants = cells(draw.dice);
-    if let (true, Some(cell)) = (draw.dice.one_in(3), grants.first_mut()) {
+    let mut grants = cells(draw.rng);
+    if let (true, Some(cell)) = (draw.rng.one_in(3), grants.first_mut()) {
         cell.levels = Levels::empty();
     }
-    let name = draw.dice.one_in(4).then(|| draw.name("Group"));
-    let description = draw.dice.one_in(4).then(|| format!("as of {}", draw.number).into());
+    let name = draw.rng.one_in(4).then(|| draw.name("Group"));
+    let description = draw.rng.one_in(4).then(|| format!("as of {}", draw.number).into());
     Some(Command::EditGroup {
         org: draw.org(),
         group,
@@ -63,7 +63,7 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
 pub fn narrow(draw: &mut Draw<'_>) -> Option<Command> {
     let group = custom(draw)?;
     let record = draw.org.group(&group.0)?;
-    let cell = draw.dice.choose(&record.grants)?.clone();
+    let cell = draw.rng.choose(&record.grants)?.clone();
     let (mut cells, mut widen) = (Vec::new(), Vec::new());
     if cell.narrow.is_some() {
         widen.push((cell.resource, cell.class));
@@ -72,15 +72,15 @@ pub fn narrow(draw: &mut Draw<'_>) -> Option<Command> {
             endpoint.resource.as_ref() == Some(&cell.resource) && endpoint.class == cell.class
         });
         let endpoints: Vec<EndpointId> = of_cell.map(|endpoint| endpoint.id.clone()).collect();
-        let named = vec![draw.dice.choose(&endpoints)?.clone()];
-        let narrow = if draw.dice.one_in(2) { Narrow::Only(named) } else { Narrow::Except(named) };
+        let named = vec![draw.rng.choose(&endpoints)?.clone()];
+        let narrow = if draw.rng.one_in(2) { Narrow::Only(named) } else { Narrow::Except(named) };
         cells.push(Grant { narrow: Some(narrow), ..cell });
     }
     Some(Command::EditGroup { org: draw.org(), group, name: None, description: None, cells, widen })
 }
 
 pub fn create(draw: &mut Draw<'_>) -> Option<Command> {
-    let mut grants = cells(draw.dice);
+    let mut grants = cells(draw.rng);
 
     grants.push(Grant::whole(id("Resource 1"), Class::Data, Levels::R));
     grants.sort_by(|a, b| (&a.resource, a.class).cmp(&(&b.resource, b.class)));
@@ -105,18 +105,18 @@ pub fn reactivate(draw: &mut Draw<'_>) -> Option<Command> {
         .filter(|group| !group.active)
         .map(|group| group.id.clone().into())
         .collect();
-    Some(Command::ReactivateGroup { org: draw.org(), group: draw.dice.choose(&inactive)?.clone() })
+    Some(Command::ReactivateGroup { org: draw.org(), group: draw.rng.choose(&inactive)?.clone() })
 }
 
 pub fn set_default(draw: &mut Draw<'_>) -> Option<Command> {
-    let group = if draw.dice.one_in(6) { None } else { Some(some(draw)?) };
-    let observe = group.is_some() && draw.dice.one_in(4);
+    let group = if draw.rng.one_in(6) { None } else { Some(some(draw)?) };
+    let observe = group.is_some() && draw.rng.one_in(4);
     Some(Command::SetDefault { org: draw.org(), group, observe })
 }
 
 pub fn break_glass(draw: &mut Draw<'_>) -> Option<Command> {
     let (least, most) = draw.break_glass_ms;
-    let lasts_ms = least + draw.dice.below((most - least) as usize) as u64;
+    let lasts_ms = least + draw.rng.below((most - least) as usize) as u64;
     Some(Command::BreakGlass {
         org: draw.org(),
         stores: draw.stores(3),

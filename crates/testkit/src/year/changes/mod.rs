@@ -16,12 +16,12 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::state::{OrgState, State};
 
 use super::retailer::{ORG, id};
-use crate::random::Dice;
+use crate::random::SeededRng;
 
 /// What a change is drawn from.
 pub struct Draw<'a> {
-    /// Chance.
-    pub dice: &'a mut Dice,
+    /// The source of every random choice.
+    pub rng: &'a mut SeededRng,
     /// The state.
     pub state: &'a State,
     /// The retailer in it.
@@ -89,7 +89,7 @@ pub const KINDS: &[(usize, Make)] = &[
 /// Draws a change of some kind.
 pub fn draw(draw: &mut Draw<'_>) -> Option<Command> {
     let all: usize = KINDS.iter().map(|(weight, _)| weight).sum();
-    let mut at = draw.dice.below(all);
+    let mut at = draw.rng.below(all);
     for (weight, make) in KINDS {
         if at < *weight {
             return make(draw);
@@ -116,37 +116,37 @@ impl<'a> Draw<'a> {
 
     /// Draws a store, and returns `None` if break-glass was used there.
     fn store(&mut self) -> Option<StoreCode> {
-        let code = self.dice.nth(self.org.stores.len(), self.org.stores.keys())?;
+        let code = self.rng.nth(self.org.stores.len(), self.org.stores.keys())?;
         (!self.burnt.contains(code)).then(|| code.clone())
     }
 
     fn stores(&mut self, most: usize) -> Vec<StoreCode> {
         let all: BTreeSet<StoreCode> =
-            (0..1 + self.dice.below(most)).filter_map(|_| self.store()).collect();
+            (0..1 + self.rng.below(most)).filter_map(|_| self.store()).collect();
         all.into_iter().collect()
     }
 
     fn group(&mut self) -> Option<&'a Group> {
-        self.dice.nth(self.org.groups.len(), self.org.groups.values()).map(|group| &**group)
+        self.rng.nth(self.org.groups.len(), self.org.groups.values()).map(|group| &**group)
     }
 
     fn user(&mut self) -> Option<UserId> {
-        self.dice.nth(self.org.users.len(), self.org.users.keys()).cloned()
+        self.rng.nth(self.org.users.len(), self.org.users.keys()).cloned()
     }
 
     fn place(&mut self) -> Place {
-        let place = match self.dice.below(5) {
+        let place = match self.rng.below(5) {
             0 => Some(Place::Org),
             1 => self
-                .dice
+                .rng
                 .nth(self.org.concepts.len(), self.org.concepts.keys())
                 .cloned()
                 .map(Place::Concept),
             2 | 3 => {
-                self.dice.nth(self.org.zones.len(), self.org.zones.keys()).cloned().map(Place::Zone)
+                self.rng.nth(self.org.zones.len(), self.org.zones.keys()).cloned().map(Place::Zone)
             }
             _store => self
-                .dice
+                .rng
                 .nth(self.org.stores.len(), self.org.stores.keys())
                 .cloned()
                 .map(Place::Store),
@@ -155,14 +155,14 @@ impl<'a> Draw<'a> {
     }
 
     fn places(&mut self) -> Vec<Place> {
-        (0..1 + self.dice.below(2)).map(|_| self.place()).collect()
+        (0..1 + self.rng.below(2)).map(|_| self.place()).collect()
     }
 
     /// Draws bounds, mostly none. Those that end do so after the end of the year.
     fn bounds(&mut self) -> Bounds {
         const DAY: u64 = 24 * 60 * 60 * 1_000;
         let at = |days: usize| Some(Tick(self.now + days as u64 * DAY));
-        match self.dice.below(4) {
+        match self.rng.below(4) {
             0 => Bounds { not_before: None, not_after: at(30) },
             1 => Bounds { not_before: at(2), not_after: at(60) },
             _always => Bounds::ALWAYS,

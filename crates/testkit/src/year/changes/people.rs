@@ -13,10 +13,10 @@ fn put(draw: &Draw<'_>, mode: PutMode, row: UserRow) -> Option<Command> {
 }
 
 pub fn create(draw: &mut Draw<'_>) -> Option<Command> {
-    let customer = draw.dice.one_in(4);
+    let customer = draw.rng.one_in(4);
     let row = UserRow {
         name: Some(draw.name("New user")),
-        user_type: Some(if !customer && draw.dice.one_in(9) {
+        user_type: Some(if !customer && draw.rng.one_in(9) {
             UserType::Admin
         } else {
             UserType::Standard
@@ -26,17 +26,17 @@ pub fn create(draw: &mut Draw<'_>) -> Option<Command> {
         places: Field::To(draw.places()),
         ..UserRow::new(draw.fresh("new-user"))
     };
-    let mode = if draw.dice.one_in(2) { PutMode::Create } else { PutMode::Import };
+    let mode = if draw.rng.one_in(2) { PutMode::Create } else { PutMode::Import };
     put(draw, mode, row)
 }
 
 pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
     let mut row = UserRow::new(draw.user()?);
     let mut mode = PutMode::Edit;
-    match draw.dice.below(7) {
+    match draw.rng.below(7) {
         0 => row.name = Some(draw.name("User")),
         1 => {
-            row.email = if draw.dice.one_in(3) {
+            row.email = if draw.rng.one_in(3) {
                 Field::Clear
             } else {
                 Field::To(format!("renamed-{}@retailer.example", draw.number).into())
@@ -48,7 +48,7 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
             (row.places, mode) = (Field::To(draw.places()), PutMode::Import);
         }
         4 => {
-            row.designation = if draw.dice.one_in(3) {
+            row.designation = if draw.rng.one_in(3) {
                 Field::Clear
             } else {
                 Field::To(Designation { name: "Store manager".into(), level: PlaceLevel::Store })
@@ -63,7 +63,7 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
         }
         _type => {
             row.user_type =
-                Some([UserType::Standard, UserType::Admin, UserType::Owner][draw.dice.below(3)])
+                Some([UserType::Standard, UserType::Admin, UserType::Owner][draw.rng.below(3)])
         }
     }
     put(draw, mode, row)
@@ -72,10 +72,10 @@ pub fn edit(draw: &mut Draw<'_>) -> Option<Command> {
 /// Assigns permission sets at places: the org's own and standard ones.
 pub fn sets(draw: &mut Draw<'_>) -> Option<Command> {
     let user = draw.user()?;
-    let own = draw.dice.nth(draw.org.sets.len(), draw.org.sets.keys()).map(|set| set.to_string());
-    let standard = draw.dice.choose(&draw.state.platform.sets).map(|set| set.id.to_string());
-    let set = if draw.dice.one_in(4) { standard } else { own }?;
-    let verb = [Verb::Add, Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(4)];
+    let own = draw.rng.nth(draw.org.sets.len(), draw.org.sets.keys()).map(|set| set.to_string());
+    let standard = draw.rng.choose(&draw.state.platform.sets).map(|set| set.id.to_string());
+    let set = if draw.rng.one_in(4) { standard } else { own }?;
+    let verb = [Verb::Add, Verb::Add, Verb::Set, Verb::Remove][draw.rng.below(4)];
     let places = if verb == Verb::Remove { Vec::new() } else { draw.places() };
     let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { draw.bounds() };
     let sets = vec![Assign { bounds, ..Assign::new(set).at(places) }];
@@ -93,8 +93,8 @@ pub fn roles(draw: &mut Draw<'_>) -> Option<Command> {
         .filter(|role| role.internal)
         .map(|role| &role.id)
         .collect();
-    let role = (*draw.dice.choose(&internal)?).clone();
-    let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.dice.below(3)];
+    let role = (*draw.rng.choose(&internal)?).clone();
+    let verb = [Verb::Add, Verb::Set, Verb::Remove][draw.rng.below(3)];
     let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { draw.bounds() };
     Some(Command::AssignUserRoles {
         org: draw.org(),
@@ -105,8 +105,8 @@ pub fn roles(draw: &mut Draw<'_>) -> Option<Command> {
 }
 
 pub fn members(draw: &mut Draw<'_>) -> Option<Command> {
-    let group = draw.dice.nth(draw.org.user_groups.len(), draw.org.user_groups.values())?;
-    let verb = [Verb::Add, Verb::Add, Verb::Remove, Verb::Set][draw.dice.below(4)];
+    let group = draw.rng.nth(draw.org.user_groups.len(), draw.org.user_groups.values())?;
+    let verb = [Verb::Add, Verb::Add, Verb::Remove, Verb::Set][draw.rng.below(4)];
     let (group, audience) = (group.id.clone(), group.audience);
     let org = draw.org;
     let fits = |id: &UserId| org.users.get(id).is_some_and(|user| user.audience() == audience);
@@ -139,5 +139,5 @@ pub fn revoke(draw: &mut Draw<'_>) -> Option<Command> {
         .values()
         .filter(|one| !one.revoked && matches!(one.kind, CredentialKind::Invitation { .. }));
     let ids: Vec<CredentialId> = open.map(|one| one.id.clone()).collect();
-    Some(Command::RevokeCredential { id: draw.dice.choose(&ids)?.clone() })
+    Some(Command::RevokeCredential { id: draw.rng.choose(&ids)?.clone() })
 }

@@ -9,8 +9,8 @@ use super::super::retailer::id;
 use super::Draw;
 
 pub fn zone(draw: &mut Draw<'_>) -> Option<Command> {
-    let other = draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys()).cloned();
-    let (mode, row) = if draw.dice.one_in(2) {
+    let other = draw.rng.nth(draw.org.zones.len(), draw.org.zones.keys()).cloned();
+    let (mode, row) = if draw.rng.one_in(2) {
         (
             PutMode::Create,
             ZoneRow {
@@ -20,17 +20,17 @@ pub fn zone(draw: &mut Draw<'_>) -> Option<Command> {
             },
         )
     } else {
-        let code = draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys())?.clone();
+        let code = draw.rng.nth(draw.org.zones.len(), draw.org.zones.keys())?.clone();
         let parent =
-            if draw.dice.one_in(3) { other.map_or(Field::Clear, Field::To) } else { Field::Keep };
+            if draw.rng.one_in(3) { other.map_or(Field::Clear, Field::To) } else { Field::Keep };
         (PutMode::Edit, ZoneRow { code, name: Some(draw.name("Zone")), parent })
     };
     Some(Command::PutZones { org: draw.org(), mode, rows: vec![row] })
 }
 
 pub fn concept(draw: &mut Draw<'_>) -> Option<Command> {
-    let other = draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys()).cloned();
-    let (mode, row) = if draw.dice.one_in(2) {
+    let other = draw.rng.nth(draw.org.concepts.len(), draw.org.concepts.keys()).cloned();
+    let (mode, row) = if draw.rng.one_in(2) {
         (
             PutMode::Create,
             ConceptRow {
@@ -40,9 +40,9 @@ pub fn concept(draw: &mut Draw<'_>) -> Option<Command> {
             },
         )
     } else {
-        let code = draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone();
+        let code = draw.rng.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone();
         let parent =
-            if draw.dice.one_in(3) { other.map_or(Field::Clear, Field::To) } else { Field::Keep };
+            if draw.rng.one_in(3) { other.map_or(Field::Clear, Field::To) } else { Field::Keep };
         (PutMode::Edit, ConceptRow { code, name: Some(draw.name("Concept")), parent })
     };
     Some(Command::PutConcepts { org: draw.org(), mode, rows: vec![row] })
@@ -51,32 +51,32 @@ pub fn concept(draw: &mut Draw<'_>) -> Option<Command> {
 /// Edits one store: its name, zone, concept, or the remaining fields.
 pub fn store(draw: &mut Draw<'_>) -> Option<Command> {
     let mut row = StoreRow::new(draw.store()?);
-    match draw.dice.below(4) {
+    match draw.rng.below(4) {
         0 => row.name = Some(draw.name("Store")),
         1 => {
             row.zone = draw
-                .dice
+                .rng
                 .nth(draw.org.zones.len(), draw.org.zones.keys())
                 .cloned()
                 .map_or(Field::Clear, Field::To)
         }
         2 => {
-            row.concept = if draw.dice.one_in(3) {
+            row.concept = if draw.rng.one_in(3) {
                 Field::Clear
             } else {
-                Field::To(draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone())
+                Field::To(draw.rng.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone())
             }
         }
         _rest => {
-            row.latitude_e7 = Field::To(300_000_000 + draw.dice.below(100_000_000) as i32);
-            row.longitude_e7 = if draw.dice.one_in(3) {
+            row.latitude_e7 = Field::To(300_000_000 + draw.rng.below(100_000_000) as i32);
+            row.longitude_e7 = if draw.rng.one_in(3) {
                 Field::Clear
             } else {
-                Field::To(-900_000_000 - draw.dice.below(100_000_000) as i32)
+                Field::To(-900_000_000 - draw.rng.below(100_000_000) as i32)
             };
             row.external_ids = Field::To(vec![format!("erp:{}", draw.number).into()]);
             row.language =
-                if draw.dice.one_in(2) { Field::To("en-US".into()) } else { Field::Clear };
+                if draw.rng.one_in(2) { Field::To("en-US".into()) } else { Field::Clear };
             row.currency = Field::To("USD".into());
         }
     }
@@ -85,7 +85,7 @@ pub fn store(draw: &mut Draw<'_>) -> Option<Command> {
 
 pub fn new_store(draw: &mut Draw<'_>) -> Option<Command> {
     let zone = draw
-        .dice
+        .rng
         .nth(draw.org.zones.len(), draw.org.zones.keys())
         .cloned()
         .map_or(Field::Keep, Field::To);
@@ -97,36 +97,36 @@ pub fn new_store(draw: &mut Draw<'_>) -> Option<Command> {
 /// Creates a till, or renames one.
 pub fn till(draw: &mut Draw<'_>) -> Option<Command> {
     let name = Field::To(draw.name("Till"));
-    let (mode, row) = if draw.dice.one_in(2) {
-        let store = draw.dice.nth(draw.org.stores.len(), draw.org.stores.keys())?.clone();
+    let (mode, row) = if draw.rng.one_in(2) {
+        let store = draw.rng.nth(draw.org.stores.len(), draw.org.stores.keys())?.clone();
         (
             PutMode::Create,
             TillRow {
                 store,
                 code: draw.fresh("till"),
-                name: if draw.dice.one_in(2) { name } else { Field::Keep },
+                name: if draw.rng.one_in(2) { name } else { Field::Keep },
             },
         )
     } else {
-        let (store, code) = draw.dice.nth(draw.org.tills.len(), draw.org.tills.keys())?.clone();
+        let (store, code) = draw.rng.nth(draw.org.tills.len(), draw.org.tills.keys())?.clone();
         (
             PutMode::Edit,
-            TillRow { store, code, name: if draw.dice.one_in(4) { Field::Clear } else { name } },
+            TillRow { store, code, name: if draw.rng.one_in(4) { Field::Clear } else { name } },
         )
     };
     Some(Command::PutTills { org: draw.org(), mode, rows: vec![row] })
 }
 
 pub fn move_till(draw: &mut Draw<'_>) -> Option<Command> {
-    let (store, till) = draw.dice.nth(draw.org.tills.len(), draw.org.tills.keys())?.clone();
-    let to = draw.dice.nth(draw.org.stores.len(), draw.org.stores.keys())?.clone();
+    let (store, till) = draw.rng.nth(draw.org.tills.len(), draw.org.tills.keys())?.clone();
+    let to = draw.rng.nth(draw.org.stores.len(), draw.org.stores.keys())?.clone();
     Some(Command::MoveTill { org: draw.org(), store, till, to })
 }
 
 /// Suspends what is active, or resumes what isn't.
 pub fn suspend(draw: &mut Draw<'_>) -> Option<Command> {
     let org = draw.org();
-    let (target, active) = match draw.dice.below(9) {
+    let (target, active) = match draw.rng.below(9) {
         0 => (ObjectId::Org(org), draw.org.org.active),
         1 | 2 => {
             let code = draw.store()?;
@@ -134,16 +134,16 @@ pub fn suspend(draw: &mut Draw<'_>) -> Option<Command> {
             (ObjectId::Store(org, code), active)
         }
         3 | 4 => {
-            let till = draw.dice.nth(draw.org.tills.len(), draw.org.tills.values())?;
+            let till = draw.rng.nth(draw.org.tills.len(), draw.org.tills.values())?;
             (ObjectId::Till(org, till.store.clone(), till.code.clone()), till.active)
         }
         5 | 6 => {
-            let user = draw.dice.nth(draw.org.users.len(), draw.org.users.values())?;
+            let user = draw.rng.nth(draw.org.users.len(), draw.org.users.values())?;
             (ObjectId::User(org, user.id.clone()), user.active)
         }
         _application => {
             let application =
-                draw.dice.nth(draw.org.applications.len(), draw.org.applications.values())?;
+                draw.rng.nth(draw.org.applications.len(), draw.org.applications.values())?;
             (ObjectId::Application(org, application.id.clone()), application.active)
         }
     };
@@ -154,7 +154,7 @@ pub fn suspend_stores(draw: &mut Draw<'_>) -> Option<Command> {
     Some(Command::SetStoresActive {
         org: draw.org(),
         stores: draw.stores(20),
-        active: draw.dice.one_in(2),
+        active: draw.rng.one_in(2),
     })
 }
 
@@ -162,33 +162,33 @@ pub fn suspend_stores(draw: &mut Draw<'_>) -> Option<Command> {
 /// object.
 pub fn remove(draw: &mut Draw<'_>) -> Option<Command> {
     let org = draw.org();
-    let target = match draw.dice.below(4) {
+    let target = match draw.rng.below(4) {
         0 => {
-            ObjectId::Zone(org, draw.dice.nth(draw.org.zones.len(), draw.org.zones.keys())?.clone())
+            ObjectId::Zone(org, draw.rng.nth(draw.org.zones.len(), draw.org.zones.keys())?.clone())
         }
         1 => ObjectId::Concept(
             org,
-            draw.dice.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone(),
+            draw.rng.nth(draw.org.concepts.len(), draw.org.concepts.keys())?.clone(),
         ),
         2 => ObjectId::Endpoint(
             org,
-            draw.dice.nth(draw.org.endpoints.len(), draw.org.endpoints.keys())?.clone(),
+            draw.rng.nth(draw.org.endpoints.len(), draw.org.endpoints.keys())?.clone(),
         ),
         _resource => ObjectId::Resource(
             org,
-            draw.dice.nth(draw.org.resources.len(), draw.org.resources.keys())?.clone(),
+            draw.rng.nth(draw.org.resources.len(), draw.org.resources.keys())?.clone(),
         ),
     };
     // With `force`, a zone or a concept is also removed from the assignments that name it.
-    Some(Command::Remove { target, force: draw.dice.one_in(2) })
+    Some(Command::Remove { target, force: draw.rng.one_in(2) })
 }
 
 /// Edits an endpoint's level, class, name, scopes or permissions, or whether it is about one
 /// instance.
 pub fn endpoint(draw: &mut Draw<'_>) -> Option<Command> {
-    let endpoint = draw.dice.nth(draw.org.endpoints.len(), draw.org.endpoints.values())?;
+    let endpoint = draw.rng.nth(draw.org.endpoints.len(), draw.org.endpoints.values())?;
     let mut row = EndpointRow::new(endpoint.method.clone(), endpoint.template.clone());
-    match draw.dice.below(6) {
+    match draw.rng.below(6) {
         0 => {
             row.level = Some(if endpoint.level == Level::Read { Level::Write } else { Level::Read })
         }
@@ -199,21 +199,21 @@ pub fn endpoint(draw: &mut Draw<'_>) -> Option<Command> {
         2 => row.name = Field::To(draw.name("Endpoint")),
         3 => {
             row.scopes =
-                draw.dice.choose(&draw.state.platform.scopes).map_or(Field::Clear, |scope| {
+                draw.rng.choose(&draw.state.platform.scopes).map_or(Field::Clear, |scope| {
                     Field::To(vec![scope.id.clone(), id("retailer.stock")])
                 });
-            row.all_scopes = Some(draw.dice.one_in(2));
+            row.all_scopes = Some(draw.rng.one_in(2));
         }
         4 => {
-            let module = draw.dice.choose(&draw.state.platform.modules)?;
-            row.permissions = if draw.dice.one_in(3) {
+            let module = draw.rng.choose(&draw.state.platform.modules)?;
+            row.permissions = if draw.rng.one_in(3) {
                 Field::Clear
             } else {
                 Field::To(vec![Permission { module: module.id.clone(), action: Action::View }])
             };
-            row.open = Some(draw.dice.one_in(3));
+            row.open = Some(draw.rng.one_in(3));
         }
-        _instance => row.instance = Some(draw.dice.one_in(2)),
+        _instance => row.instance = Some(draw.rng.one_in(2)),
     }
     Some(Command::PutEndpoints { org: draw.org(), mode: PutMode::Edit, rows: vec![row] })
 }
@@ -221,7 +221,7 @@ pub fn endpoint(draw: &mut Draw<'_>) -> Option<Command> {
 /// Creates a resource by itself, or imports endpoints that create it, in some cases with a scope.
 pub fn new_endpoint(draw: &mut Draw<'_>) -> Option<Command> {
     let resource: ResourceId = draw.name("Resource of");
-    if draw.dice.one_in(3) {
+    if draw.rng.one_in(3) {
         return Some(Command::CreateResource {
             org: draw.org(),
             id: resource,
@@ -233,7 +233,7 @@ pub fn new_endpoint(draw: &mut Draw<'_>) -> Option<Command> {
         ("DELETE", format!("/v3/n{}/{{id}}", draw.number)),
     ];
     let scopes =
-        if draw.dice.one_in(3) { Field::To(vec![draw.fresh("retailer.new")]) } else { Field::Keep };
+        if draw.rng.one_in(3) { Field::To(vec![draw.fresh("retailer.new")]) } else { Field::Keep };
     let rows = paths.map(|(method, path)| EndpointRow {
         resource: Field::To(resource.clone()),
         scopes: scopes.clone(),

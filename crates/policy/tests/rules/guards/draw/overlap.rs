@@ -24,7 +24,7 @@ pub(super) fn next(draw: &mut Draw<'_>) -> Option<Sent> {
     let user = users[(draw.number / ROUND) as usize % users.len()];
     let is_approval_required = draw.world.acme_state().approval_required();
     match draw.number % ROUND {
-        0 if draw.dice.one_in(3) => Some(draw.by_person(|it| it.loan_at_home(user))),
+        0 if draw.rng.one_in(3) => Some(draw.by_person(|it| it.loan_at_home(user))),
         0 => Some(draw.by_person(|it| it.new_set(user, &it.held_by(user)))),
         3 | 4 => Some(draw.by_person(|it| it.edit_of(user))),
         1 | 2 => Some(draw.deferral_of(user)),
@@ -36,7 +36,7 @@ pub(super) fn next(draw: &mut Draw<'_>) -> Option<Sent> {
             let approval = approve(*latest);
             Some(draw.by_person(|_| approval))
         }
-        19 if draw.dice.one_in(3) => Some((operator(), approval(true))),
+        19 if draw.rng.one_in(3) => Some((operator(), approval(true))),
         _ => None,
     }
 }
@@ -45,10 +45,10 @@ impl Draw<'_> {
     fn deferral_of(&mut self, user: &str) -> Sent {
         // What a reassignment does depends on the user's other assignments.
         let change =
-            if self.dice.one_in(2) { self.reassignment_of(user) } else { self.edit_of(user) };
+            if self.rng.one_in(2) { self.reassignment_of(user) } else { self.edit_of(user) };
         // Anyone can make a request, so a random sender would rarely make an ordinary proposal.
         let author = self.sender_of(&change);
-        match self.dice.below(6) {
+        match self.rng.below(6) {
             0 => (by(&self.user_credential()), propose(change)),
             1 | 2 => (author, propose(change)),
             3 | 4 => (author, schedules::at(self.soon(), change)),
@@ -61,18 +61,18 @@ impl Draw<'_> {
         let proposals = self.world.acme_state().proposals.keys();
         let latest = Vec::from_iter(proposals.rev().take(2).copied());
         let has_schedule = self.world.state.next_schedule().is_some();
-        if has_schedule && (latest.is_empty() || self.dice.one_in(2)) {
+        if has_schedule && (latest.is_empty() || self.rng.one_in(2)) {
             return Some(self.run());
         }
 
-        let proposal = *self.dice.choose(&latest)?;
+        let proposal = *self.rng.choose(&latest)?;
         Some(self.by_person(|_| approve(proposal)))
     }
 
     /// A change of a user's assignments or places, often of one that the user has.
     fn edit_of(&mut self, user: &str) -> Command {
         let held = self.held_by(user);
-        match self.dice.below(16) {
+        match self.rng.below(16) {
             0..=4 => self.edit_of_held_set(user, &held),
             5 | 6 => self.new_set(user, &held),
             7 | 8 => self.membership(user, &held),
@@ -84,9 +84,9 @@ impl Draw<'_> {
     }
 
     fn edit_of_held_set(&mut self, user: &str, held: &UserMore) -> Command {
-        let Some(grant) = self.dice.choose(&held.sets) else { return self.new_set(user, held) };
-        let place = self.dice.choose(&grant.places).cloned();
-        let verb = verb(self.dice);
+        let Some(grant) = self.rng.choose(&held.sets) else { return self.new_set(user, held) };
+        let place = self.rng.choose(&grant.places).cloned();
+        let verb = verb(self.rng);
         let periods = [(); 3].map(|()| self.period_for(verb));
         let bounds = periods.into_iter().find(|it| *it != grant.bounds).unwrap_or_default();
         let set = Assign { bounds, ..Assign::new(grant.set.as_str()).at(Vec::from_iter(place)) };
@@ -94,24 +94,24 @@ impl Draw<'_> {
     }
 
     fn new_set(&mut self, user: &str, held: &UserMore) -> Command {
-        let own = self.dice.choose(&held.places).filter(|_| !self.dice.one_in(4));
+        let own = self.rng.choose(&held.places).filter(|_| !self.rng.one_in(4));
         let place = own.cloned().unwrap_or_else(|| self.place());
         let bounds = self.period();
-        let set = Assign { bounds, ..Assign::new(some(self.dice, &SETS)).at(vec![place]) };
+        let set = Assign { bounds, ..Assign::new(some(self.rng, &SETS)).at(vec![place]) };
         assign_set(user, Verb::Add, set)
     }
 
     /// A placed membership that a move of the user can take along.
     fn loan_at_home(&mut self, user: &str) -> Command {
         let held = self.held_by(user);
-        let place = self.dice.choose(&held.places).cloned().unwrap_or_else(|| self.place());
+        let place = self.rng.choose(&held.places).cloned().unwrap_or_else(|| self.place());
         loan(user, "cashiers", &place.to_string(), self.period())
     }
 
     fn membership(&mut self, user: &str, held: &UserMore) -> Command {
-        let own = self.dice.choose(&held.groups).filter(|_| self.dice.one_in(2));
-        let group = own.map_or_else(|| some(self.dice, &GROUPS), |it| it.group.as_str());
-        let verb = if own.is_some() && self.dice.one_in(2) { Verb::Remove } else { Verb::Add };
+        let own = self.rng.choose(&held.groups).filter(|_| self.rng.one_in(2));
+        let group = own.map_or_else(|| some(self.rng, &GROUPS), |it| it.group.as_str());
+        let verb = if own.is_some() && self.rng.one_in(2) { Verb::Remove } else { Verb::Add };
         Command::AssignMembers {
             org: id("acme"),
             group: group.into(),
@@ -124,7 +124,7 @@ impl Draw<'_> {
 
     fn own_places(&mut self, user: &str, held: &UserMore) -> Command {
         let mut places = held.places.clone();
-        places.retain(|_| !self.dice.one_in(3));
+        places.retain(|_| !self.rng.one_in(3));
         places.push(self.place());
         let row = UserRow { places: Field::To(places), ..UserRow::new(id(user)) };
         put_users(PutMode::Edit, vec![row])
@@ -135,7 +135,7 @@ impl Draw<'_> {
     }
 
     fn place(&mut self) -> Place {
-        id(some(self.dice, &PLACES))
+        id(some(self.rng, &PLACES))
     }
 
     fn period_for(&mut self, verb: Verb) -> Bounds {

@@ -24,31 +24,31 @@ const TESTS: [&[&str]; 4] = [
 impl Draw<'_> {
     /// A change that can be deferred.
     pub(super) fn retail_change(&mut self) -> Command {
-        match self.dice.below(9) {
+        match self.rng.below(9) {
             0 | 1 => self.rule(),
             2 => self.hours(),
             3 => self.may_assign(),
             4 => self.time_zone(),
             5 => self.attachment_edit(),
-            6 => chain::staff(self.staff_group(), verb(self.dice), &[self.user()]),
+            6 => chain::staff(self.staff_group(), verb(self.rng), &[self.user()]),
             _ => self.loan(),
         }
     }
 
     pub(super) fn rule(&mut self) -> Command {
-        let name = some(self.dice, &RULES);
-        match self.dice.below(8) {
+        let name = some(self.rng, &RULES);
+        match self.rng.below(8) {
             0 => chain::remove_rule(name),
-            1 | 2 => chain::rule_except(name, &[some(self.dice, &PLACES[1..])]),
+            1 | 2 => chain::rule_except(name, &[some(self.rng, &PLACES[1..])]),
             3 => {
                 let group = Some(self.staff_group().into());
                 chain::edit_rule(name, RuleEdit { group, ..RuleEdit::default() })
             }
             _ => {
-                let action = some(self.dice, &["refund/issue", "refund/issue", "order/update"]);
-                let tests = TESTS[self.dice.below(TESTS.len())];
+                let action = some(self.rng, &["refund/issue", "refund/issue", "order/update"]);
+                let tests = TESTS[self.rng.below(TESTS.len())];
                 let terms = chain::terms(self.staff_group(), action, tests);
-                let terms = RuleTerms { at: at(self.dice), bounds: self.period(), ..terms };
+                let terms = RuleTerms { at: at(self.rng), bounds: self.period(), ..terms };
                 chain::set_rule(name, terms)
             }
         }
@@ -58,10 +58,10 @@ impl Draw<'_> {
     pub(super) fn hours(&mut self) -> Command {
         const DATE: &str = "2025-06-22";
 
-        let place = some(self.dice, &PLACES);
-        let window = some(self.dice, &["08:00-12:00", "08:00-20:00"]);
-        match self.dice.below(6) {
-            0 => chain::remove_hours(place, self.dice.one_in(3).then_some(DATE)),
+        let place = some(self.rng, &PLACES);
+        let window = some(self.rng, &["08:00-12:00", "08:00-20:00"]);
+        match self.rng.below(6) {
+            0 => chain::remove_hours(place, self.rng.one_in(3).then_some(DATE)),
             1 => chain::dated_hours(place, DATE, &[]),
             2 => chain::dated_hours(place, DATE, &[window]),
             _ => chain::weekly_hours(place, &[&format!("Mon-Sun {window}")]),
@@ -69,8 +69,8 @@ impl Draw<'_> {
     }
 
     pub(super) fn may_assign(&mut self) -> Command {
-        let group = if self.dice.one_in(3) { self.group() } else { "managers" };
-        chain::may_assign(group, verb(self.dice), &[self.staff_group()])
+        let group = if self.rng.one_in(3) { self.group() } else { "managers" };
+        chain::may_assign(group, verb(self.rng), &[self.staff_group()])
     }
 
     pub(super) fn loan(&mut self) -> Command {
@@ -82,12 +82,12 @@ impl Draw<'_> {
     pub(super) fn loan_of(&mut self, user: &str) -> Command {
         let held = self.world.acme_state().attachments.placed_memberships(&id(user));
         let held = Vec::from_iter(held.iter().cloned());
-        let Some(old) = self.dice.choose(&held).filter(|_| self.dice.one_in(2)) else {
-            return chain::loan(user, self.staff_group(), some(self.dice, &PLACES), self.period());
+        let Some(old) = self.rng.choose(&held).filter(|_| self.rng.one_in(2)) else {
+            return chain::loan(user, self.staff_group(), some(self.rng, &PLACES), self.period());
         };
 
         let place = old.place.to_string();
-        if self.dice.one_in(2) {
+        if self.rng.one_in(2) {
             chain::end_loan(user, old.group.as_str(), &place)
         } else {
             chain::loan(user, old.group.as_str(), &place, self.period())
@@ -96,14 +96,14 @@ impl Draw<'_> {
 
     /// A manager creates a user, and then invites them and makes them a cashier, in any order.
     pub(super) fn hiring(&mut self) -> Sent {
-        let manager = by(some(self.dice, &["acme-nor", "acme-nor", "acme-adm"]));
+        let manager = by(some(self.rng, &["acme-nor", "acme-nor", "acme-adm"]));
         let user = &format!("hire-{}", self.number / 60);
         if !self.is_active(user) {
             return (manager, self.new_hire(user));
         }
 
         let code = format!("code-{user}");
-        match self.dice.below(6) {
+        match self.rng.below(6) {
             0 | 1 => (manager, invite(user, &code, self.byte(), 4 * HOUR)),
             2 => (by(&code), redeem(&format!("own-{user}"), self.byte())),
             3 => (manager, chain::loan(user, "cashiers", "store:north-2", self.period())),
@@ -115,7 +115,7 @@ impl Draw<'_> {
         let row = user_row(user, &["store:north-1"]);
         let name = format!("{user}@a.example");
         let create = |row| put_users(PutMode::Create, vec![row]);
-        match self.dice.below(5) {
+        match self.rng.below(5) {
             0 => create(UserRow { email: Field::To(name.into()), ..row }),
             1 => compound(vec![create(row)], vec![external(user_id(user), &name)]),
             _ => create(row),
@@ -123,19 +123,19 @@ impl Draw<'_> {
     }
 
     fn time_zone(&mut self) -> Command {
-        let time_zone = Field::To(some(self.dice, &["Europe/London", "Asia/Tokyo"]).into());
-        let row = StoreRow { time_zone, ..StoreRow::new(id(some(self.dice, &STORES))) };
+        let time_zone = Field::To(some(self.rng, &["Europe/London", "Asia/Tokyo"]).into());
+        let row = StoreRow { time_zone, ..StoreRow::new(id(some(self.rng, &STORES))) };
         put_stores(PutMode::Edit, vec![row])
     }
 
     /// Replaces an attachment without its command.
     fn attachment_edit(&mut self) -> Command {
-        let group = id(some(self.dice, &["cashiers", "keepers"]));
-        let edit = if self.dice.one_in(3) {
+        let group = id(some(self.rng, &["cashiers", "keepers"]));
+        let edit = if self.rng.one_in(3) {
             let value = AttachmentValue::MayAssign([group].into());
             AttachmentEdit::Set { target: chain::staff_group_id("managers"), value }
         } else {
-            let place = id(some(self.dice, &PLACES));
+            let place = id(some(self.rng, &PLACES));
             let membership = PlacedMembership { group, place, bounds: self.period() };
             let value = AttachmentValue::PlacedMemberships([membership].into());
             AttachmentEdit::Set { target: user_id(self.user()), value }
@@ -144,7 +144,7 @@ impl Draw<'_> {
     }
 
     fn staff_group(&mut self) -> &'static str {
-        match self.dice.below(6) {
+        match self.rng.below(6) {
             0..=2 => "cashiers",
             3 => "managers",
             _ => self.group(),
