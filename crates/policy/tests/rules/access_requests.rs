@@ -6,8 +6,8 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::version::ClusterVersion;
 
-use crate::maker::{approve, checked, propose, two_owners};
 use crate::people::*;
+use crate::proposals::{approve, checked, propose, two_owners};
 use crate::reassignment::relocate;
 use crate::world::*;
 

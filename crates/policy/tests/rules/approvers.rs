@@ -9,8 +9,8 @@ use bailiwick_policy::report::overview::{Notice, NoticeKind, notices};
 
 use crate::attachments::world;
 use crate::group_sets;
-use crate::maker::{approval, approve, decline};
 use crate::people::*;
+use crate::proposals::{approval, approve, decline};
 use crate::reassignment::relocate;
 use crate::schedules::{HOUR, cancel, close, schedule};
 use crate::temporary_places::hours;

@@ -8,8 +8,8 @@ use bailiwick_policy::report::overview::summarize_change;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 
 use crate::attachments::{compound, external, world};
-use crate::maker::propose;
 use crate::people::*;
+use crate::proposals::propose;
 use crate::world::*;
 
 fn identify_sam_and_sid() -> Command {

@@ -20,8 +20,8 @@ use bailiwick_policy::stored::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored, Tombstone,
 };
 
-use crate::maker::{approval, approve, decline, two_owners};
 use crate::people::*;
+use crate::proposals::{approval, approve, decline, two_owners};
 use crate::world::*;
 
 pub fn world() -> World {

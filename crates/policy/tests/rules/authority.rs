@@ -315,12 +315,18 @@ fn commands() -> Vec<(&'static str, Command)> {
         ),
         ("issuer set", Command::PutIssuer { org: org(), issuer: crate::issuers::issuer("login") }),
         ("issuer remove", Command::RemoveIssuer { org: org(), issuer: id("nope") }),
-        ("propose allocate north-1", crate::maker::propose(allocate(&["north-1"], Some("Admin")))),
-        ("propose allocate south-1", crate::maker::propose(allocate(&["south-1"], Some("Admin")))),
-        ("propose user remove sid", crate::maker::propose(remove(user_id("sid")))),
-        ("approve north-2", crate::maker::approve(WAITING)),
-        ("decline north-2", crate::maker::decline(WAITING)),
-        ("withdraw north-2", crate::maker::withdraw(WAITING)),
+        (
+            "propose allocate north-1",
+            crate::proposals::propose(allocate(&["north-1"], Some("Admin"))),
+        ),
+        (
+            "propose allocate south-1",
+            crate::proposals::propose(allocate(&["south-1"], Some("Admin"))),
+        ),
+        ("propose user remove sid", crate::proposals::propose(remove(user_id("sid")))),
+        ("approve north-2", crate::proposals::approve(WAITING)),
+        ("decline north-2", crate::proposals::decline(WAITING)),
+        ("withdraw north-2", crate::proposals::withdraw(WAITING)),
         ("user invite sam", invite("sam", "sam-code", 79, 60_000)),
         ("user invite sid", invite("sid", "sid-code-2", 79, 60_000)),
         ("login", redeem("acme-sid-2", 80)),
@@ -346,7 +352,7 @@ fn world() -> World {
     let mut world = people();
     world.ok(allocate(&["north-2"], Some("Instore")));
     world.ok(tills(&[("north-1", "t9")]));
-    let proposing = crate::maker::propose(allocate(&["north-2"], Some("Admin")));
+    let proposing = crate::proposals::propose(allocate(&["north-2"], Some("Admin")));
     let now = world.now;
     assert!(world.execute(&envelope(WAITING, by("acme-sam"), now, proposing)).row.is_some());
     world.ok(Command::CreateRole {

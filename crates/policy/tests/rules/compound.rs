@@ -7,8 +7,8 @@ use bailiwick_policy::limits::REQUEST_KEPT_MS;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 
 use crate::attachments::{compound, external, world};
-use crate::maker::{approval, approve, propose, two_owners};
 use crate::people::*;
+use crate::proposals::{approval, approve, propose, two_owners};
 use crate::world::*;
 
 fn hire(user: &str, set: &str) -> Command {

@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::RejectionCode;
 
-use crate::maker::{approve, two_owners};
+use crate::proposals::{approve, two_owners};
 use crate::world::*;
 
 const HOUR: u64 = 3_600_000;

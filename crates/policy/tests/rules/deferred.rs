@@ -16,8 +16,8 @@ use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, world};
 use crate::group_sets::{self, group_sets};
-use crate::maker::{approval, approve, propose};
 use crate::people::*;
+use crate::proposals::{approval, approve, propose};
 use crate::schedules::{HOUR, at, cancel, close, rejection_of_run, run, schedule, stored};
 use crate::sign_ins::{end, node, sign_in, with_issuer};
 use crate::world::*;

@@ -8,8 +8,8 @@ use bailiwick_policy::schedule::ScheduleId;
 
 use crate::attachments::{compound, world};
 use crate::group_sets::{self, carry, enter, members};
-use crate::maker::approve;
 use crate::people::*;
+use crate::proposals::approve;
 use crate::reassignment::{copy, relocate, transfer};
 use crate::schedules::{HOUR, at, rejection_of_run, run, schedule};
 use crate::temporary_places::{enrol, hours, promote};

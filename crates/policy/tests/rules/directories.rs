@@ -13,8 +13,8 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, 
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::compound;
-use crate::maker::{approval, approve};
 use crate::people::*;
+use crate::proposals::{approval, approve};
 use crate::world::*;
 
 /// Creates a directory whose key has the directory's name.

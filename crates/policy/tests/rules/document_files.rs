@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::app::{DAY, HOUR, register, rotate};
 use crate::document::{acme, content};
-use crate::document_beside::{burning, later};
+use crate::document_omissions::{burning, later};
 use crate::people::{assign, people, put_users, typed, user_row};
 use crate::world::*;
 

@@ -18,8 +18,8 @@ use bailiwick_policy::version::ClusterVersion;
 use crate::attachments::{compound, external};
 use crate::credential_terms::{bind, name};
 use crate::directories::{attributes, create_directory, edit, hire};
-use crate::maker::{approval, approve};
 use crate::people::*;
+use crate::proposals::{approval, approve};
 use crate::world::*;
 
 const PERSONAL: [&str; 5] = ["jzeb", "Zebedee", "jane@acme.example", "+441915550123", "00u7jz"];

@@ -7,7 +7,7 @@ use bailiwick_policy::follower::{self, Follower, FollowerKey};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind};
 
-use crate::maker::{approve, checked, two_owners};
+use crate::proposals::{approve, checked, two_owners};
 use crate::world::*;
 
 const KEYS: [&str; 3] = ["shop", "second", "third"];

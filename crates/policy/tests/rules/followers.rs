@@ -20,7 +20,7 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, 
 use serde_json::json;
 
 use crate::conditions::apply;
-use crate::maker::{approve, checked, two_owners};
+use crate::proposals::{approve, checked, two_owners};
 use crate::temporary_places::{advance, hours, promote};
 use crate::world::*;
 

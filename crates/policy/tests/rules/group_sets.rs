@@ -14,8 +14,8 @@ use bailiwick_policy::version::ClusterVersion;
 use bailiwick_policy::whoami::whoami;
 
 use crate::attachments::world;
-use crate::maker::approve;
 use crate::people::*;
+use crate::proposals::approve;
 use crate::world::*;
 
 pub const PROFILE: &str = "Member Care/Customer Profile:edit";

@@ -30,8 +30,8 @@ use bailiwick_testkit::random::SeededRng;
 
 use sha2::{Digest, Sha256};
 
-use crate::maker::{approve, propose};
 use crate::people::*;
+use crate::proposals::{approve, propose};
 use crate::world::*;
 
 pub const USERS: [&str; 8] = ["ann", "adm", "nor", "sam", "sid", "kim", "lee", "max"];

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::app::set_platform;
 use crate::attachments::world;
 use crate::issuers::issuer;
-use crate::maker::{approve, two_owners};
+use crate::proposals::{approve, two_owners};
 use crate::world::*;
 
 fn put(issuer: Issuer) -> Command {

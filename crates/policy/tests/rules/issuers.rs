@@ -295,14 +295,14 @@ fn a_policy_file_has_the_issuers() {
 
 #[test]
 fn an_issuer_can_be_proposed_and_taken_away_at_once() {
-    let mut world = crate::maker::checked();
+    let mut world = crate::proposals::checked();
     assert_eq!(
         world.rejection_as(by("acme-ann"), put(issuer("login"))).code,
         RejectionCode::ApprovalRequired
     );
     let proposal = world.proposed("acme-ann", put(issuer("login")));
     assert!(matches!(
-        world.try_as(by("acme-bob"), crate::maker::approve(proposal)).outcome,
+        world.try_as(by("acme-bob"), crate::proposals::approve(proposal)).outcome,
         Outcome::Committed { .. }
     ));
     world.ok_as(by("acme-ann"), Command::RemoveIssuer { org: id("acme"), issuer: id("login") });

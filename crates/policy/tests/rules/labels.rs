@@ -11,8 +11,8 @@ use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::stored::AttachmentEdit;
 
 use crate::attachments::{compound, world};
-use crate::maker::{approve, two_owners};
 use crate::people::*;
+use crate::proposals::{approve, two_owners};
 use crate::world::*;
 
 pub fn label(store: &str, edits: &[&str]) -> AttachmentEdit {

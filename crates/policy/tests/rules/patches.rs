@@ -16,8 +16,8 @@ use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::issuers::issuer;
-use crate::maker::{approve, propose, two_owners};
 use crate::people::*;
+use crate::proposals::{approve, propose, two_owners};
 use crate::schedules::{HOUR, at, run};
 use crate::world::*;
 
@@ -50,7 +50,7 @@ fn assert_merges(setup: &[Command], proposed: Command, later: Command, expected:
     let (mut world, proposal) = pending(setup, proposed, later);
     let mut direct = world.clone();
     direct.ok(expected);
-    direct.ok_as(by("acme-ann"), crate::maker::withdraw(proposal));
+    direct.ok_as(by("acme-ann"), crate::proposals::withdraw(proposal));
     let now = Tick(world.now + 1_000);
     let previewed = preview(&world.state, &by("acme-bob"), &[approve(proposal)], now, false);
     let executed = world.try_as(by("acme-bob"), approve(proposal));

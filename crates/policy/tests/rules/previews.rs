@@ -20,7 +20,7 @@ use proptest::sample::select;
 use crate::ac::*;
 use crate::app::{DAY, HOUR, break_glass, create_role, register, rotate};
 use crate::document::difference;
-use crate::maker::{approve, propose};
+use crate::proposals::{approve, propose};
 use crate::sequences;
 use crate::world::*;
 

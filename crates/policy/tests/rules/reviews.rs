@@ -22,8 +22,8 @@ use bailiwick_policy::version::ClusterVersion;
 use crate::attachments::{compound, world};
 use crate::directories::{create_directory, link};
 use crate::group_sets::{carry, enter, group_id};
-use crate::maker::{approval, approve};
 use crate::people::*;
+use crate::proposals::{approval, approve};
 use crate::world::*;
 
 const DESK_OF_SAM: &str = "sam/permission-set:desk";

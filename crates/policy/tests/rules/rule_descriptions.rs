@@ -17,8 +17,8 @@ use bailiwick_policy::report::whoami::whoami;
 use bailiwick_policy::selector::UserSelector;
 
 use crate::chain::*;
-use crate::maker::propose;
 use crate::people::{CARE, create_set, forced, places, set_id};
+use crate::proposals::propose;
 use crate::world::*;
 
 fn refund(name: &str, test: &str) -> Command {

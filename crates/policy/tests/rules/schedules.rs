@@ -21,8 +21,8 @@ use bailiwick_policy::stored::{Delta, RecordId};
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, world};
-use crate::maker::{approval, approve, propose};
 use crate::people::*;
+use crate::proposals::{approval, approve, propose};
 use crate::reassignment::copy;
 use crate::world::*;
 

@@ -6,8 +6,8 @@ use bailiwick_policy::report::matrix::{MatrixQuery, Span, Viewpoint, matrix};
 use bailiwick_policy::selector::{Selector, select_stores};
 
 use crate::labels::labelled;
-use crate::maker::two_owners;
 use crate::people::zone_id;
+use crate::proposals::two_owners;
 use crate::world::*;
 
 const STORES: List =

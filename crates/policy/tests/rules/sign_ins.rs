@@ -15,8 +15,8 @@ use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::compound;
 use crate::issuers::issuer;
-use crate::maker::{approval, approve, propose, two_owners};
 use crate::people::invite;
+use crate::proposals::{approval, approve, propose, two_owners};
 use crate::world::*;
 
 const MINUTE: u64 = 60_000;

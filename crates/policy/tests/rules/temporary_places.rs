@@ -17,8 +17,8 @@ use crate::attachments::world;
 use crate::directories::{self, create_directory, link};
 use crate::document::difference;
 use crate::group_sets::{PROFILE, at, carry, group_id, leave, until};
-use crate::maker::{approval, approve};
 use crate::people::*;
+use crate::proposals::{approval, approve};
 use crate::world::*;
 
 pub const HOUR: u64 = 3_600_000;

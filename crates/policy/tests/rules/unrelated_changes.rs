@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::attachments::{compound, world};
 use crate::conditions::apply;
-use crate::maker::approve;
+use crate::proposals::approve;
 use crate::schedules::{HOUR, at, run, schedule};
 use crate::world::*;
 

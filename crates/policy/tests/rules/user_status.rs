@@ -9,8 +9,8 @@ use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, world};
 use crate::directories::{create_directory, edit, link, unlink};
-use crate::maker::{approval, approve};
 use crate::people::*;
+use crate::proposals::{approval, approve};
 use crate::world::*;
 
 fn set_active(users: &[&str], active: bool) -> Command {

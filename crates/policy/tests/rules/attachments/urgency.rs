@@ -10,8 +10,8 @@ use serde_json::{Value as Json, json};
 
 use super::{compound, external, world};
 use crate::conditions::apply;
-use crate::maker::{approve, propose};
 use crate::people::*;
+use crate::proposals::{approve, propose};
 use crate::world::*;
 
 fn urgency(world: &World, command: &Command) -> Urgency {

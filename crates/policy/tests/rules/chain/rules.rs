@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::*;
 use crate::conditions::apply;
-use crate::maker::approve;
 use crate::people::{forced, give};
+use crate::proposals::approve;
 
 const UP_TO_50: &[&str] = &["resource.amount in 0..50"];
 const AT_YORK: &str = "kim refund/issue store:york resource.amount=50";

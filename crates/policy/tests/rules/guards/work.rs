@@ -6,7 +6,7 @@ use bailiwick_policy::schedule::{ScheduleId, ScheduleStatus};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, RecordId};
 
-use crate::maker::approve;
+use crate::proposals::approve;
 use crate::schedules::run;
 use crate::world::*;
 

@@ -9,7 +9,7 @@ use crate::attachments::compound;
 use crate::chain::*;
 use crate::deferred::rename_user_group;
 use crate::deferred_assignments::assert_conflicts;
-use crate::maker::{approval, approve};
+use crate::proposals::{approval, approve};
 use crate::reassignment::{relocate, transfer};
 use crate::schedules::{run, schedule};
 use crate::world::*;

@@ -12,8 +12,8 @@ use super::{DEAL, NICE, YORK, accept, as_undo, attach, credential_for, refunds, 
 use super::{till_rule, undo_with, world};
 use crate::attachments::compound;
 use crate::chain::*;
-use crate::maker::propose;
 use crate::people::{forced, zone_id};
+use crate::proposals::propose;
 use crate::schedules;
 use crate::world::*;
 

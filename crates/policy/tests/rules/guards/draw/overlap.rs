@@ -10,8 +10,8 @@ use bailiwick_policy::place::{Bounds, Place};
 use super::{Draw, Sent};
 use crate::chain::loan;
 use crate::histories::{GROUPS, PLACES, SETS, USERS, some, verb};
-use crate::maker::{approval, approve, propose};
 use crate::people::put_users;
+use crate::proposals::{approval, approve, propose};
 use crate::schedules;
 use crate::world::{by, id, operator};
 

@@ -15,8 +15,8 @@ use bailiwick_policy::stored::{Delta, Stored};
 use proptest::prelude::*;
 
 use crate::app::set_platform;
-use crate::maker::{approval, approve, two_owners};
 use crate::people::*;
+use crate::proposals::{approval, approve, two_owners};
 use crate::sequences::{USERS, play, steps};
 use crate::world::*;
 
