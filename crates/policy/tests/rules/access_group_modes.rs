@@ -20,7 +20,7 @@ fn except(endpoints: &[&str]) -> Narrow {
 
 /// The decision on `SUBJECT METHOD PATH` in acme. The reference and the index must agree.
 #[track_caller]
-fn decided(world: &World, line: &str) -> Decision {
+fn decide_call(world: &World, line: &str) -> Decision {
     let words: Vec<&str> = line.split(' ').collect();
     let subject = Subject::parse(words[0]).expect("a subject");
     let request = Request::call("acme", subject, words[1], words[2]);
@@ -42,21 +42,24 @@ fn kiosk() -> World {
 fn ag_6_a_cell_admits_only_what_it_names() {
     let mut world = kiosk();
     world.ok(narrowed("Kiosk", "Customer", "RW", only(&["GET /v2/customers"])));
-    assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers").reason, Reason::PermitGroup);
     assert_eq!(
-        decided(&world, "till:north-1/t1 POST /v2/customers").reason,
+        decide_call(&world, "till:north-1/t1 GET /v2/customers").reason,
+        Reason::PermitGroup
+    );
+    assert_eq!(
+        decide_call(&world, "till:north-1/t1 POST /v2/customers").reason,
         Reason::EndpointExcluded
     );
     // An endpoint that is added later isn't among the named ones.
     world.ok(endpoints(&[("GET", "/v2/customers/{id}", "Customer", Class::Data)]));
     assert_eq!(
-        decided(&world, "till:north-1/t1 GET /v2/customers/7").reason,
+        decide_call(&world, "till:north-1/t1 GET /v2/customers/7").reason,
         Reason::EndpointExcluded
     );
     // Narrowing a cell affects no other cell.
-    assert_eq!(decided(&world, "till:north-1/t1 POST /v2/points").reason, Reason::PermitGroup);
+    assert_eq!(decide_call(&world, "till:north-1/t1 POST /v2/points").reason, Reason::PermitGroup);
     assert_eq!(
-        decided(&world, "till:north-2/t1 POST /v2/customers").reason,
+        decide_call(&world, "till:north-2/t1 POST /v2/customers").reason,
         Reason::PermitDefaultGroup
     );
 }
@@ -65,16 +68,25 @@ fn ag_6_a_cell_admits_only_what_it_names() {
 fn ag_6_a_cell_admits_all_but_what_it_names() {
     let mut world = kiosk();
     world.ok(narrowed("Kiosk", "Customer", "RW", except(&["POST /v2/customers"])));
-    assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers").reason, Reason::PermitGroup);
     assert_eq!(
-        decided(&world, "till:north-1/t1 POST /v2/customers").reason,
+        decide_call(&world, "till:north-1/t1 GET /v2/customers").reason,
+        Reason::PermitGroup
+    );
+    assert_eq!(
+        decide_call(&world, "till:north-1/t1 POST /v2/customers").reason,
         Reason::EndpointExcluded
     );
     world.ok(endpoints(&[("GET", "/v2/customers/{id}", "Customer", Class::Data)]));
-    assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers/7").reason, Reason::PermitGroup);
+    assert_eq!(
+        decide_call(&world, "till:north-1/t1 GET /v2/customers/7").reason,
+        Reason::PermitGroup
+    );
     // A missing level is the reason, whether the cell is narrowed or not.
     world.ok(edit_group("Kiosk", &[("Customer", "R")]));
-    assert_eq!(decided(&world, "till:north-1/t1 POST /v2/customers").reason, Reason::NeedsWrite);
+    assert_eq!(
+        decide_call(&world, "till:north-1/t1 POST /v2/customers").reason,
+        Reason::NeedsWrite
+    );
 }
 
 #[test]
@@ -136,12 +148,15 @@ fn ag_6_a_cell_is_narrowed_by_its_own_endpoints() {
     let endpoint = ObjectId::Endpoint(id("acme"), id("GET /v2/customers"));
     world.ok(remove(endpoint));
     assert_eq!(
-        decided(&world, "till:north-1/t1 POST /v2/customers").reason,
+        decide_call(&world, "till:north-1/t1 POST /v2/customers").reason,
         Reason::EndpointExcluded
     );
     world.ok(narrowed("Kiosk", "Customer", "R", only(&["GET /v2/customers"])));
     world.ok(endpoints(&[("GET", "/v2/customers", "Customer", Class::Data)]));
-    assert_eq!(decided(&world, "till:north-1/t1 GET /v2/customers").reason, Reason::PermitGroup);
+    assert_eq!(
+        decide_call(&world, "till:north-1/t1 GET /v2/customers").reason,
+        Reason::PermitGroup
+    );
 }
 
 #[test]
@@ -224,7 +239,8 @@ fn ag_33_what_an_observing_group_would_deny_is_permitted_and_marked() {
         observe,
     };
     world.ok(observe(true));
-    let would = |line: &str| (decided(&world, line).reason, decided(&world, line).would_deny);
+    let would =
+        |line: &str| (decide_call(&world, line).reason, decide_call(&world, line).would_deny);
     assert_eq!(would("till:north-1/t1 GET /v2/customers"), (Reason::PermitGroup, None));
     assert_eq!(
         would("till:north-1/t1 GET /v2/stores"),
@@ -242,20 +258,20 @@ fn ag_33_what_an_observing_group_would_deny_is_permitted_and_marked() {
     assert_eq!(would("till:north-1/t1 GET /nowhere"), (Reason::EndpointUnknown, None));
     assert_eq!(would("till:north-1/t9 GET /v2/stores"), (Reason::TillUnknown, None));
     world.ok(observe(false));
-    assert_eq!(decided(&world, "till:north-1/t1 GET /v2/stores").reason, Reason::ResourceNone);
+    assert_eq!(decide_call(&world, "till:north-1/t1 GET /v2/stores").reason, Reason::ResourceNone);
 }
 
 #[test]
 fn ag_33_a_default_observes_for_those_who_inherit_it() {
     let mut world = kiosk();
     world.ok(Command::SetDefault { org: id("acme"), group: Some("Kiosk".into()), observe: true });
-    let inherits = decided(&world, "till:north-2/t1 GET /v2/stores");
+    let inherits = decide_call(&world, "till:north-2/t1 GET /v2/stores");
     assert_eq!(
         (inherits.reason, inherits.would_deny),
         (Reason::PermitDefaultGroup, Some(Reason::ResourceNone))
     );
     assert_eq!(
-        decided(&world, "till:north-1/t1 GET /v2/stores").verdict(),
+        decide_call(&world, "till:north-1/t1 GET /v2/stores").verdict(),
         Verdict::Deny,
         "its own group doesn't"
     );

@@ -7,7 +7,7 @@ use bailiwick_policy::preview::preview;
 use bailiwick_policy::version::ClusterVersion;
 
 use crate::people::*;
-use crate::proposals::{approve, checked, propose, two_owners};
+use crate::proposals::{approve, propose, two_owners, two_owners_with_approval};
 use crate::reassignment::relocate;
 use crate::world::*;
 
@@ -43,7 +43,7 @@ fn a_request_is_made_with_the_rights_of_its_approver() {
 
 #[test]
 fn a_request_does_not_count_as_the_second_person() {
-    let mut world = at_v3(checked());
+    let mut world = at_v3(two_owners_with_approval());
     let request = world.proposed("acme-sid", desk_for_sid());
     world.ok_as(by("acme-ann"), approve(request));
     assert!(!has_desk(&world));
@@ -85,7 +85,7 @@ fn a_credential_cannot_be_requested_nor_anything_before_version_3() {
 
 #[test]
 fn requests_have_a_quota_of_their_own() {
-    let mut world = at_v3(checked());
+    let mut world = at_v3(two_owners_with_approval());
     let request = || allocate(&["north-1"], Some("Admin"));
     for _ in 0..PROPOSALS_OF_ONE_MAX {
         world.proposed("acme-nor", request());

@@ -10,7 +10,7 @@ use bailiwick_policy::report::overview::{Notice, NoticeKind, notices};
 use crate::attachments::world;
 use crate::group_sets;
 use crate::people::*;
-use crate::proposals::{approval, approve, decline};
+use crate::proposals::{approve, decline, require_approval};
 use crate::reassignment::relocate;
 use crate::schedules::{HOUR, cancel, close, schedule};
 use crate::temporary_places::hours;
@@ -52,7 +52,7 @@ fn asked(world: &World) -> Vec<String> {
 #[test]
 fn both_approvers_of_a_request_see_its_effect() {
     let mut world = world();
-    world.ok(approval(true));
+    world.ok(require_approval(true));
     let request = world.proposed("acme-sam", relocate("sam", "zone:North", "zone:South"));
 
     let first = previewed(&world, "acme-ann", approve(request));

@@ -21,7 +21,7 @@ use bailiwick_policy::stored::{
 };
 
 use crate::people::*;
-use crate::proposals::{approval, approve, decline, two_owners};
+use crate::proposals::{approve, decline, require_approval, two_owners};
 use crate::world::*;
 
 pub fn world() -> World {
@@ -377,7 +377,7 @@ fn a_service_account_proposes_but_never_reviews() {
     let mut world = world();
     world.ok(set(user_id("bob"), AttachmentValue::ServiceAccount));
     assert_eq!(world.acme_state().users["bob"].user_type, UserType::Owner);
-    assert_eq!(world.no(approval(true)), RejectionCode::ApproversRequired);
+    assert_eq!(world.no(require_approval(true)), RejectionCode::ApproversRequired);
     let unmark = clear(user_id("bob"), AttachmentKind::ServiceAccount);
     assert_eq!(world.rejection_as(by("acme-bob"), unmark).code, RejectionCode::Forbidden);
 

@@ -14,14 +14,14 @@ use crate::people::*;
 use crate::world::*;
 
 /// The objects that a credential sees in an entry, and whether it sees the reason.
-fn seen(world: &World, credential: &str, row: &AuditRow) -> Option<(String, bool)> {
+fn visible_objects(world: &World, credential: &str, row: &AuditRow) -> Option<(String, bool)> {
     let row = AuditRow { reason: Some("for the summer".into()), ..row.clone() };
     let part = audit_part(&world.viewer(credential), &world.state, row)?;
     let ids: Vec<_> = part.changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect();
     Some((ids.join(" "), part.reason.is_some()))
 }
 
-fn moved(store: &str, zone: &str) -> Command {
+fn move_store(store: &str, zone: &str) -> Command {
     let row = StoreRow { zone: Field::To(id(zone)), ..StoreRow::new(id(store)) };
     put_stores(PutMode::Edit, vec![row])
 }
@@ -39,15 +39,18 @@ fn an_admin_sees_the_changes_to_their_own_users_and_stores() {
     let removed = world.ok_row(forced(store_id("north-2")));
 
     let part = |objects: &str, reason| Some((objects.to_owned(), reason));
-    assert_eq!(seen(&world, "acme-nor", &own), part("store:north-1", true));
-    assert_eq!(seen(&world, "acme-nor", &both), part("store:north-1", false));
-    assert_eq!(seen(&world, "acme-nor", &own_user), part("user:sam", true));
-    assert_eq!(seen(&world, "acme-nor", &removed), part("till:north-2/t1 store:north-2", true));
+    assert_eq!(visible_objects(&world, "acme-nor", &own), part("store:north-1", true));
+    assert_eq!(visible_objects(&world, "acme-nor", &both), part("store:north-1", false));
+    assert_eq!(visible_objects(&world, "acme-nor", &own_user), part("user:sam", true));
+    assert_eq!(
+        visible_objects(&world, "acme-nor", &removed),
+        part("till:north-2/t1 store:north-2", true)
+    );
     for hidden in [&other, &other_user, &other_admin, &group] {
-        assert_eq!(seen(&world, "acme-nor", hidden), None, "{}", hidden.command);
+        assert_eq!(visible_objects(&world, "acme-nor", hidden), None, "{}", hidden.command);
     }
     for credential in ["acme-sam", "acme-sid", "acme-gate", "beta-ann", "erp-key"] {
-        assert_eq!(seen(&world, credential, &own_user), None, "{credential}");
+        assert_eq!(visible_objects(&world, credential, &own_user), None, "{credential}");
     }
     assert_eq!(visible_part(&world.viewer("acme-nor"), &world.state, own), None);
 }
@@ -57,13 +60,13 @@ fn an_admin_sees_nothing_of_a_store_while_it_belongs_to_another_zone() {
     let mut world = people();
     let before_leaving = world.ok_row(allocate(&["north-1"], Some("Admin")));
     let before_joining = world.ok_row(allocate(&["south-1"], Some("Admin")));
-    let leaves = world.ok_row(moved("north-1", "South"));
-    let joins = world.ok_row(moved("south-1", "North"));
+    let leaves = world.ok_row(move_store("north-1", "South"));
+    let joins = world.ok_row(move_store("south-1", "North"));
     for hidden in [&before_leaving, &before_joining, &leaves, &joins] {
-        assert_eq!(seen(&world, "acme-nor", hidden), None, "{}", hidden.revision);
+        assert_eq!(visible_objects(&world, "acme-nor", hidden), None, "{}", hidden.revision);
     }
     let after_joining = world.ok_row(allocate(&["south-1"], None));
-    assert!(seen(&world, "acme-nor", &after_joining).is_some());
+    assert!(visible_objects(&world, "acme-nor", &after_joining).is_some());
 }
 
 #[test]

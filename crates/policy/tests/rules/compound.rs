@@ -8,7 +8,7 @@ use bailiwick_policy::outcome::{Outcome, RejectionCode};
 
 use crate::attachments::{compound, external, world};
 use crate::people::*;
-use crate::proposals::{approval, approve, propose, two_owners};
+use crate::proposals::{approve, propose, require_approval, two_owners};
 use crate::world::*;
 
 fn hire(user: &str, set: &str) -> Command {
@@ -75,7 +75,7 @@ fn only_plain_changes_of_the_organisation_can_be_combined() {
 #[test]
 fn a_compound_change_needs_approval_and_keeps_later_changes() {
     let mut world = world();
-    world.ok(approval(true));
+    world.ok(require_approval(true));
     let rename = put_users(
         PutMode::Edit,
         vec![UserRow { name: Some(id("Renamed")), ..user_row("sam", &["zone:North"]) }],
@@ -152,7 +152,7 @@ fn a_key_is_free_after_a_conflict_and_after_its_outcome_expires() {
 #[test]
 fn a_key_does_not_change_what_needs_approval() {
     let mut world = world();
-    world.ok(approval(true));
+    world.ok(require_approval(true));
     world.ok_as(by("acme-ann"), keyed("1", "", revoke("acme-sam")));
     assert_eq!(world.no(keyed("2", "", stores(&["one"]))), RejectionCode::ApprovalRequired);
     world.ok_as(by("acme-ann"), keyed("3", "", propose(stores(&["one"]))));

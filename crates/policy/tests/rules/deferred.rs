@@ -17,7 +17,7 @@ use bailiwick_policy::version::ClusterVersion;
 use crate::attachments::{compound, world};
 use crate::group_sets::{self, group_sets};
 use crate::people::*;
-use crate::proposals::{approval, approve, propose};
+use crate::proposals::{approve, propose, require_approval};
 use crate::schedules::{HOUR, at, cancel, close, rejection_of_run, run, schedule, stored};
 use crate::sign_ins::{end, node, sign_in, with_issuer};
 use crate::world::*;
@@ -145,8 +145,8 @@ fn revocation_suspension_and_removal_fail_pending_work_and_name_it() {
 #[test]
 fn a_schedule_depends_on_its_approver() {
     let mut world = world();
-    world.ok(approval(true));
-    let id = approved(&mut world, approval(false));
+    world.ok(require_approval(true));
+    let id = approved(&mut world, require_approval(false));
     let mut demoted = world.clone();
     assert_names(&world.ok(revoke("acme-bob")), &format!("schedule:{id}"));
     assert_eq!(stored(&world, id).status, ScheduleStatus::Failed);

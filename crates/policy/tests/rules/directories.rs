@@ -14,7 +14,7 @@ use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::compound;
 use crate::people::*;
-use crate::proposals::{approval, approve};
+use crate::proposals::{approve, require_approval};
 use crate::world::*;
 
 /// Creates a directory whose key has the directory's name.
@@ -391,7 +391,7 @@ fn a_removed_group_stays_for_members_of_other_origin() {
 #[test]
 fn links_wait_for_approval_but_provisioning_does_not() {
     let mut world = world();
-    world.ok_as(by("acme-ann"), approval(true));
+    world.ok_as(by("acme-ann"), require_approval(true));
     for command in [create_directory("third", "org", 81), link("third", group_id("keepers"))] {
         assert_eq!(code(&mut world, "acme-ann", command.clone()), "approval_required");
         let proposal = world.proposed("acme-ann", command);

@@ -17,7 +17,7 @@ use bailiwick_testkit::random::SeededRng;
 use crate::directories::*;
 use crate::group_sets::{at, group_sets};
 use crate::histories::{
-    self, GROUPS, PLACES, SETS, USERS, access, fault, moments, some, verb, wish,
+    self, GROUPS, PLACES, SETS, USERS, access, draw_command, fault, moments, pick, verb,
 };
 use crate::people::*;
 use crate::world::*;
@@ -27,12 +27,12 @@ const DIRECTORIES: [(&str, &str); 2] = [("okta", "zone:North"), ("entra", "store
 const HIRES: [&str; 4] = ["h1", "h2", "h3", "h4"];
 
 fn user(rng: &mut SeededRng) -> &'static str {
-    if rng.one_in(2) { some(rng, &HIRES) } else { some(rng, &USERS) }
+    if rng.one_in(2) { pick(rng, &HIRES) } else { pick(rng, &USERS) }
 }
 
 /// Draws a request of a directory, about any user or group.
 pub fn request(rng: &mut SeededRng, world: &World, step: usize) -> Command {
-    let (name, group) = (user(rng), some(rng, &GROUPS));
+    let (name, group) = (user(rng), pick(rng, &GROUPS));
     match rng.below(40) {
         0..=5 => hire(name, attributes(name)),
         6..=9 => edit(world, name, |user| user.active = false),
@@ -46,14 +46,14 @@ pub fn request(rng: &mut SeededRng, world: &World, step: usize) -> Command {
         }
         23..=33 => members(group, &[name], &[]),
         34..=37 => members(group, &[], &[name]),
-        _ => wish(rng, world, &[], step as u64),
+        _ => draw_command(rng, world, &[], step as u64),
     }
 }
 
 /// Draws a local change of links, suspensions, or the permission sets of a group.
 pub fn administration(rng: &mut SeededRng) -> Command {
     let directory = DIRECTORIES[usize::from(rng.one_in(4))].0;
-    let (user, group) = (user_id(user(rng)), group_id(some(rng, &GROUPS)));
+    let (user, group) = (user_id(user(rng)), group_id(pick(rng, &GROUPS)));
     match rng.below(16) {
         0..=3 => link(directory, user),
         4..=6 => link(directory, group),
@@ -61,8 +61,8 @@ pub fn administration(rng: &mut SeededRng) -> Command {
         8 | 9 => suspend(user),
         10 | 11 => resume(user),
         _ => {
-            let set = at(some(rng, &SETS), &[some(rng, &PLACES)]);
-            group_sets(some(rng, &GROUPS), verb(rng), vec![set])
+            let set = at(pick(rng, &SETS), &[pick(rng, &PLACES)]);
+            group_sets(pick(rng, &GROUPS), verb(rng), vec![set])
         }
     }
 }
@@ -193,11 +193,11 @@ fn play(seed: u64, steps: usize) -> (usize, usize) {
     let (mut judged, mut gains) = (0, 0);
     for step in 0..steps {
         let directory = rng.one_in(2).then(|| DIRECTORIES[usize::from(rng.one_in(4))]);
-        let person = if rng.one_in(2) { "ann" } else { some(&mut rng, &USERS) };
+        let person = if rng.one_in(2) { "ann" } else { pick(&mut rng, &USERS) };
         let command = match directory {
             Some(_) => request(&mut rng, &world, step),
             None if rng.one_in(3) => administration(&mut rng),
-            None => wish(&mut rng, &world, &rows, step as u64),
+            None => draw_command(&mut rng, &world, &rows, step as u64),
         };
         let actor = directory.map_or_else(|| format!("acme-{person}"), |it| it.0.to_owned());
         let before = world.state.clone();

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::app::{DAY, HOUR, register, rotate};
 use crate::document::{acme, content};
-use crate::document_omissions::{burning, later};
+use crate::document_omissions::{after_break_glass, during_break_glass};
 use crate::people::{assign, people, put_users, typed, user_row};
 use crate::world::*;
 
@@ -419,16 +419,16 @@ fn ag_40_a_list_of_allocations_from_an_emergency_doesnt_make_it_last() {
             })
             .collect()
     };
-    let mut world = burning();
-    let ended = later(&world);
+    let mut world = during_break_glass();
+    let ended = after_break_glass(&world);
     for exported in [rows(&world), rows(&ended)] {
         assert!(!world.ok(Command::PutAllocations { org: id("acme"), rows: exported }).changed);
     }
-    assert_eq!(content(&later(&world).state), content(&ended.state));
+    assert_eq!(content(&after_break_glass(&world).state), content(&ended.state));
     // An allocation of another group ends break-glass.
     let row = AllocationRow { store: id("north-1"), group: Some("Instore".into()) };
     world.ok(Command::PutAllocations { org: id("acme"), rows: vec![row] });
-    assert_eq!(later(&world).store("north-1").group, Some(id("Instore")));
+    assert_eq!(after_break_glass(&world).store("north-1").group, Some(id("Instore")));
 }
 
 #[test]

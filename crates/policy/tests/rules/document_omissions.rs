@@ -15,7 +15,7 @@ use crate::world::*;
 
 /// In acme, north-1 has Kiosk and only observes it, and south-1 inherits its group. Both have Admin
 /// for an hour by break-glass.
-pub fn burning() -> World {
+pub fn during_break_glass() -> World {
     let mut world = World::acme();
     world.ok(create_group("Kiosk", &[("Customer", "R")]));
     world.ok(Command::Allocate {
@@ -25,11 +25,11 @@ pub fn burning() -> World {
         group: Some("Kiosk".into()),
         observe: true,
     });
-    break_for_an_hour(&mut world);
+    break_glass_for_an_hour(&mut world);
     world
 }
 
-fn break_for_an_hour(world: &mut World) {
+fn break_glass_for_an_hour(world: &mut World) {
     world.now += 1_000;
     let mut envelope = envelope(
         request(world.now, 700),
@@ -42,7 +42,7 @@ fn break_for_an_hour(world: &mut World) {
 }
 
 /// The same world after break-glass has ended.
-pub fn later(world: &World) -> World {
+pub fn after_break_glass(world: &World) -> World {
     let mut world = world.clone();
     world.now += 2 * HOUR;
     let to = Tick(world.now);
@@ -57,23 +57,23 @@ fn an_undo_ends_break_glass_as_an_allocation_does() {
     world.ok(create_group("Kiosk", &[("Customer", "R")]));
     world.ok(allocate(&["north-1"], Some("Kiosk")));
     let mistake = world.ok_row(allocate(&["north-1"], Some("Admin")));
-    break_for_an_hour(&mut world);
+    break_glass_for_an_hour(&mut world);
     world.ok(undo(&mistake));
     assert!(!world.acme_state().overrides.contains_key("north-1"));
-    break_for_an_hour(&mut world);
-    assert_eq!(later(&world).store("north-1").group, Some(id("kiosk")));
+    break_glass_for_an_hour(&mut world);
+    assert_eq!(after_break_glass(&world).store("north-1").group, Some(id("kiosk")));
 }
 
 #[test]
 fn a_document_has_what_lies_beneath_break_glass() {
-    let world = burning();
+    let world = during_break_glass();
     let document = Document::from_org(acme(&world.state));
     assert_eq!(
         (document.stores["north-1"].group.as_ref(), document.stores["north-1"].observe),
         (Some(&id("kiosk")), true)
     );
     assert_eq!(document.stores["south-1"].group, None);
-    let ended = later(&world);
+    let ended = after_break_glass(&world);
     assert_eq!(
         Document::from_org(acme(&ended.state)),
         document,
@@ -87,7 +87,7 @@ fn a_document_has_what_lies_beneath_break_glass() {
 
 #[test]
 fn a_document_of_before_break_glass_leaves_it_running_and_another_group_ends_it() {
-    let world = burning();
+    let world = during_break_glass();
     let said = |change: &dyn Fn(&mut Document)| {
         let mut world = world.clone();
         let mut document = Document::from_org(acme(&world.state));
@@ -113,7 +113,10 @@ fn a_document_of_before_break_glass_leaves_it_running_and_another_group_ends_it(
         (2, Some(&id("Admin")))
     );
     assert_eq!(
-        (later(&renamed).store("north-1").group.clone(), later(&renamed).store("north-1").observe),
+        (
+            after_break_glass(&renamed).store("north-1").group.clone(),
+            after_break_glass(&renamed).store("north-1").observe
+        ),
         (Some(id("kiosk")), true)
     );
     // An allocation of another group, and one of the group that break-glass gives.
@@ -126,7 +129,7 @@ fn a_document_of_before_break_glass_leaves_it_running_and_another_group_ends_it(
             given.acme_state().overrides.keys().map(StoreCode::as_str).collect::<Vec<_>>(),
             ["south-1"]
         );
-        assert_eq!(later(&given).store("north-1").group, Some(id(group)));
+        assert_eq!(after_break_glass(&given).store("north-1").group, Some(id(group)));
     }
     // A store that is removed.
     let gone = said(&|document| drop(document.stores.remove("south-1")));
@@ -137,7 +140,7 @@ fn a_document_of_before_break_glass_leaves_it_running_and_another_group_ends_it(
 }
 
 /// Returns whether a credential is accepted.
-fn lets_in(world: &World, name: &str) -> bool {
+fn authenticates(world: &World, name: &str) -> bool {
     Viewer::of_credential(&world.state, &id(name)).is_some()
 }
 
@@ -154,7 +157,7 @@ fn app_12_keys_of_applications_that_stay_let_in_after_a_file_and_those_of_others
     // Without pruning, an application that the file lacks stays, and so does its key.
     let command = difference(&world.state, &document, false);
     assert!(world.ok(command).warnings.is_empty());
-    assert!(lets_in(&world, "key-60") && lets_in(&world, "key-61"));
+    assert!(authenticates(&world, "key-60") && authenticates(&world, "key-61"));
     let command = difference(&world.state, &document, true);
     let told = world.clone().ok(command.clone()).warnings;
     assert_eq!(told.len(), 1, "{told:?}");
@@ -163,7 +166,7 @@ fn app_12_keys_of_applications_that_stay_let_in_after_a_file_and_those_of_others
         "{told:?}"
     );
     let row = world.ok_row(command);
-    assert!(lets_in(&world, "key-60") && !lets_in(&world, "key-61"));
+    assert!(authenticates(&world, "key-60") && !authenticates(&world, "key-61"));
     assert_eq!(world.no(register("erp", None)), RejectionCode::IdRetired);
     assert_eq!(world.no(undo(&row)), RejectionCode::NotUndoable, "a key is revoked for good");
     // An application that is created by a file has no key yet, and a warning says so.
@@ -182,10 +185,10 @@ fn users_that_a_file_prunes_are_let_in_no_longer_and_whoever_applies_it_stays() 
     let mut document = Document::from_org(acme(&world.state));
     document.users.remove("sid");
     let command = difference(&world.state, &document, true);
-    assert!(lets_in(&world, "acme-sid"));
+    assert!(authenticates(&world, "acme-sid"));
     let told = world.ok(command).warnings;
     assert!(told.iter().any(|line| line.contains("`acme-sid`")), "{told:?}");
-    assert!(!lets_in(&world, "acme-sid") && lets_in(&world, "acme-ann"));
+    assert!(!authenticates(&world, "acme-sid") && authenticates(&world, "acme-ann"));
     // Another person replaces the first owner by another owner.
     let sam = document.users.get_mut("sam").expect("sam");
     (sam.user_type, sam.permission_sets) = (UserType::Owner, Vec::new());
@@ -196,7 +199,7 @@ fn users_that_a_file_prunes_are_let_in_no_longer_and_whoever_applies_it_stays() 
         RejectionCode::SelfLockout
     );
     world.ok(command);
-    assert!(!lets_in(&world, "acme-ann") && !world.acme_state().users.contains_key("ann"));
+    assert!(!authenticates(&world, "acme-ann") && !world.acme_state().users.contains_key("ann"));
 }
 
 /// The ids of what a file prunes are retired, so that only an undo brings it back.
@@ -223,7 +226,7 @@ fn ag_37_a_store_that_a_file_prunes_together_with_a_user_comes_back_by_an_undo_w
             && !org.users.contains_key("sid")
             && !org.applications.contains_key("erp")
     );
-    assert!(!lets_in(&world, "acme-sid") && !lets_in(&world, "erp-key"));
+    assert!(!authenticates(&world, "acme-sid") && !authenticates(&world, "erp-key"));
     assert_eq!(
         world.no(put_users(PutMode::Create, vec![user_row("sid", &["org"])])),
         RejectionCode::IdRetired
@@ -299,7 +302,7 @@ fn ag_37_the_creation_of_a_place_that_somebody_is_assigned_at_is_not_undone() {
 
 #[test]
 fn a_store_that_was_removed_during_break_glass_comes_back_with_the_group_of_before() {
-    let mut world = burning();
+    let mut world = during_break_glass();
     let removed = world.ok_row(Command::Remove {
         target: ObjectId::Store(id("acme"), id("north-1")),
         force: true,

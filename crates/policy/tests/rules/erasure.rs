@@ -19,7 +19,7 @@ use crate::attachments::{compound, external};
 use crate::credential_terms::{bind, name};
 use crate::directories::{attributes, create_directory, edit, hire};
 use crate::people::*;
-use crate::proposals::{approval, approve};
+use crate::proposals::{approve, require_approval};
 use crate::world::*;
 
 const PERSONAL: [&str; 5] = ["jzeb", "Zebedee", "jane@acme.example", "+441915550123", "00u7jz"];
@@ -176,7 +176,7 @@ fn um_28_the_objects_and_entries_that_an_erasure_would_blank_are_known_beforehan
 fn um_28_an_erasure_waits_for_approval() {
     let mut world = world();
     world.ok(suspend(user_id("jzeb")));
-    world.ok_as(by("acme-ann"), approval(true));
+    world.ok_as(by("acme-ann"), require_approval(true));
     let refused = world.rejection_as(by("acme-ann"), erase("jzeb"));
     assert_eq!(refused.code, RejectionCode::ApprovalRequired);
     let proposal = world.proposed("acme-ann", erase("jzeb"));

@@ -7,7 +7,7 @@ use bailiwick_policy::follower::{self, Follower, FollowerKey};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind};
 
-use crate::proposals::{approve, checked, two_owners};
+use crate::proposals::{approve, two_owners, two_owners_with_approval};
 use crate::world::*;
 
 const KEYS: [&str; 3] = ["shop", "second", "third"];
@@ -90,7 +90,7 @@ fn only_owners_rotate_keys_and_need_approval_for_it() {
         world.rejection_as(by(actor), retire("shop"));
     }
 
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     world.state.cluster_version = NEWEST;
     for command in [create(), add("second", 92, "shop"), retire("shop")] {
         world.rejection_as(by("acme-ann"), command.clone());

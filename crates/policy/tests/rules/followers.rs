@@ -20,7 +20,7 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, 
 use serde_json::json;
 
 use crate::conditions::apply;
-use crate::proposals::{approve, checked, two_owners};
+use crate::proposals::{approve, two_owners, two_owners_with_approval};
 use crate::temporary_places::{advance, hours, promote};
 use crate::world::*;
 
@@ -182,7 +182,7 @@ fn only_owners_manage_followers_and_only_a_revocation_needs_no_approval() {
         world.rejection_as(by("acme-adm"), command.clone());
         world.rejection_as(by("beta-ann"), command);
     }
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     world.state.cluster_version = NEWEST;
     let many = (100..140).map(|byte| (id(&format!("f{byte}")), secret(byte), at("org")));
     for command in

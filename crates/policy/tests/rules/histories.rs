@@ -388,7 +388,7 @@ pub fn fault_with(
     None
 }
 
-pub fn some<'a>(rng: &mut SeededRng, all: &[&'a str]) -> &'a str {
+pub fn pick<'a>(rng: &mut SeededRng, all: &[&'a str]) -> &'a str {
     rng.choose(all).copied().unwrap_or_default()
 }
 
@@ -406,7 +406,7 @@ pub fn bounds(rng: &mut SeededRng, now: u64) -> Bounds {
 
 pub fn at(rng: &mut SeededRng) -> Vec<Place> {
     let count = rng.below(3);
-    (0..count).map(|_| some(rng, &PLACES).parse().expect("a place")).collect()
+    (0..count).map(|_| pick(rng, &PLACES).parse().expect("a place")).collect()
 }
 
 pub fn verb(rng: &mut SeededRng) -> Verb {
@@ -414,21 +414,21 @@ pub fn verb(rng: &mut SeededRng) -> Verb {
 }
 
 /// Draws a command of any kind that can transfer rights.
-pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) -> Command {
+pub fn draw_command(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) -> Command {
     let org = || id::<OrgCode>("acme");
     let now = world.now;
-    let scope = |rng: &mut SeededRng| id::<ScopeId>(some(rng, &SCOPES));
+    let scope = |rng: &mut SeededRng| id::<ScopeId>(pick(rng, &SCOPES));
     match rng.below(26) {
         0 | 1 => {
             let assign = Assign {
                 bounds: bounds(rng, now),
-                ..Assign::new(some(rng, &CONTROLS)).at(at(rng))
+                ..Assign::new(pick(rng, &CONTROLS)).at(at(rng))
             };
             let verb = verb(rng);
             let assign = if verb == Verb::Remove { Assign::new(&*assign.bundle.0) } else { assign };
             Command::AssignControls {
                 org: org(),
-                group: some(rng, &GROUPS).into(),
+                group: pick(rng, &GROUPS).into(),
                 verb,
                 controls: vec![assign],
                 users: Vec::new(),
@@ -439,17 +439,17 @@ pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) 
             let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { bounds(rng, now) };
             Command::AssignMembers {
                 org: org(),
-                group: some(rng, &GROUPS).into(),
+                group: pick(rng, &GROUPS).into(),
                 verb,
-                users: vec![id(some(rng, &USERS))],
+                users: vec![id(pick(rng, &USERS))],
                 bounds,
                 applications: Vec::new(),
             }
         }
         4 | 5 => {
             let assign =
-                Assign { bounds: bounds(rng, now), ..Assign::new(some(rng, &SETS)).at(at(rng)) };
-            let (user, verb) = (id(some(rng, &USERS)), verb(rng));
+                Assign { bounds: bounds(rng, now), ..Assign::new(pick(rng, &SETS)).at(at(rng)) };
+            let (user, verb) = (id(pick(rng, &USERS)), verb(rng));
             let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { assign.bounds };
             Command::AssignSets {
                 org: org(),
@@ -461,7 +461,7 @@ pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) 
         }
         6 => Command::EditControl {
             org: org(),
-            control: some(rng, &CONTROLS).into(),
+            control: pick(rng, &CONTROLS).into(),
             name: None,
             description: None,
             verb: verb(rng),
@@ -475,8 +475,8 @@ pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) 
             audience: None,
             scopes: vec![scope(rng)],
         },
-        8 => forced(ObjectId::Control(org(), id(some(rng, &CONTROLS)))),
-        9 => forced(ObjectId::UserGroup(org(), id(some(rng, &GROUPS)))),
+        8 => forced(ObjectId::Control(org(), id(pick(rng, &CONTROLS)))),
+        9 => forced(ObjectId::UserGroup(org(), id(pick(rng, &GROUPS)))),
         10 => {
             let zone = [
                 Field::Keep,
@@ -489,13 +489,13 @@ pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) 
             let row = StoreRow {
                 zone: rng.choose(&zone).cloned().unwrap_or_default(),
                 concept: rng.choose(&concept).cloned().unwrap_or_default(),
-                ..StoreRow::new(id(some(rng, &STORES)))
+                ..StoreRow::new(id(pick(rng, &STORES)))
             };
             put_stores(PutMode::Edit, vec![row])
         }
         11 => zones(&[(
-            some(rng, &["North", "North-a", "South"]),
-            some(rng, &["North", "South", ""]),
+            pick(rng, &["North", "North-a", "South"]),
+            pick(rng, &["North", "South", ""]),
         )]),
         12 => {
             let (method, path) = rng.choose(&ENDPOINTS).copied().unwrap_or_default();
@@ -505,7 +505,7 @@ pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) 
                 scopes: if rng.one_in(2) { Field::To(scopes) } else { Field::Keep },
                 all_scopes: rng.one_in(4).then(|| rng.one_in(2)),
                 permissions: if rng.one_in(4) {
-                    Field::To(vec![id(some(rng, &PERMISSIONS))])
+                    Field::To(vec![id(pick(rng, &PERMISSIONS))])
                 } else {
                     Field::Keep
                 },
@@ -525,7 +525,7 @@ pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) 
             application: id("erp"),
             name: None,
             group: if rng.one_in(2) {
-                Field::To(some(rng, &["POS", "Admin"]).into())
+                Field::To(pick(rng, &["POS", "Admin"]).into())
             } else {
                 Field::Keep
             },
@@ -533,23 +533,23 @@ pub fn wish(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) 
             source: Field::Keep,
             external: None,
         },
-        15 => allocate(&[some(rng, &STORES)], Some(some(rng, &["POS", "Admin"]))),
+        15 => allocate(&[pick(rng, &STORES)], Some(pick(rng, &["POS", "Admin"]))),
         16 => {
-            let target = store_id(some(rng, &STORES));
+            let target = store_id(pick(rng, &STORES));
             if rng.one_in(2) { suspend(target) } else { resume(target) }
         }
         17 => put_users(
             PutMode::Create,
-            vec![user_row(&format!("new-{number}"), &[some(rng, &PLACES)])],
+            vec![user_row(&format!("new-{number}"), &[pick(rng, &PLACES)])],
         ),
         18 => edit_set(
-            some(rng, &SETS),
-            &[("Member Care/Customer Profile", some(rng, &["V", "VE", "E"]))],
+            pick(rng, &SETS),
+            &[("Member Care/Customer Profile", pick(rng, &["V", "VE", "E"]))],
         ),
-        19 => Command::Remove { target: store_id(some(rng, &STORES)), force: true },
+        19 => Command::Remove { target: store_id(pick(rng, &STORES)), force: true },
         20 => put_users(
             PutMode::Edit,
-            vec![UserRow { places: Field::To(at(rng)), ..UserRow::new(id(some(rng, &USERS))) }],
+            vec![UserRow { places: Field::To(at(rng)), ..UserRow::new(id(pick(rng, &USERS))) }],
         ),
         // Sends changes that no command would make, as an undo.
         21 => {
@@ -585,8 +585,8 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
     world.state.cluster_version = version;
     let (mut rows, mut judged) = (Vec::new(), 0);
     for step in 0..steps {
-        let mut actor = some(&mut rng, &USERS);
-        let command = wish(&mut rng, &world, &rows, step as u64);
+        let mut actor = pick(&mut rng, &USERS);
+        let command = draw_command(&mut rng, &world, &rows, step as u64);
         // In one of eight cases the command is proposed, and approved by another person.
         let proposed = rng.one_in(8);
         let before = world.state.clone();
@@ -600,7 +600,7 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
             let proposal = world.acme_state().proposals.keys().next().copied();
             if let Some(proposal) = proposal {
                 let approval = Command::Approve { org: id("acme"), proposal };
-                let approver = some(&mut rng, &USERS);
+                let approver = pick(&mut rng, &USERS);
                 let intent = world
                     .acme_state()
                     .attachments
@@ -665,11 +665,11 @@ fn um_4_delayed_approvals_change_only_what_was_proposed() {
         world.state.cluster_version = NEWEST;
         let mut pending = VecDeque::new();
         for step in 0..400 {
-            let command = wish(&mut rng, &world, &[], step);
+            let command = draw_command(&mut rng, &world, &[], step);
             if matches!(command, Command::Remove { .. } | Command::Suspend { .. }) {
                 continue;
             }
-            let actor = if rng.one_in(2) { "ann" } else { some(&mut rng, &USERS) };
+            let actor = if rng.one_in(2) { "ann" } else { pick(&mut rng, &USERS) };
             let credential = by(&format!("acme-{actor}"));
             let Some(direct) = world.clone().try_as(credential.clone(), command.clone()).row else {
                 continue;

@@ -295,7 +295,7 @@ fn a_policy_file_has_the_issuers() {
 
 #[test]
 fn an_issuer_can_be_proposed_and_taken_away_at_once() {
-    let mut world = crate::proposals::checked();
+    let mut world = crate::proposals::two_owners_with_approval();
     assert_eq!(
         world.rejection_as(by("acme-ann"), put(issuer("login"))).code,
         RejectionCode::ApprovalRequired

@@ -17,7 +17,7 @@ use proptest::prelude::*;
 use crate::people::*;
 use crate::world::*;
 
-pub fn approval(required: bool) -> Command {
+pub fn require_approval(required: bool) -> Command {
     Command::EditSettings {
         org: id("acme"),
         contact: Field::Keep,
@@ -56,9 +56,9 @@ pub fn two_owners() -> World {
 }
 
 /// Like [`two_owners`], with approval required.
-pub fn checked() -> World {
+pub fn two_owners_with_approval() -> World {
     let mut world = two_owners();
-    world.ok_as(by("acme-ann"), approval(true));
+    world.ok_as(by("acme-ann"), require_approval(true));
     world
 }
 
@@ -71,7 +71,7 @@ impl World {
         *id
     }
 
-    fn with_reason(&mut self, actor: &str, command: Command) -> Executed {
+    fn try_with_reason(&mut self, actor: &str, command: Command) -> Executed {
         self.now += 1_000;
         let made = request(self.now, 77_000 + self.state.revision.0);
         let mut envelope = envelope(made, by(actor), self.now, command);
@@ -80,16 +80,16 @@ impl World {
     }
 
     #[track_caller]
-    fn refused(&mut self, actor: &str, command: Command) -> Code {
+    fn rejection_code(&mut self, actor: &str, command: Command) -> Code {
         self.rejection_as(by(actor), command).code
     }
 }
 
 #[test]
 fn a_change_takes_effect_when_a_second_person_approves_it() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let command = create_group("Kiosk", &[("Customer", "R")]);
-    assert_eq!(world.refused("acme-ann", command.clone()), RejectionCode::ApprovalRequired);
+    assert_eq!(world.rejection_code("acme-ann", command.clone()), RejectionCode::ApprovalRequired);
     let proposal = world.proposed("acme-ann", command);
     assert!(world.acme_state().group("Kiosk").is_none(), "nothing has changed yet");
     let executed = world.try_as(by("acme-bob"), approve(proposal));
@@ -107,7 +107,7 @@ fn a_change_takes_effect_when_a_second_person_approves_it() {
     assert_eq!(world.group("Kiosk").meta.revision, world.state.revision);
     assert!(world.acme_state().proposals.is_empty());
     assert_eq!(
-        world.refused("acme-bob", approve(proposal)),
+        world.rejection_code("acme-bob", approve(proposal)),
         RejectionCode::ProposalUnknown,
         "once"
     );
@@ -115,14 +115,14 @@ fn a_change_takes_effect_when_a_second_person_approves_it() {
 
 #[test]
 fn nobody_approves_or_declines_their_own_by_whichever_credential() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let proposal = world.proposed("acme-ann", allocate(&["north-1"], Some("Admin")));
     for own in ["acme-ann", "acme-ann-2"] {
-        assert_eq!(world.refused(own, approve(proposal)), RejectionCode::SelfApproval);
-        assert_eq!(world.refused(own, decline(proposal)), RejectionCode::SelfApproval);
+        assert_eq!(world.rejection_code(own, approve(proposal)), RejectionCode::SelfApproval);
+        assert_eq!(world.rejection_code(own, decline(proposal)), RejectionCode::SelfApproval);
     }
     assert_eq!(
-        world.refused("acme-bob", withdraw(proposal)),
+        world.rejection_code("acme-bob", withdraw(proposal)),
         RejectionCode::Forbidden,
         "another declines it"
     );
@@ -134,15 +134,18 @@ fn nobody_approves_or_declines_their_own_by_whichever_credential() {
 fn whoever_could_not_make_a_change_cannot_decline_it() {
     let mut world = two_owners();
     world.ok(create_set("Profiles", &[("Member Care/Customer PII", "V")]));
-    world.ok_as(by("acme-ann"), approval(true));
+    world.ok_as(by("acme-ann"), require_approval(true));
     let proposal = world.proposed("acme-ann", give("sam", "Profiles", "zone:North"));
-    assert_eq!(world.refused("acme-nor", approve(proposal)), RejectionCode::DelegationExceedsOwn);
-    match world.with_reason("acme-nor", decline(proposal)).outcome {
+    assert_eq!(
+        world.rejection_code("acme-nor", approve(proposal)),
+        RejectionCode::DelegationExceedsOwn
+    );
+    match world.try_with_reason("acme-nor", decline(proposal)).outcome {
         Outcome::Rejected(no) => assert_eq!(no.code, RejectionCode::DelegationExceedsOwn),
         other => panic!("{other:?}"),
     }
     assert!(matches!(
-        world.with_reason("acme-bob", decline(proposal)).outcome,
+        world.try_with_reason("acme-bob", decline(proposal)).outcome,
         Outcome::Committed { .. }
     ));
 }
@@ -151,7 +154,7 @@ fn whoever_could_not_make_a_change_cannot_decline_it() {
 /// must be one of the org's own people.
 #[test]
 fn operators_are_one_person_and_wait_in_an_org_like_all() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     world.ok(credential("operator-2", CredentialKind::Operator, 62));
     assert_eq!(world.no(allocate(&["north-1"], Some("Admin"))), RejectionCode::ApprovalRequired);
     let proposal = world.proposed("operator-1", allocate(&["north-1"], Some("Admin")));
@@ -169,7 +172,7 @@ fn operators_are_one_person_and_wait_in_an_org_like_all() {
 
 #[test]
 fn what_must_not_wait_doesnt() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let ann = || by("acme-ann");
     world.ok_as(ann(), suspend(store_id("north-1")));
     world.ok_as(
@@ -188,18 +191,18 @@ fn what_must_not_wait_doesnt() {
         lasts_ms: 60_000,
     };
     assert!(matches!(
-        world.with_reason("acme-ann", glass).outcome,
+        world.try_with_reason("acme-ann", glass).outcome,
         Outcome::Committed { changed: true, .. }
     ));
     world.ok(create_org("gamma"));
-    world.ok(default_of("beta"));
+    world.ok(set_default_group("beta"));
     // Resuming isn't urgent, and needs approval.
     for command in [
         resume(store_id("north-1")),
         resume(user_id("sam")),
         Command::SetStoresActive { org: id("acme"), stores: vec![id("south-1")], active: true },
     ] {
-        assert_eq!(world.refused("acme-ann", command), RejectionCode::ApprovalRequired);
+        assert_eq!(world.rejection_code("acme-ann", command), RejectionCode::ApprovalRequired);
     }
     // Break-glass ends by itself.
     world.now += 120_000;
@@ -208,13 +211,13 @@ fn what_must_not_wait_doesnt() {
     assert_eq!(world.store("north-2").group, None);
 }
 
-fn default_of(org: &str) -> Command {
+fn set_default_group(org: &str) -> Command {
     Command::SetDefault { org: id(org), group: Some("Instore".into()), observe: false }
 }
 
 #[test]
 fn what_would_be_refused_is_refused_when_it_is_proposed() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let cases = [
         ("acme-ann", allocate(&["nowhere"], Some("Admin"))),
         ("acme-ann", deactivate("POS")),
@@ -243,7 +246,7 @@ fn what_would_be_refused_is_refused_when_it_is_proposed() {
 
 #[test]
 fn who_is_no_owner_keeps_nobody_from_proposing() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let edit = || {
         propose(put_stores(
             PutMode::Edit,
@@ -253,13 +256,13 @@ fn who_is_no_owner_keeps_nobody_from_proposing() {
     for _more in 0..PROPOSALS_OF_ONE_MAX {
         world.ok_as(by("acme-sam"), edit());
     }
-    assert_eq!(world.refused("acme-sam", edit()), RejectionCode::TooMany);
+    assert_eq!(world.rejection_code("acme-sam", edit()), RejectionCode::TooMany);
     world.ok_as(by("acme-ann"), edit());
 }
 
 #[test]
 fn a_denial_is_explained_with_what_would_help_once_it_is_approved() {
-    let world = checked();
+    let world = two_owners_with_approval();
     let request = bailiwick_policy::decide::request::Request::call(
         "acme",
         bailiwick_policy::decide::request::Subject::Till("north-1/t1"),
@@ -273,7 +276,7 @@ fn a_denial_is_explained_with_what_would_help_once_it_is_approved() {
 /// The second proposal needs what the first one would make.
 #[test]
 fn a_preview_of_several_proposals_approves_none_of_them() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let all = [propose(create_group("Night", &[])), propose(allocate(&["north-1"], Some("Night")))];
     let (place, no) = preview(&world.state, &by("acme-ann"), &all, Tick(world.now), true)
         .rejected
@@ -281,12 +284,12 @@ fn a_preview_of_several_proposals_approves_none_of_them() {
     assert_eq!((place, no.code), (1, RejectionCode::GroupUnknown.into()));
     let [first, second] = all;
     world.ok_as(by("acme-ann"), first);
-    assert_eq!(world.refused("acme-ann", second), RejectionCode::GroupUnknown);
+    assert_eq!(world.rejection_code("acme-ann", second), RejectionCode::GroupUnknown);
 }
 
 #[test]
 fn only_a_change_of_the_org_itself_is_proposed() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let waiting = world.proposed("acme-ann", allocate(&["north-1"], Some("Admin")));
     let nested = propose(allocate(&["north-2"], Some("Admin")));
     for command in
@@ -294,7 +297,7 @@ fn only_a_change_of_the_org_itself_is_proposed() {
     {
         assert_eq!(world.no(propose(command)), RejectionCode::WrongKind);
     }
-    assert_eq!(world.no(propose(default_of("beta"))), RejectionCode::OrgUnknown);
+    assert_eq!(world.no(propose(set_default_group("beta"))), RejectionCode::OrgUnknown);
     let lasting = |lasts_ms| Command::Propose {
         org: id("acme"),
         command: Box::new(allocate(&["north-2"], Some("Admin"))),
@@ -311,11 +314,14 @@ fn only_a_change_of_the_org_itself_is_proposed() {
 
 #[test]
 fn the_maker_must_be_able_to_do_it_still_and_the_checker_too() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let proposal = world.proposed("acme-sam", allocate(&["north-1"], Some("Admin")));
     // Neither user sees the proposal, since neither could run its command.
     for outsider in ["acme-sid", "acme-nor"] {
-        assert_eq!(world.refused(outsider, approve(proposal)), RejectionCode::ProposalUnknown);
+        assert_eq!(
+            world.rejection_code(outsider, approve(proposal)),
+            RejectionCode::ProposalUnknown
+        );
     }
     world.ok_as(by("acme-bob"), revoke("acme-sam"));
     let rejection = world.rejection_as(by("acme-ann"), approve(proposal));
@@ -331,24 +337,24 @@ fn the_maker_must_be_able_to_do_it_still_and_the_checker_too() {
 
 #[test]
 fn a_right_that_the_maker_lost_between_is_missed() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let proposal = world.proposed("acme-sam", allocate(&["north-1"], Some("Admin")));
     let less = world.proposed("acme-ann", assign("sam", Verb::Remove, &[("Desk", &[])]));
     world.ok_as(by("acme-bob"), approve(less));
-    assert_eq!(world.refused("acme-ann", approve(proposal)), RejectionCode::Forbidden);
+    assert_eq!(world.rejection_code("acme-ann", approve(proposal)), RejectionCode::Forbidden);
     // The group in the proposed command was deactivated since. The present state counts, whoever
     // approves.
     let other = world.proposed("acme-ann", allocate(&["north-2"], Some("Old")));
     let gone = world.proposed("acme-bob", deactivate("Old"));
     world.ok_as(by("acme-ann"), approve(gone));
-    assert_eq!(world.refused("acme-bob", approve(other)), RejectionCode::GroupInactive);
+    assert_eq!(world.rejection_code("acme-bob", approve(other)), RejectionCode::GroupInactive);
 }
 
 #[test]
 fn the_checker_locks_nobody_out_by_it() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let proposal = world.proposed("acme-ann", retyped("bob", UserType::Standard));
-    assert_eq!(world.refused("acme-bob", approve(proposal)), RejectionCode::SelfLockout);
+    assert_eq!(world.rejection_code("acme-bob", approve(proposal)), RejectionCode::SelfLockout);
     world.ok(approve(proposal));
     assert_eq!(
         world.acme_state().users.get("bob").map(|user| user.user_type),
@@ -358,11 +364,11 @@ fn the_checker_locks_nobody_out_by_it() {
 
 #[test]
 fn declining_needs_a_reason_and_what_doing_it_needs() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let proposal = world.proposed("acme-ann", allocate(&["north-1"], Some("Admin")));
-    assert_eq!(world.refused("acme-bob", decline(proposal)), RejectionCode::ReasonRequired);
-    assert_eq!(world.refused("acme-sid", decline(proposal)), RejectionCode::ProposalUnknown);
-    let row = world.with_reason("acme-sam", decline(proposal)).row.expect("it is in the audit");
+    assert_eq!(world.rejection_code("acme-bob", decline(proposal)), RejectionCode::ReasonRequired);
+    assert_eq!(world.rejection_code("acme-sid", decline(proposal)), RejectionCode::ProposalUnknown);
+    let row = world.try_with_reason("acme-sam", decline(proposal)).row.expect("it is in the audit");
     assert_eq!((&*row.command, row.reason.as_deref()), ("decline", Some("not like this")));
     assert!(world.acme_state().proposals.is_empty());
 }
@@ -370,35 +376,41 @@ fn declining_needs_a_reason_and_what_doing_it_needs() {
 #[test]
 fn turning_it_on_takes_two_and_turning_it_off_takes_approval() {
     let mut world = people();
-    assert_eq!(world.refused("acme-ann", approval(true)), RejectionCode::ApproversRequired);
+    assert_eq!(
+        world.rejection_code("acme-ann", require_approval(true)),
+        RejectionCode::ApproversRequired
+    );
     world.ok(put_users(PutMode::Create, vec![typed(UserType::Owner, user_row("bob", &[]))]));
     assert_eq!(
-        world.refused("acme-ann", approval(true)),
+        world.rejection_code("acme-ann", require_approval(true)),
         RejectionCode::ApproversRequired,
         "bob has no credential"
     );
     world.ok(credential("acme-bob", CredentialKind::User { org: id("acme"), user: id("bob") }, 60));
-    assert_eq!(world.refused("acme-adm", approval(true)), RejectionCode::OwnerOnly);
-    let row = world.try_as(by("acme-ann"), approval(true)).row.expect("it changed");
+    assert_eq!(world.rejection_code("acme-adm", require_approval(true)), RejectionCode::OwnerOnly);
+    let row = world.try_as(by("acme-ann"), require_approval(true)).row.expect("it changed");
     assert!(world.acme_state().approval_required());
-    for command in [approval(false), undo(&row)] {
-        assert_eq!(world.refused("acme-ann", command.clone()), RejectionCode::ApprovalRequired);
+    for command in [require_approval(false), undo(&row)] {
+        assert_eq!(
+            world.rejection_code("acme-ann", command.clone()),
+            RejectionCode::ApprovalRequired
+        );
         let proposal = world.proposed("acme-ann", command);
         world.ok_as(by("acme-ann"), withdraw(proposal));
     }
-    let proposal = world.proposed("acme-ann", approval(false));
+    let proposal = world.proposed("acme-ann", require_approval(false));
     let row = world.try_as(by("acme-bob"), approve(proposal)).row.expect("it changed");
     assert!(world.acme_state().settings.is_none(), "as it comes, there is no record");
     // Undoing this requires approval again, and that also takes two people.
     world.ok(revoke("acme-bob"));
-    assert_eq!(world.refused("acme-ann", undo(&row)), RejectionCode::ApproversRequired);
+    assert_eq!(world.rejection_code("acme-ann", undo(&row)), RejectionCode::ApproversRequired);
 }
 
 #[test]
 fn an_invitation_from_before_approval_ends_with_it_and_a_later_one_warns_whoever_approves() {
     let mut world = two_owners();
     world.ok_as(by("acme-ann"), invite("sam", "early", 70, 60_000));
-    world.ok_as(by("acme-ann"), approval(true));
+    world.ok_as(by("acme-ann"), require_approval(true));
     assert!(world.state.credentials.get("early").expect("an invitation").revoked);
     let proposal = world.proposed("acme-ann", invite("sam", "late", 71, 60_000));
     let warned = world.ok_as(by("acme-bob"), approve(proposal)).warnings;
@@ -409,7 +421,7 @@ fn an_invitation_from_before_approval_ends_with_it_and_a_later_one_warns_whoever
 #[test]
 fn whoever_begins_to_require_approval_learns_which_credentials_let_in_who_administers() {
     let mut world = two_owners();
-    let warned = world.ok_as(by("acme-ann"), approval(true)).warnings;
+    let warned = world.ok_as(by("acme-ann"), require_approval(true)).warnings;
     for (user, credentials) in [
         ("adm", "`acme-adm`"),
         ("ann", "`acme-ann`, `acme-ann-2`"),
@@ -438,7 +450,7 @@ fn whoever_begins_to_require_approval_learns_which_credentials_let_in_who_admini
 
 #[test]
 fn where_no_owner_can_sign_in_an_operator_lets_one_in_again() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let (bob, org) = (ObjectId::User(id("acme"), id("bob")), ObjectId::Org(id("acme")));
     let again = [resume(org.clone()), invite("bob", "bob-code", 80, 60_000), resume(bob.clone())];
     // Somebody who was an owner's thief, or is one: stopping others needs no approval.
@@ -454,25 +466,29 @@ fn where_no_owner_can_sign_in_an_operator_lets_one_in_again() {
         assert_eq!(world.no(command.clone()), RejectionCode::ReasonRequired);
         assert!(
             matches!(
-                world.with_reason("operator-1", command.clone()).outcome,
+                world.try_with_reason("operator-1", command.clone()).outcome,
                 Outcome::Committed { .. }
             ),
             "{}",
             command.name()
         );
     }
-    assert_eq!(world.no(approval(false)), RejectionCode::ApprovalRequired, "nothing else passes");
+    assert_eq!(
+        world.no(require_approval(false)),
+        RejectionCode::ApprovalRequired,
+        "nothing else passes"
+    );
     world.ok_as(by("bob-code"), redeem("bob-new", 81));
-    let proposal = world.proposed("bob-new", approval(false));
+    let proposal = world.proposed("bob-new", require_approval(false));
     world.ok(approve(proposal));
 }
 
 #[test]
 fn an_approval_is_undone_by_a_proposal_and_the_proposal_stays_settled() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let proposal = world.proposed("acme-ann", allocate(&["north-1"], Some("Admin")));
     let row = world.try_as(by("acme-bob"), approve(proposal)).row.expect("it changed");
-    assert_eq!(world.refused("acme-bob", undo(&row)), RejectionCode::ApprovalRequired);
+    assert_eq!(world.rejection_code("acme-bob", undo(&row)), RejectionCode::ApprovalRequired);
     let back = world.proposed("acme-bob", undo(&row));
     let row = world.try_as(by("acme-ann"), approve(back)).row.expect("it changed");
     assert_eq!(world.store("north-1").group, None);
@@ -490,7 +506,7 @@ fn an_approval_is_undone_by_a_proposal_and_the_proposal_stays_settled() {
 
 #[test]
 fn an_approved_undo_that_removed_a_new_user_is_not_undoable() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let renamed = UserRow { name: Some(id("Samuel")), ..UserRow::new(id("sam")) };
     let made = world
         .proposed("acme-ann", put_users(PutMode::Import, vec![user_row("new", &["org"]), renamed]));
@@ -504,7 +520,7 @@ fn an_approved_undo_that_removed_a_new_user_is_not_undoable() {
 
 #[test]
 fn a_tick_ends_what_nobody_approved() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let proposal = world.proposed("acme-ann", allocate(&["north-1"], Some("Admin")));
     let until = world.acme_state().proposals.get(&proposal).expect("it waits").until;
     assert_eq!(until, Tick(world.now + PROPOSAL_MS));
@@ -517,13 +533,13 @@ fn a_tick_ends_what_nobody_approved() {
         world.acme_state().proposals.is_empty()
             && world.state.next_flip().is_none_or(|next| next > until)
     );
-    assert_eq!(world.refused("acme-bob", approve(proposal)), RejectionCode::ProposalUnknown);
+    assert_eq!(world.rejection_code("acme-bob", approve(proposal)), RejectionCode::ProposalUnknown);
     assert_eq!(world.store("north-1").group, None);
 }
 
 #[test]
 fn owners_its_maker_and_whoever_could_do_it_see_a_proposal() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let north = world.proposed("acme-sam", allocate(&["north-1"], Some("Admin")));
     let south = world.proposed("acme-ann", allocate(&["south-1"], Some("Admin")));
     let sets = world.proposed("acme-ann", edit_set("Care", CARE_MORE));
@@ -573,7 +589,7 @@ const CARE_MORE: &[(&str, &str)] = &[("Member Care/Customer Profile", "V")];
 
 #[test]
 fn no_hash_of_a_secret_is_shown_and_the_secret_works_once_approved() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let kind = CredentialKind::User { org: id("acme"), user: id("sam") };
     let proposal = world.proposed("acme-ann", credential("sam-desk", kind, 66));
     let item = bailiwick_policy::report::list::item(
@@ -595,7 +611,7 @@ fn no_hash_of_a_secret_is_shown_and_the_secret_works_once_approved() {
 /// A preview of proposing, and one of approving, show what the command would do.
 #[test]
 fn a_preview_shows_what_would_be_done() {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let command = allocate(&["north-1"], Some("Admin"));
     let shown = |world: &World, who: &str, command: Command| {
         preview(&world.state, &by(who), &[command], Tick(world.now), true)
@@ -620,7 +636,7 @@ fn a_preview_shows_what_would_be_done() {
 
 /// A world, an actor and a command that is refused with this code, for the codes of proposals.
 pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
-    let mut world = checked();
+    let mut world = two_owners_with_approval();
     let command = allocate(&["north-1"], Some("Admin"));
     match code {
         RejectionCode::ApprovalRequired => Some((world, by("acme-ann"), command)),
@@ -629,13 +645,15 @@ pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
             let proposal = world.proposed("acme-ann", command);
             Some((world, by("acme-ann-2"), approve(proposal)))
         }
-        RejectionCode::ApproversRequired => Some((people(), by("acme-ann"), approval(true))),
+        RejectionCode::ApproversRequired => {
+            Some((people(), by("acme-ann"), require_approval(true)))
+        }
         _other => None,
     }
 }
 
 /// Removes times: a proposed change is made later than a direct one.
-fn undated(changes: &[Delta]) -> Vec<Delta> {
+fn without_timestamps(changes: &[Delta]) -> Vec<Delta> {
     let undate = |object: &Option<Stored>| {
         let mut object = object.clone()?;
         let meta = object.meta_mut();
@@ -662,7 +680,7 @@ proptest! {
         off.ok(put_users(PutMode::Import, vec![typed(UserType::Owner, user_row("bob", &[]))]));
         off.ok(credential("acme-bob", CredentialKind::User { org: id("acme"), user: id("bob") }, 60));
         let mut on = off.clone();
-        on.ok(approval(true));
+        on.ok(require_approval(true));
         let direct = plan(&off.state, &envelope(request(off.now, 900), by("acme-ann"), off.now, command.clone()), Tick(off.now));
         let now = on.now;
         let proposing = envelope(request(now, 901), by("acme-ann"), now, propose(command.clone()));
@@ -678,7 +696,7 @@ proptest! {
                         let (settled, done): (Vec<Delta>, Vec<Delta>) =
                             executed.changes.into_iter().partition(|change| matches!(change.id(), Some(ObjectId::Proposal(..))));
                         prop_assert_eq!(settled.len(), 1);
-                        prop_assert_eq!(undated(&done), undated(&direct.changes));
+                        prop_assert_eq!(without_timestamps(&done), without_timestamps(&direct.changes));
                         prop_assert!(on.acme_state().proposals.is_empty());
                     }
                     // Bob would lock himself out.

@@ -23,7 +23,7 @@ use crate::attachments::{compound, world};
 use crate::directories::{create_directory, link};
 use crate::group_sets::{carry, enter, group_id};
 use crate::people::*;
-use crate::proposals::{approval, approve};
+use crate::proposals::{approve, require_approval};
 use crate::world::*;
 
 const DESK_OF_SAM: &str = "sam/permission-set:desk";
@@ -235,7 +235,7 @@ fn um_35_all_rights_of_an_admin_are_revoked_in_one_revision() {
 #[test]
 fn um_35_only_a_revocation_needs_approval() {
     let mut world = reviewing("org");
-    done(&mut world, "ann", approval(true));
+    done(&mut world, "ann", require_approval(true));
     let (confirmation, revocation) = (confirm(&world, DESK_OF_SAM), take(&world, DESK_OF_SAM));
     done(&mut world, "nor", confirmation);
     assert_eq!(refused(&mut world, "nor", revocation.clone()), "approval_required");

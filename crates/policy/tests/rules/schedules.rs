@@ -22,7 +22,7 @@ use bailiwick_policy::version::ClusterVersion;
 
 use crate::attachments::{compound, world};
 use crate::people::*;
-use crate::proposals::{approval, approve, propose};
+use crate::proposals::{approve, propose, require_approval};
 use crate::reassignment::copy;
 use crate::world::*;
 
@@ -248,7 +248,7 @@ fn scheduling_does_not_bypass_approval() {
     world.ok(close("north-1"));
     let open = || resume(store_id("north-1"));
     let unapproved = schedule(&mut world, "acme-ann", open());
-    world.ok(approval(true));
+    world.ok(require_approval(true));
     let later = at(world.now + 2 * HOUR, open());
     assert_eq!(world.no(later.clone()), RejectionCode::ApprovalRequired);
     let urgent = schedule(&mut world, "acme-ann", close("north-2"));
@@ -268,7 +268,7 @@ fn scheduling_does_not_bypass_approval() {
 #[test]
 fn cancelling_an_approved_schedule_needs_approval() {
     let mut world = world();
-    world.ok(approval(true));
+    world.ok(require_approval(true));
     let [pending, failed] = [(); 2].map(|()| {
         let proposal = world.proposed("acme-ann", at(world.now + HOUR, close("north-1")));
         ScheduleId(world.ok_as(by("acme-bob"), approve(proposal)).revision.0)

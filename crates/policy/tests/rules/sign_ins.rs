@@ -16,7 +16,7 @@ use bailiwick_policy::version::ClusterVersion;
 use crate::attachments::compound;
 use crate::issuers::issuer;
 use crate::people::invite;
-use crate::proposals::{approval, approve, propose, two_owners};
+use crate::proposals::{approve, propose, require_approval, two_owners};
 use crate::world::*;
 
 const MINUTE: u64 = 60_000;
@@ -342,7 +342,7 @@ fn an_owner_who_can_refresh_counts_as_able_to_sign_in() {
     sign_in(&mut world, "bob", 200);
     pass(&mut world, 11 * MINUTE);
     assert_eq!(owners(&world), without + 1);
-    world.ok(approval(true));
+    world.ok(require_approval(true));
     let removal = world.clone().ok(Command::RemoveIssuer { org: id("acme"), issuer: id("login") });
     assert!(removal.warnings.iter().any(|it| it.contains("only one owner")), "{removal:?}");
     world.ok_as(node(), refresh(200, token(&world, "bob")));

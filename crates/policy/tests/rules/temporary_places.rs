@@ -18,7 +18,7 @@ use crate::directories::{self, create_directory, link};
 use crate::document::difference;
 use crate::group_sets::{PROFILE, at, carry, group_id, leave, until};
 use crate::people::*;
-use crate::proposals::{approval, approve};
+use crate::proposals::{approve, require_approval};
 use crate::world::*;
 
 pub const HOUR: u64 = 3_600_000;
@@ -312,7 +312,7 @@ fn um_31_a_policy_file_neither_lists_nor_changes_temporary_places() {
 #[test]
 fn um_29_an_approval_never_makes_a_temporary_place_permanent() {
     let mut world = world();
-    world.ok_as(by("acme-ann"), approval(true));
+    world.ok_as(by("acme-ann"), require_approval(true));
     let refusal = world.rejection_as(by("acme-ann"), promotion(hours(0, 3)));
     assert_eq!(refusal.code, RejectionCode::ApprovalRequired);
 

@@ -12,7 +12,7 @@ use bailiwick_policy::temporary_places::{attachment_id, settled};
 use bailiwick_testkit::random::SeededRng;
 
 use crate::attachments::compound;
-use crate::histories::{self, PLACES, SETS, USERS, fault, some, wish};
+use crate::histories::{self, PLACES, SETS, USERS, draw_command, fault, pick};
 use crate::people::*;
 use crate::temporary_places::{HOUR, advance, enrol, hours, promote};
 use crate::world::*;
@@ -122,12 +122,12 @@ fn um_32_no_history_with_temporary_places_gives_more_than_its_actor_may() {
                 world.ok_as(Actor::System, Command::Tick { to: Tick(world.now) });
             }
             let period = hours([0, hour + 2][rng.below(2)], hour + 3 + rng.below(2) as u64);
-            let (user, place) = (some(&mut rng, &USERS), some(&mut rng, &PLACES));
+            let (user, place) = (pick(&mut rng, &USERS), pick(&mut rng, &PLACES));
             let (actor, command) = match rng.below(6) {
-                0 => ("ann", promote(user, some(&mut rng, &SETS), &[place], period)),
+                0 => ("ann", promote(user, pick(&mut rng, &SETS), &[place], period)),
                 1 => ("adm", promote(user, "care", &[place], period)),
-                2 => (some(&mut rng, &USERS[..3]), enrol(&[user], &[place], period)),
-                _ => (some(&mut rng, &USERS), wish(&mut rng, &world, &rows, step)),
+                2 => (pick(&mut rng, &USERS[..3]), enrol(&[user], &[place], period)),
+                _ => (pick(&mut rng, &USERS), draw_command(&mut rng, &world, &rows, step)),
             };
             let before = world.state.clone();
             let executed = world.try_as(by(&format!("acme-{actor}")), command);

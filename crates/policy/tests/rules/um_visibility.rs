@@ -16,11 +16,11 @@ use proptest::prelude::*;
 
 use crate::app::set_platform;
 use crate::people::*;
-use crate::proposals::{approval, approve, two_owners};
+use crate::proposals::{approve, require_approval, two_owners};
 use crate::sequences::{USERS, play, steps};
 use crate::world::*;
 
-fn opened(mut item: Item) -> Item {
+fn without_closed_by(mut item: Item) -> Item {
     if let Item::Zone { closed_by, .. }
     | Item::Concept { closed_by, .. }
     | Item::Store { closed_by, .. }
@@ -31,7 +31,7 @@ fn opened(mut item: Item) -> Item {
     item
 }
 
-fn lists() -> Vec<List> {
+fn all_lists() -> Vec<List> {
     vec![
         List::Orgs,
         List::Zones,
@@ -55,7 +55,7 @@ fn lists() -> Vec<List> {
     ]
 }
 
-fn window(world: &World, credential: &str, of: List) -> Window {
+fn first_page(world: &World, credential: &str, of: List) -> Window {
     let query = ListQuery {
         org: Some(id("acme")),
         list: of,
@@ -67,14 +67,14 @@ fn window(world: &World, credential: &str, of: List) -> Window {
 }
 
 fn keys(world: &World, credential: &str, of: List) -> Vec<String> {
-    window(world, credential, of).items.iter().map(Item::key).collect()
+    first_page(world, credential, of).items.iter().map(Item::key).collect()
 }
 
 #[test]
 fn um_2_a_standard_user_sees_themselves_and_nothing_else() {
     let world = people();
-    for of in lists() {
-        let seen = window(&world, "acme-sid", of.clone());
+    for of in all_lists() {
+        let seen = first_page(&world, "acme-sid", of.clone());
         let expected: &[&str] = match &of {
             List::Users => &["sid"],
             List::Credentials => &["acme-sid", "sid-code"],
@@ -109,7 +109,7 @@ fn um_2_a_store_that_a_hidden_zone_closes_is_shown_as_closed() {
         |active| List::Stores { zone: None, concept: None, group: None, active, below: false };
     assert_eq!(keys(&world, "acme-sam", stores(Some(true))), Vec::<String>::new());
     assert_eq!(keys(&world, "acme-sam", stores(Some(false))), ["north-1", "north-2"]);
-    let shown = window(&world, "acme-sam", stores(None)).items;
+    let shown = first_page(&world, "acme-sam", stores(None)).items;
     assert!(
         matches!(&shown[0], Item::Store { closed_by: Some(Place::Store(code)), .. } if code.as_str() == "north-1"),
         "{:?}",
@@ -186,7 +186,11 @@ fn um_2_a_set_shows_what_lies_at_its_places_and_the_bundles_of_its_kind() {
     let stores =
         List::Stores { zone: None, concept: None, group: None, active: None, below: false };
     assert_eq!(keys(&world, "acme-sam", stores.clone()), ["north-1", "north-2"]);
-    assert_eq!(window(&world, "acme-sam", stores).total, Some(2), "what isn't seen isn't counted");
+    assert_eq!(
+        first_page(&world, "acme-sam", stores).total,
+        Some(2),
+        "what isn't seen isn't counted"
+    );
     assert_eq!(keys(&world, "acme-sam", List::Tills { store: None }), ["north-1/t1", "north-2/t1"]);
     assert_eq!(
         keys(&world, "acme-sam", List::Groups { active: None }),
@@ -197,7 +201,7 @@ fn um_2_a_set_shows_what_lies_at_its_places_and_the_bundles_of_its_kind() {
             && keys(&world, "acme-sam", List::Sets).is_empty()
     );
     assert_eq!(keys(&world, "acme-sam", List::Users), ["sam"]);
-    let counted = window(&world, "acme-sam", List::Groups { active: None }).items;
+    let counted = first_page(&world, "acme-sam", List::Groups { active: None }).items;
     let inherited = counted.iter().find_map(|item| match item {
         Item::Group { group, inherited, .. } if group.id.as_str() == "POS" => Some(*inherited),
         _other => None,
@@ -277,7 +281,7 @@ fn um_2_a_warning_names_no_user_whom_its_reader_does_not_see() {
     };
     let made_by = |actor: &str| named(&world.clone().ok_as(by(actor), command.clone()).warnings);
     assert_eq!((made_by("acme-ann"), made_by("acme-nor")), ([1, 1], [1, 0]));
-    world.ok_as(by("acme-ann"), approval(true));
+    world.ok_as(by("acme-ann"), require_approval(true));
     let proposal = world.proposed("acme-ann", command.clone());
     let approved_by =
         |actor: &str| named(&world.clone().ok_as(by(actor), approve(proposal)).warnings);
@@ -306,10 +310,10 @@ fn um_3_an_admin_sees_places_and_standard_users_within_their_own_and_all_bundles
 #[test]
 fn owners_and_operators_see_everything_of_the_org() {
     let world = people();
-    for of in lists().into_iter().filter(|of| !matches!(of, List::Orgs | List::Credentials)) {
+    for of in all_lists().into_iter().filter(|of| !matches!(of, List::Orgs | List::Credentials)) {
         assert_eq!(
-            window(&world, "acme-ann", of.clone()),
-            window(&world, "operator-1", of.clone()),
+            first_page(&world, "acme-ann", of.clone()),
+            first_page(&world, "operator-1", of.clone()),
             "{of:?}"
         );
     }
@@ -407,7 +411,7 @@ fn an_auditor_of_a_place_sees_its_part_of_an_entry_and_hears_nothing_of_the_rest
     world.ok(give("nor", "Auditor", "zone:North"));
     let both = world.ok_row(allocate(&["north-1", "south-1"], Some("Admin")));
     let removed = world.ok_row(forced(store_id("north-2")));
-    world.ok_as(by("acme-ann"), approval(true));
+    world.ok_as(by("acme-ann"), require_approval(true));
     let proposal = world.proposed("acme-ann", allocate(&["north-1"], None));
     let approved = world.try_as(by("acme-bob"), approve(proposal)).row.expect("an entry");
     let viewer = world.viewer("acme-nor");
@@ -446,13 +450,13 @@ proptest! {
             // Pages are computed without that reduced state. They must equal what it would show to
             // somebody who sees all of it.
             let whole = Viewer { principal: Principal::Operator, ..viewer.clone() };
-            for of in lists().into_iter().filter(|of| *of != List::Orgs) {
+            for of in all_lists().into_iter().filter(|of| *of != List::Orgs) {
                 for anchor in [Anchor::Start, Anchor::After("north-1".to_owned()), Anchor::Before("north-2/t1".to_owned()), Anchor::End] {
                     let query = ListQuery { org: Some(id("acme")), list: of.clone(), text: String::new(), anchor, limit: 3 };
                     let (page, expected) = (list(&world.state, &viewer, &query), list(&shown, &whole, &query));
                     prop_assert!(page.total.is_none() || page.total == expected.total, "{}: {:?}", user, query);
                     // The place that closes a store is known to the org alone.
-                    let open = |window: Window| Window { total: None, items: window.items.into_iter().map(opened).collect(), ..window };
+                    let open = |window: Window| Window { total: None, items: window.items.into_iter().map(without_closed_by).collect(), ..window };
                     prop_assert_eq!(open(page), open(expected), "{}: {:?}", user, query);
                 }
             }

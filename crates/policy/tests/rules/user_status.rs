@@ -10,7 +10,7 @@ use bailiwick_policy::version::ClusterVersion;
 use crate::attachments::{compound, world};
 use crate::directories::{create_directory, edit, link, unlink};
 use crate::people::*;
-use crate::proposals::{approval, approve};
+use crate::proposals::{approve, require_approval};
 use crate::world::*;
 
 fn set_active(users: &[&str], active: bool) -> Command {
@@ -51,7 +51,7 @@ fn it_is_refused_like_suspending_one_user() {
 #[test]
 fn only_resuming_needs_approval() {
     let mut world = world();
-    world.ok(approval(true));
+    world.ok(require_approval(true));
     world.ok_as(by("acme-ann"), set_active(&["sam"], false));
     assert_eq!(world.no(set_active(&["sam"], true)), RejectionCode::ApprovalRequired);
     let proposal = world.proposed("acme-ann", set_active(&["sam"], true));
@@ -110,7 +110,7 @@ fn a_directory_cannot_reactivate_a_deactivated_user_who_was_then_suspended() {
 fn any_suspension_warns_if_too_few_approvers_remain() {
     for suspension in [suspend(user_id("bob")), set_active(&["bob", "sam"], false)] {
         let mut world = world();
-        world.ok(approval(true));
+        world.ok(require_approval(true));
         let warnings = world.ok_as(by("acme-ann"), suspension).warnings;
         assert!(warnings.iter().any(|it| it.contains("only one owner")), "{warnings:?}");
     }

@@ -24,9 +24,9 @@ use bailiwick_testkit::random::SeededRng;
 
 use super::user_of;
 use crate::attachments::{compound, external};
-use crate::histories::{GROUPS, PLACES, SETS, USERS, at, bounds, some, verb, wish};
+use crate::histories::{GROUPS, PLACES, SETS, USERS, at, bounds, draw_command, pick, verb};
 use crate::people::*;
-use crate::proposals::{approval, approve, decline, propose, withdraw};
+use crate::proposals::{approve, decline, propose, require_approval, withdraw};
 use crate::schedules::{self, HOUR};
 use crate::world::*;
 use crate::{app, deferred, directory_histories, document, erasure, group_sets, issuers};
@@ -119,7 +119,7 @@ impl Draw<'_> {
 
     fn sender_of(&mut self, command: &Command) -> Actor {
         let people = [(); 4].map(|()| by(&self.user_credential()));
-        let fallback = by(some(self.rng, &["acme-ann", "acme-bob", "acme-bob", "sid"]));
+        let fallback = by(pick(self.rng, &["acme-ann", "acme-bob", "acme-bob", "sid"]));
         people.into_iter().find(|actor| self.is_accepted(actor, command)).unwrap_or(fallback)
     }
 
@@ -147,7 +147,7 @@ impl Draw<'_> {
     }
 
     fn user(&mut self) -> &'static str {
-        if self.rng.one_in(8) { "bob" } else { some(self.rng, &USERS[1..]) }
+        if self.rng.one_in(8) { "bob" } else { pick(self.rng, &USERS[1..]) }
     }
 
     /// A user who is suspended or removed, if there is one.
@@ -162,7 +162,7 @@ impl Draw<'_> {
 
     /// The ID or a name of a user group.
     fn group(&mut self) -> &'static str {
-        if self.rng.one_in(2) { some(self.rng, &NAMES) } else { some(self.rng, &GROUPS) }
+        if self.rng.one_in(2) { pick(self.rng, &NAMES) } else { pick(self.rng, &GROUPS) }
     }
 
     /// A secret. If it is in use already, the change is rejected.
@@ -196,9 +196,9 @@ impl Draw<'_> {
             2..=13 => self.by_person(Self::settlement),
             14..=16 => self.by_person(Self::credential),
             17 | 18 => self.by_person(|it| revoke(&it.user_credential())),
-            19 => self.by_person(|it| approval(!it.world.acme_state().approval_required())),
+            19 => self.by_person(|it| require_approval(!it.world.acme_state().approval_required())),
             20..=24 => self.by_person(|it| {
-                deferred::rename_user_group(some(it.rng, &GROUPS), some(it.rng, &NAMES))
+                deferred::rename_user_group(pick(it.rng, &GROUPS), pick(it.rng, &NAMES))
             }),
             25..=32 => self.by_person(Self::limits),
             33..=44 => self.hiring(),
@@ -234,10 +234,10 @@ impl Draw<'_> {
                 let email = Field::To(format!("{}@a.example", self.number).into());
                 put_users(PutMode::Edit, vec![UserRow { email, ..UserRow::new(id(user)) }])
             }
-            8 => put_users(PutMode::Create, vec![user_row(user, &[some(self.rng, &PLACES)])]),
+            8 => put_users(PutMode::Create, vec![user_row(user, &[pick(self.rng, &PLACES)])]),
             9 => directory_histories::administration(self.rng),
             10 => {
-                let (place, set) = (some(self.rng, &PLACES), some(self.rng, &["care", "desk"]));
+                let (place, set) = (pick(self.rng, &PLACES), pick(self.rng, &["care", "desk"]));
                 let assign = group_sets::at(set, &["zone:North", place]);
                 let sets = vec![Assign { bounds: self.period(), ..assign }];
                 let (org, user, permissions) = (id("acme"), id(user), Vec::new());
@@ -248,7 +248,7 @@ impl Draw<'_> {
             _ => {
                 let mut world = self.world.clone();
                 world.now = self.hour();
-                wish(self.rng, &world, &[], self.number)
+                draw_command(self.rng, &world, &[], self.number)
             }
         }
     }
@@ -334,7 +334,7 @@ impl Draw<'_> {
 
     /// Each user has one session at the provider, which began with the history.
     fn sign_in(&mut self) -> Command {
-        let user = some(self.rng, &["bob", "nor"]);
+        let user = pick(self.rng, &["bob", "nor"]);
         if self.rng.one_in(3) {
             let own = self.world.state.credentials_of(user_id(user));
             let bytes = own.filter_map(|it| it.id.as_str().strip_prefix("sso-")?.parse().ok());
@@ -345,7 +345,7 @@ impl Draw<'_> {
     }
 
     fn group_sets(&mut self) -> Command {
-        let (verb, set) = (verb(self.rng), some(self.rng, &["care", "care", "desk", "keeper"]));
+        let (verb, set) = (verb(self.rng), pick(self.rng, &["care", "care", "desk", "keeper"]));
         let mut assign = Assign::new(set).at(at(self.rng));
         if verb != Verb::Remove {
             assign.bounds = self.period();
@@ -359,10 +359,10 @@ impl Draw<'_> {
     }
 
     fn widening_of(&mut self, user: &str) -> Command {
-        let place = some(self.rng, &PLACES);
+        let place = pick(self.rng, &PLACES);
         let bounds = self.period();
         if self.rng.one_in(2) {
-            temporary_places::promote(user, some(self.rng, &SETS), &[place], bounds)
+            temporary_places::promote(user, pick(self.rng, &SETS), &[place], bounds)
         } else {
             temporary_places::enrol(&[user], &[place], bounds)
         }
@@ -374,7 +374,7 @@ impl Draw<'_> {
     }
 
     fn reassignment_of(&mut self, user: &str) -> Command {
-        let other = some(self.rng, &PLACES);
+        let other = pick(self.rng, &PLACES);
         let held =
             self.world.acme_state().users.get(user).map(|it| it.more().clone()).unwrap_or_default();
         let named = if self.rng.one_in(3) { Vec::new() } else { vec![user] };
@@ -394,7 +394,7 @@ impl Draw<'_> {
                 reassignment::transfer(
                     Transferable::PermissionSet,
                     from,
-                    some(self.rng, &SETS),
+                    pick(self.rng, &SETS),
                     &named,
                 )
             }

@@ -9,7 +9,7 @@ use crate::attachments::compound;
 use crate::chain::*;
 use crate::deferred::rename_user_group;
 use crate::deferred_assignments::assert_conflicts;
-use crate::proposals::{approval, approve};
+use crate::proposals::{approve, require_approval};
 use crate::reassignment::{relocate, transfer};
 use crate::schedules::{run, schedule};
 use crate::world::*;
@@ -60,10 +60,10 @@ fn every_change_needs_approval_where_that_is_required() {
     for command in changes().into_iter().chain([move_store("york", "south")]) {
         let mut direct = world.clone();
         direct.ok(command.clone());
-        direct.ok(approval(true));
+        direct.ok(require_approval(true));
 
         let mut world = world.clone();
-        world.ok(approval(true));
+        world.ok(require_approval(true));
         assert_eq!(refusal(&world, "ann", command.clone()), ApprovalRequired);
         let proposal = world.proposed("acme-ann", command);
         accept(&mut world, "bob", approve(proposal));

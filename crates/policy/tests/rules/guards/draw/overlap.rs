@@ -9,9 +9,9 @@ use bailiwick_policy::place::{Bounds, Place};
 
 use super::{Draw, Sent};
 use crate::chain::loan;
-use crate::histories::{GROUPS, PLACES, SETS, USERS, some, verb};
+use crate::histories::{GROUPS, PLACES, SETS, USERS, pick, verb};
 use crate::people::put_users;
-use crate::proposals::{approval, approve, propose};
+use crate::proposals::{approve, propose, require_approval};
 use crate::schedules;
 use crate::world::{by, id, operator};
 
@@ -30,13 +30,13 @@ pub(super) fn next(draw: &mut Draw<'_>) -> Option<Sent> {
         1 | 2 => Some(draw.deferral_of(user)),
         5..=7 => draw.completion(),
         // Approval would otherwise stay required for long, and leave few immediate changes.
-        18 if is_approval_required => Some((operator(), propose(approval(false)))),
+        18 if is_approval_required => Some((operator(), propose(require_approval(false)))),
         19 if is_approval_required => {
             let (latest, _) = draw.world.acme_state().proposals.get_max()?;
             let approval = approve(*latest);
             Some(draw.by_person(|_| approval))
         }
-        19 if draw.rng.one_in(3) => Some((operator(), approval(true))),
+        19 if draw.rng.one_in(3) => Some((operator(), require_approval(true))),
         _ => None,
     }
 }
@@ -97,7 +97,7 @@ impl Draw<'_> {
         let own = self.rng.choose(&held.places).filter(|_| !self.rng.one_in(4));
         let place = own.cloned().unwrap_or_else(|| self.place());
         let bounds = self.period();
-        let set = Assign { bounds, ..Assign::new(some(self.rng, &SETS)).at(vec![place]) };
+        let set = Assign { bounds, ..Assign::new(pick(self.rng, &SETS)).at(vec![place]) };
         assign_set(user, Verb::Add, set)
     }
 
@@ -110,7 +110,7 @@ impl Draw<'_> {
 
     fn membership(&mut self, user: &str, held: &UserMore) -> Command {
         let own = self.rng.choose(&held.groups).filter(|_| self.rng.one_in(2));
-        let group = own.map_or_else(|| some(self.rng, &GROUPS), |it| it.group.as_str());
+        let group = own.map_or_else(|| pick(self.rng, &GROUPS), |it| it.group.as_str());
         let verb = if own.is_some() && self.rng.one_in(2) { Verb::Remove } else { Verb::Add };
         Command::AssignMembers {
             org: id("acme"),
@@ -135,7 +135,7 @@ impl Draw<'_> {
     }
 
     fn place(&mut self) -> Place {
-        id(some(self.rng, &PLACES))
+        id(pick(self.rng, &PLACES))
     }
 
     fn period_for(&mut self, verb: Verb) -> Bounds {

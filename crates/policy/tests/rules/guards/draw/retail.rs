@@ -7,7 +7,7 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 
 use super::{Draw, Sent};
 use crate::attachments::{compound, external};
-use crate::histories::{PLACES, STORES, at, some, verb};
+use crate::histories::{PLACES, STORES, at, pick, verb};
 use crate::people::{invite, put_users, redeem, user_row};
 use crate::schedules::HOUR;
 use crate::world::{by, id, put_stores, user_id};
@@ -36,16 +36,16 @@ impl Draw<'_> {
     }
 
     pub(super) fn rule(&mut self) -> Command {
-        let name = some(self.rng, &RULES);
+        let name = pick(self.rng, &RULES);
         match self.rng.below(8) {
             0 => chain::remove_rule(name),
-            1 | 2 => chain::rule_except(name, &[some(self.rng, &PLACES[1..])]),
+            1 | 2 => chain::rule_except(name, &[pick(self.rng, &PLACES[1..])]),
             3 => {
                 let group = Some(self.staff_group().into());
                 chain::edit_rule(name, RuleEdit { group, ..RuleEdit::default() })
             }
             _ => {
-                let action = some(self.rng, &["refund/issue", "refund/issue", "order/update"]);
+                let action = pick(self.rng, &["refund/issue", "refund/issue", "order/update"]);
                 let tests = TESTS[self.rng.below(TESTS.len())];
                 let terms = chain::terms(self.staff_group(), action, tests);
                 let terms = RuleTerms { at: at(self.rng), bounds: self.period(), ..terms };
@@ -58,8 +58,8 @@ impl Draw<'_> {
     pub(super) fn hours(&mut self) -> Command {
         const DATE: &str = "2025-06-22";
 
-        let place = some(self.rng, &PLACES);
-        let window = some(self.rng, &["08:00-12:00", "08:00-20:00"]);
+        let place = pick(self.rng, &PLACES);
+        let window = pick(self.rng, &["08:00-12:00", "08:00-20:00"]);
         match self.rng.below(6) {
             0 => chain::remove_hours(place, self.rng.one_in(3).then_some(DATE)),
             1 => chain::dated_hours(place, DATE, &[]),
@@ -83,7 +83,7 @@ impl Draw<'_> {
         let held = self.world.acme_state().attachments.placed_memberships(&id(user));
         let held = Vec::from_iter(held.iter().cloned());
         let Some(old) = self.rng.choose(&held).filter(|_| self.rng.one_in(2)) else {
-            return chain::loan(user, self.staff_group(), some(self.rng, &PLACES), self.period());
+            return chain::loan(user, self.staff_group(), pick(self.rng, &PLACES), self.period());
         };
 
         let place = old.place.to_string();
@@ -96,7 +96,7 @@ impl Draw<'_> {
 
     /// A manager creates a user, and then invites them and makes them a cashier, in any order.
     pub(super) fn hiring(&mut self) -> Sent {
-        let manager = by(some(self.rng, &["acme-nor", "acme-nor", "acme-adm"]));
+        let manager = by(pick(self.rng, &["acme-nor", "acme-nor", "acme-adm"]));
         let user = &format!("hire-{}", self.number / 60);
         if !self.is_active(user) {
             return (manager, self.new_hire(user));
@@ -123,19 +123,19 @@ impl Draw<'_> {
     }
 
     fn time_zone(&mut self) -> Command {
-        let time_zone = Field::To(some(self.rng, &["Europe/London", "Asia/Tokyo"]).into());
-        let row = StoreRow { time_zone, ..StoreRow::new(id(some(self.rng, &STORES))) };
+        let time_zone = Field::To(pick(self.rng, &["Europe/London", "Asia/Tokyo"]).into());
+        let row = StoreRow { time_zone, ..StoreRow::new(id(pick(self.rng, &STORES))) };
         put_stores(PutMode::Edit, vec![row])
     }
 
     /// Replaces an attachment without its command.
     fn attachment_edit(&mut self) -> Command {
-        let group = id(some(self.rng, &["cashiers", "keepers"]));
+        let group = id(pick(self.rng, &["cashiers", "keepers"]));
         let edit = if self.rng.one_in(3) {
             let value = AttachmentValue::MayAssign([group].into());
             AttachmentEdit::Set { target: chain::staff_group_id("managers"), value }
         } else {
-            let place = id(some(self.rng, &PLACES));
+            let place = id(pick(self.rng, &PLACES));
             let membership = PlacedMembership { group, place, bounds: self.period() };
             let value = AttachmentValue::PlacedMemberships([membership].into());
             AttachmentEdit::Set { target: user_id(self.user()), value }
