@@ -3,6 +3,8 @@
 //! Both use the same modules: `api` and `remote` for calls to a cluster, `show` for objects as
 //! text, and `parse` and `time` for values as people write them.
 
+use std::process::ExitCode;
+
 use bailiwick_admin::parse;
 use bailiwick_policy::moment as time;
 
@@ -19,3 +21,8 @@ mod testing;
 
 pub mod cli;
 pub mod console;
+
+/// Runs a subcommand, or the console if there is none.
+pub fn main() -> ExitCode {
+    cli::main(console::start)
+}

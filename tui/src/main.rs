@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    bailiwick_tui::cli::main()
+    bailiwick_tui::main()
 }

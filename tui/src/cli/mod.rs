@@ -88,6 +88,7 @@ pub(crate) mod tenures;
 mod to_words;
 
 pub(crate) use context::list_all;
+pub use open_console::{Opening, SignIn};
 pub(crate) use out::wrap;
 pub use start::main;
 pub(crate) use to_words::{quoted, to_words};

@@ -1,9 +1,12 @@
 //! Opens the console, and opens it again with the new credential after a sign-in.
 
+use std::io::{IsTerminal, stdin, stdout};
 use std::time::{Duration, SystemTime};
 
 use bailiwick_client::home::environment;
 use bailiwick_client::{ClientConfig, Credential};
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_rpc::token::Token;
 use tokio::runtime::Builder;
 
 use super::args::{Common, Login, Sso};
@@ -12,16 +15,44 @@ use super::out::Out;
 use super::render::Render;
 use super::start::{block_on, connect_and_refresh, redeem, reminder};
 use super::{as_of, settings};
-use crate::console::{self, Opening, SignIn};
+use crate::remote::Remote;
 
 /// How often the console asks every node for its status.
 const PROBE_EVERY: Duration = Duration::from_secs(1);
 
-pub(super) fn run(common: &Common, tour: bool, out: &mut Out<'_>) -> Result<Exit, CliError> {
+/// How the console opens.
+pub struct Opening {
+    /// The default is the caller's own organisation, or the first one.
+    pub org: Option<OrgCode>,
+    pub environment: String,
+    /// The flags that select the same cluster on the command line.
+    pub flags: Vec<String>,
+    pub read_only: bool,
+    pub tour: bool,
+    /// Whether there is no credential.
+    pub needs_sign_in: bool,
+    /// The sign-in that ended the previous console, and why it failed.
+    pub failed_sign_in: Option<(SignIn, String)>,
+}
+
+/// What the user entered in the console's sign-in form.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SignIn {
+    pub code: Token,
+    /// The profile that gets the new credential.
+    pub profile: String,
+}
+
+pub(super) fn run(
+    console: &impl AsyncFn(Remote, Opening) -> Result<Option<SignIn>, CliError>,
+    common: &Common,
+    tour: bool,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
     as_of::refuse(common)?;
-    console::need_terminal()?;
+    need_terminal()?;
     let (mut common, mut tour, mut failed) = (common.clone(), tour, None);
-    while let Some(request) = open(&common, tour, failed.take(), out)? {
+    while let Some(request) = open(console, &common, tour, failed.take(), out)? {
         tour = false;
         match sign_in(&common, &request) {
             Ok(()) => {
@@ -36,8 +67,20 @@ pub(super) fn run(common: &Common, tour: bool, out: &mut Out<'_>) -> Result<Exit
     Ok(Exit::Done)
 }
 
+/// Fails where there is no terminal to draw on.
+fn need_terminal() -> Result<(), CliError> {
+    if stdout().is_terminal() && stdin().is_terminal() {
+        return Ok(());
+    }
+    Err(CliError::Local(
+        "the console requires a terminal: for scripts, use a subcommand (see `bailiwick --help`)"
+            .to_owned(),
+    ))
+}
+
 /// Runs one console. Returns the sign-in that ended it, if any.
 fn open(
+    console: &impl AsyncFn(Remote, Opening) -> Result<Option<SignIn>, CliError>,
     common: &Common,
     tour: bool,
     failed_sign_in: Option<(SignIn, String)>,
@@ -60,7 +103,7 @@ fn open(
     };
     let request = block_on(Builder::new_multi_thread(), async {
         let (remote, _refresher) = connect_and_refresh(settings, out).await?;
-        console::start(remote, opening).await
+        console(remote, opening).await
     })?;
     // Nobody would see what is printed before the console opens.
     reminder.iter().try_for_each(|told| out.note(told))?;

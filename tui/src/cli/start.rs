@@ -22,10 +22,11 @@ use super::context::{Context, ReadLine};
 use super::escape::safe;
 use super::exit::{CliError, Exit};
 use super::login::{self, LoginResult, Place};
+use super::open_console::{self, Opening, SignIn};
 use super::out::Out;
 use super::settings::{self, Settings};
 use super::sso::{self, Refresher};
-use super::{delivery, help, lint, offline, open_console, run, scheduling};
+use super::{delivery, help, lint, offline, run, scheduling};
 use crate::last_change::LastChange;
 use crate::remote::{Remote, call_error};
 use crate::show;
@@ -36,8 +37,11 @@ const TIDYING_MAX: Duration = Duration::from_millis(300);
 /// The width that is assumed for a terminal that doesn't report one.
 const COLUMNS: usize = 80;
 
-/// Parses the arguments, runs the command, and reports errors.
-pub fn main() -> ExitCode {
+/// Parses the arguments, runs the command, and reports errors. Without a subcommand, calls
+/// `console`, which runs until the user quits or submits a sign-in.
+pub fn main(
+    console: impl AsyncFn(Remote, Opening) -> Result<Option<SignIn>, CliError>,
+) -> ExitCode {
     completion::serve_request(help::filtered);
     // Arguments that can't be parsed end the program here, with code 2; `--help` and `--version`
     // with 0.
@@ -61,7 +65,8 @@ pub fn main() -> ExitCode {
             block_on(Builder::new_current_thread(), offline::run(&cli, file, &mut out))
         }
         None | Some(Verb::Tour) => {
-            open_console::run(&cli.common, matches!(cli.verb, Some(Verb::Tour)), &mut out)
+            let tour = matches!(cli.verb, Some(Verb::Tour));
+            open_console::run(&console, &cli.common, tour, &mut out)
         }
         Some(Verb::Completions { shell }) => completion::script(*shell, "bailiwick")
             .map_err(CliError::from)

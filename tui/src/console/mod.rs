@@ -40,5 +40,4 @@ mod widgets;
 #[cfg(test)]
 mod tests;
 
-pub use sign_in::SignIn;
-pub use start::{Opening, need_terminal, start};
+pub use start::start;

@@ -9,17 +9,10 @@ use super::keys::Binding;
 use super::model::Model;
 use super::widgets::canvas::Canvas;
 use super::widgets::dialog::Form;
+use crate::cli::SignIn;
 
 const NOTE: &str = "An owner or admin creates the code by inviting you. For single sign-on, run \
                     `bailiwick login --sso` instead.";
-
-/// What the user entered in the form.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SignIn {
-    pub code: Token,
-    /// The profile that gets the new credential.
-    pub profile: String,
-}
 
 #[derive(Clone, Debug, Default)]
 pub struct SignInState {

@@ -1,14 +1,13 @@
 //! Starts the console from the binary: takes the terminal, runs the event loop, restores the
 //! terminal, and prints what would be lost with the console.
 
-use std::io::{BufWriter, IsTerminal, stdin, stdout};
+use std::io::{BufWriter, stdout};
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bailiwick_client::home::{self, Lookup};
 use bailiwick_client::profile::Profiles;
-use bailiwick_policy::ids::OrgCode;
 use crossterm::event::EventStream;
 use futures::future::ready;
 use futures::stream::{self, Stream, StreamExt};
@@ -20,42 +19,17 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::keys::Keymap;
 use super::model::Model;
 use super::runtime::run;
-use super::sign_in::{self, SignIn};
+use super::sign_in;
 use super::terminal::{SUSPEND, SystemHost, give_back, restore_on_panic, take};
 use super::theme::{Background, Theme, ThemeName};
 use crate::api::Api;
 use crate::cli::exit::CliError;
+use crate::cli::{Opening, SignIn};
 
 /// Size of the output buffer, in bytes.
 const FRAME_BYTES: usize = 64 * 1024;
 /// How long the console has to end in order once its terminal is gone.
 const HANGUP_GRACE: Duration = Duration::from_secs(1);
-
-/// Fails where there is no terminal to draw on.
-pub fn need_terminal() -> Result<(), CliError> {
-    if stdout().is_terminal() && stdin().is_terminal() {
-        return Ok(());
-    }
-    Err(CliError::Local(
-        "the console requires a terminal: for scripts, use a subcommand (see `bailiwick --help`)"
-            .to_owned(),
-    ))
-}
-
-/// How the console opens.
-pub struct Opening {
-    /// The default is the caller's own organisation, or the first one.
-    pub org: Option<OrgCode>,
-    pub environment: String,
-    /// The flags that select the same cluster on the command line.
-    pub flags: Vec<String>,
-    pub read_only: bool,
-    pub tour: bool,
-    /// Whether there is no credential.
-    pub needs_sign_in: bool,
-    /// The sign-in that ended the previous console, and why it failed.
-    pub failed_sign_in: Option<(SignIn, String)>,
-}
 
 /// Runs the console until the user quits, or submits a sign-in, which is then returned.
 pub async fn start<A: Api>(api: A, opening: Opening) -> Result<Option<SignIn>, CliError> {

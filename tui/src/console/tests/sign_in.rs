@@ -4,7 +4,7 @@ use bailiwick_rpc::token::Token;
 
 use super::home::{assert_shows, console};
 use super::world::retailer;
-use crate::console::SignIn;
+use crate::cli::SignIn;
 
 #[test]
 fn the_console_ends_with_a_valid_code_and_a_profile() {
