@@ -6,13 +6,13 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::select;
 
 use crate::app::*;
+use crate::sequences::parsed;
 use crate::world::*;
 
 const APPLICATIONS: [&str; 3] = ["crm", "erp", "kiosk"];
@@ -57,8 +57,8 @@ fn verb() -> impl Strategy<Value = Verb> {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let application = || select(&APPLICATIONS[..]).prop_map(id::<ApplicationId>);
-    let rights = || vec(select(&RIGHTS[..]).prop_map(id::<PrivilegeId>), 0..3);
+    let application = || parsed::<ApplicationId>(&APPLICATIONS);
+    let rights = || vec(parsed::<PrivilegeId>(&RIGHTS), 0..3);
     let group = || select(&GROUPS[..]).prop_map(GroupRef::from);
     let key = || {
         (60u8..80, option::of(select(&[HOUR, DAY, 3 * DAY][..]))).prop_map(|(byte, lasts_ms)| {
@@ -87,7 +87,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (application(), key(), option::of(0u64..2 * DAY)).prop_map(|(application, key, overlap_ms)| Command::RotateKey { org: id("acme"), application, key, overlap_ms }),
         1 => (select(&ROLES[..3]), any::<bool>()).prop_map(|(role, force)| Command::Remove { target: ObjectId::Role(id("acme"), id(role)), force }),
         1 => application().prop_map(|application| Command::Remove { target: ObjectId::Application(id("acme"), application), force: false }),
-        2 => (vec(select(&STORES[..]).prop_map(id::<StoreCode>), 1..3), group(), HOUR..5 * HOUR).prop_map(|(stores, group, lasts_ms)| Command::BreakGlass { org: id("acme"), stores, group, lasts_ms }),
+        2 => (vec(parsed::<StoreCode>(&STORES), 1..3), group(), HOUR..5 * HOUR).prop_map(|(stores, group, lasts_ms)| Command::BreakGlass { org: id("acme"), stores, group, lasts_ms }),
         1 => (select(&STORES[..]), option::of(select(&GROUPS[..]))).prop_map(|(store, group)| allocate(&[store], group)),
         1 => select(&["Old", "POS"][..]).prop_map(deactivate),
     ];
@@ -175,10 +175,9 @@ proptest! {
     /// previous content, or is refused for good.
     #[test]
     fn applications_hold_their_laws(steps in vec(step(), 0..25)) {
-        let said = |state: &State| content(state).into_iter().filter(|object| !matches!(object, Stored::Tombstone(_))).collect::<Vec<_>>();
         let mut world = begin();
         for (number, step) in steps.iter().enumerate() {
-            let before = said(&world.state);
+            let before = live_content(&world.state);
             let row = play(&mut world, step, number as u64);
             holds(&world.state);
             let Some(row) = row else { continue };
@@ -186,7 +185,7 @@ proptest! {
             match undone.try_as(operator(), undo(&row)).outcome {
                 Outcome::Committed { .. } => {
                     holds(&undone.state);
-                    prop_assert_eq!(said(&undone.state), before, "{}", row.command);
+                    prop_assert_eq!(live_content(&undone.state), before, "{}", row.command);
                 }
                 Outcome::Rejected(no) => prop_assert!(no.code == RejectionCode::NotUndoable, "{}: {}", row.command, no),
             }

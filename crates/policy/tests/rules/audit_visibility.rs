@@ -10,6 +10,7 @@ use bailiwick_policy::report::holders::holders;
 use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest};
 use bailiwick_policy::stored::Delta;
 
+use crate::chain::move_store;
 use crate::people::*;
 use crate::world::*;
 
@@ -19,11 +20,6 @@ fn visible_objects(world: &World, credential: &str, row: &AuditRow) -> Option<(S
     let part = audit_part(&world.viewer(credential), &world.state, row)?;
     let ids: Vec<_> = part.changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect();
     Some((ids.join(" "), part.reason.is_some()))
-}
-
-fn move_store(store: &str, zone: &str) -> Command {
-    let row = StoreRow { zone: Field::To(id(zone)), ..StoreRow::new(id(store)) };
-    put_stores(PutMode::Edit, vec![row])
 }
 
 #[test]

@@ -31,7 +31,7 @@ use bailiwick_testkit::random::SeededRng;
 use sha2::{Digest, Sha256};
 
 use crate::people::*;
-use crate::proposals::{approve, propose};
+use crate::proposals::{approve, propose, withdraw};
 use crate::world::*;
 
 pub const USERS: [&str; 8] = ["ann", "adm", "nor", "sam", "sid", "kim", "lee", "max"];
@@ -546,7 +546,7 @@ pub fn draw_command(rng: &mut SeededRng, world: &World, rows: &[AuditRow], numbe
             pick(rng, &SETS),
             &[("Member Care/Customer Profile", pick(rng, &["V", "VE", "E"]))],
         ),
-        19 => Command::Remove { target: store_id(pick(rng, &STORES)), force: true },
+        19 => forced(store_id(pick(rng, &STORES))),
         20 => put_users(
             PutMode::Edit,
             vec![UserRow { places: Field::To(at(rng)), ..UserRow::new(id(pick(rng, &USERS))) }],
@@ -590,28 +590,20 @@ fn play(seed: u64, steps: usize, version: ClusterVersion) -> (usize, Vec<AuditRo
         // In one of eight cases the command is proposed, and approved by another person.
         let proposed = rng.one_in(8);
         let before = world.state.clone();
-        let sent = if proposed {
-            Command::Propose { org: id("acme"), command: command.clone().into(), lasts_ms: None }
-        } else {
-            command.clone()
-        };
+        let sent = if proposed { propose(command.clone()) } else { command.clone() };
         let mut executed = world.try_as(by(&format!("acme-{actor}")), sent);
         if proposed {
             let proposal = world.acme_state().proposals.keys().next().copied();
             if let Some(proposal) = proposal {
-                let approval = Command::Approve { org: id("acme"), proposal };
                 let approver = pick(&mut rng, &USERS);
                 let intent = world
                     .acme_state()
                     .attachments
                     .intent(&ObjectId::Proposal(id("acme"), proposal));
                 let is_request = intent.is_some_and(|intent| intent.is_request);
-                executed = world.try_as(by(&format!("acme-{approver}")), approval);
+                executed = world.try_as(by(&format!("acme-{approver}")), approve(proposal));
                 if matches!(executed.outcome, Outcome::Rejected(_)) {
-                    world.ok_as(
-                        by(&format!("acme-{actor}")),
-                        Command::Withdraw { org: id("acme"), proposal },
-                    );
+                    world.ok_as(by(&format!("acme-{actor}")), withdraw(proposal));
                 } else if is_request {
                     // A request is made with its approver's rights alone.
                     actor = approver;

@@ -66,10 +66,6 @@ fn request((org, subject, method, path): &Question) -> Request<'_> {
     Request::call(org, Subject::parse(subject).expect("a subject"), method, path)
 }
 
-fn said(state: &State) -> Vec<Stored> {
-    content(state).into_iter().filter(|object| !matches!(object, Stored::Tombstone(_))).collect()
-}
-
 #[test]
 fn many_decisions_agree() {
     let (wanted, seed) = (set("DECISIONS", 100_000), set("SEED", 1));
@@ -160,8 +156,8 @@ fn many_decisions_agree() {
                 let mut back = world.clone();
                 if let Outcome::Committed { .. } = back.try_as(operator(), undo(row)).outcome {
                     assert_eq!(
-                        said(&back.state),
-                        said(&before.state),
+                        live_content(&back.state),
+                        live_content(&before.state),
                         "SEED={seed}: {}",
                         row.command
                     );

@@ -68,7 +68,8 @@ pub fn play(world: &mut World, step: &Step) -> bailiwick_policy::execute::Execut
     world.try_as(step.actor.clone(), step.command.clone())
 }
 
-fn parsed<T: std::str::FromStr<Err: std::fmt::Debug> + std::fmt::Debug>(
+/// Selects one of the texts, and parses it.
+pub fn parsed<T: std::str::FromStr<Err: std::fmt::Debug> + std::fmt::Debug>(
     from: &'static [&'static str],
 ) -> impl Strategy<Value = T> {
     select(from).prop_map(id)

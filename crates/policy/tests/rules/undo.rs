@@ -8,25 +8,19 @@ use bailiwick_policy::ids::*;
 use bailiwick_policy::object::{CredentialKind, Group, Store};
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::plan::is_undoable;
-use bailiwick_policy::state::State;
 use bailiwick_policy::stored::{Delta, Stored, Tombstone};
 use proptest::prelude::*;
 
 use crate::sequences::{play, steps, world};
 use crate::world::*;
 
-/// The content of a state, without times, authors and retired ids.
-fn said(state: &State) -> Vec<Stored> {
-    content(state).into_iter().filter(|object| !matches!(object, Stored::Tombstone(_))).collect()
-}
-
 #[test]
 fn an_allocation_is_undone_and_the_undoing_too() {
     let mut world = World::acme();
-    let before = said(&world.state);
+    let before = live_content(&world.state);
     let row = world.ok_row(allocate(&["north-1", "south-1"], Some("Admin")));
     let undone = world.ok_row(undo(&row));
-    assert_eq!(said(&world.state), before);
+    assert_eq!(live_content(&world.state), before);
     assert_eq!(&*undone.command, format!("undo {}", row.revision));
     world.ok(undo(&undone));
     assert_eq!(world.check("till:north-1/t1 GET /v2/webhooks"), Reason::PermitGroup);
@@ -236,19 +230,19 @@ proptest! {
     fn the_last_entry_is_undone_to_what_was_there(steps in steps(24)) {
         let mut world = world();
         for step in &steps {
-            let mut before = said(&world.state);
+            let mut before = live_content(&world.state);
             let Some(mut row) = play(&mut world, step).row else { continue };
             let (mut undone, mut command) = (world.clone(), step.command.clone());
             for _ in 0..2 {
-                let (after, undoing) = (said(&undone.state), undo(&row));
+                let (after, undoing) = (live_content(&undone.state), undo(&row));
                 let executed = undone.try_as(operator(), undoing.clone());
                 if let Outcome::Rejected(no) = executed.outcome {
                     prop_assert!(no.code == RejectionCode::NotUndoable, "{}: {}", row.command, no);
                     prop_assert!(!is_undoable(&command, &row.changes), "{}: {}", row.command, no);
-                    prop_assert!(said(&undone.state) == after);
+                    prop_assert!(live_content(&undone.state) == after);
                     break;
                 }
-                prop_assert_eq!(said(&undone.state), before, "{}", row.command);
+                prop_assert_eq!(live_content(&undone.state), before, "{}", row.command);
                 prop_assert!(is_undoable(&command, &row.changes), "{}", row.command);
                 (before, command, row) = (after, undoing, executed.row.expect("an undo changes something"));
             }
@@ -260,7 +254,7 @@ proptest! {
     #[test]
     fn a_history_is_undone_in_reverse(steps in steps(20)) {
         let mut world = world();
-        let begin = said(&world.state);
+        let begin = live_content(&world.state);
         let mut rows = Vec::new();
         for step in &steps {
             if let Some(row) = play(&mut world, step).row {
@@ -280,6 +274,6 @@ proptest! {
             let outcome = world.try_as(operator(), undo(row)).outcome;
             prop_assert!(matches!(outcome, Outcome::Committed { .. }), "{}: {outcome:?}", row.command);
         }
-        prop_assert_eq!(said(&world.state), begin);
+        prop_assert_eq!(live_content(&world.state), begin);
     }
 }

@@ -487,3 +487,8 @@ pub fn content(state: &State) -> Vec<Stored> {
     };
     state.objects().map(blank).collect()
 }
+
+/// The objects of a state without their times and authors, and without retired IDs.
+pub fn live_content(state: &State) -> Vec<Stored> {
+    content(state).into_iter().filter(|object| !matches!(object, Stored::Tombstone(_))).collect()
+}

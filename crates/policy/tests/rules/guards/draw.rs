@@ -23,6 +23,7 @@ use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_testkit::random::SeededRng;
 
 use super::user_of;
+use crate::ac::create_entity;
 use crate::attachments::{compound, external};
 use crate::histories::{GROUPS, PLACES, SETS, USERS, at, bounds, draw_command, pick, verb};
 use crate::people::*;
@@ -467,10 +468,6 @@ impl Draw<'_> {
         };
         request.into_command(&id("acme"))
     }
-}
-
-pub fn create_entity(entity: &str) -> Command {
-    Command::CreateEntity { org: id("acme"), id: id(entity), name: id(entity) }
 }
 
 /// Sets a table by which the holders of a scope may update instances up to an amount.

@@ -33,6 +33,7 @@ use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 
 use crate::ac::controls;
+use crate::ac::create_entity;
 use crate::chain;
 use crate::credential_terms::bind;
 use crate::deferred::rename_user_group;
@@ -123,7 +124,7 @@ fn world() -> World {
         link("okta", group_id("pickers")),
         link("okta", user_id("sam")),
         controls("pickers", Verb::Add, vec![at("Orders Manager", &["zone:North"])]),
-        draw::create_entity("authzen.order"),
+        create_entity("authzen.order"),
         draw::limit("authzen.order", "order.order_manage", 500),
     ] {
         world.ok(command);

@@ -20,6 +20,7 @@ use bailiwick_testkit::random::SeededRng;
 
 use super::draw;
 use crate::ac::{create_entity, create_scope, edit_control, give_at, join};
+use crate::chain::move_store;
 use crate::deferred::rename_user_group;
 use crate::histories::run_length;
 use crate::people::{places, put_users};
@@ -118,11 +119,6 @@ fn assert_agrees(
     }
     let is_in_period = |it: &Tenure| views[start..].iter().any(|view| holds_at(it, view.revision));
     assert!(tenures.iter().all(is_in_period), "{history}, {request:?}: {tenures:#?}");
-}
-
-fn move_store(store: &str, zone: &str) -> Command {
-    let row = StoreRow { zone: Field::To(id(zone)), ..StoreRow::new(id(store)) };
-    put_stores(PutMode::Edit, vec![row])
 }
 
 #[test]
