@@ -417,55 +417,17 @@ pub fn verb(rng: &mut SeededRng) -> Verb {
 pub fn draw_command(rng: &mut SeededRng, world: &World, rows: &[AuditRow], number: u64) -> Command {
     let org = || id::<OrgCode>("acme");
     let now = world.now;
-    let scope = |rng: &mut SeededRng| id::<ScopeId>(pick(rng, &SCOPES));
     match rng.below(26) {
-        0 | 1 => {
-            let assign = Assign {
-                bounds: bounds(rng, now),
-                ..Assign::new(pick(rng, &CONTROLS)).at(at(rng))
-            };
-            let verb = verb(rng);
-            let assign = if verb == Verb::Remove { Assign::new(&*assign.bundle.0) } else { assign };
-            Command::AssignControls {
-                org: org(),
-                group: pick(rng, &GROUPS).into(),
-                verb,
-                controls: vec![assign],
-                users: Vec::new(),
-            }
-        }
-        2 | 3 => {
-            let verb = verb(rng);
-            let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { bounds(rng, now) };
-            Command::AssignMembers {
-                org: org(),
-                group: pick(rng, &GROUPS).into(),
-                verb,
-                users: vec![id(pick(rng, &USERS))],
-                bounds,
-                applications: Vec::new(),
-            }
-        }
-        4 | 5 => {
-            let assign =
-                Assign { bounds: bounds(rng, now), ..Assign::new(pick(rng, &SETS)).at(at(rng)) };
-            let (user, verb) = (id(pick(rng, &USERS)), verb(rng));
-            let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { assign.bounds };
-            Command::AssignSets {
-                org: org(),
-                user,
-                verb,
-                sets: vec![Assign { bounds, ..assign }],
-                permissions: Vec::new(),
-            }
-        }
+        0 | 1 => draw_control_assignment(rng, now),
+        2 | 3 => draw_membership(rng, now),
+        4 | 5 => draw_set_assignment(rng, now),
         6 => Command::EditControl {
             org: org(),
             control: pick(rng, &CONTROLS).into(),
             name: None,
             description: None,
             verb: verb(rng),
-            scopes: vec![scope(rng)],
+            scopes: vec![draw_scope(rng)],
             audience: None,
         },
         7 => Command::CreateControl {
@@ -473,46 +435,16 @@ pub fn draw_command(rng: &mut SeededRng, world: &World, rows: &[AuditRow], numbe
             name: id(&format!("New {number}")),
             description: "".into(),
             audience: None,
-            scopes: vec![scope(rng)],
+            scopes: vec![draw_scope(rng)],
         },
         8 => forced(ObjectId::Control(org(), id(pick(rng, &CONTROLS)))),
         9 => forced(ObjectId::UserGroup(org(), id(pick(rng, &GROUPS)))),
-        10 => {
-            let zone = [
-                Field::Keep,
-                Field::Clear,
-                Field::To(id("North")),
-                Field::To(id("North-a")),
-                Field::To(id("South")),
-            ];
-            let concept = [Field::Keep, Field::Clear, Field::To(id("Outlet"))];
-            let row = StoreRow {
-                zone: rng.choose(&zone).cloned().unwrap_or_default(),
-                concept: rng.choose(&concept).cloned().unwrap_or_default(),
-                ..StoreRow::new(id(pick(rng, &STORES)))
-            };
-            put_stores(PutMode::Edit, vec![row])
-        }
+        10 => draw_store_move(rng),
         11 => zones(&[(
             pick(rng, &["North", "North-a", "South"]),
             pick(rng, &["North", "South", ""]),
         )]),
-        12 => {
-            let (method, path) = rng.choose(&ENDPOINTS).copied().unwrap_or_default();
-            let scopes = (0..rng.below(3)).map(|_| scope(rng)).collect();
-            let row = EndpointRow {
-                open: rng.one_in(4).then(|| rng.one_in(2)),
-                scopes: if rng.one_in(2) { Field::To(scopes) } else { Field::Keep },
-                all_scopes: rng.one_in(4).then(|| rng.one_in(2)),
-                permissions: if rng.one_in(4) {
-                    Field::To(vec![id(pick(rng, &PERMISSIONS))])
-                } else {
-                    Field::Keep
-                },
-                ..endpoint_row(method, path, "")
-            };
-            put_endpoints(PutMode::Import, vec![row])
-        }
+        12 => draw_endpoint(rng),
         13 => {
             let (method, path) = rng.choose(&ENDPOINTS).copied().unwrap_or_default();
             remove(ObjectId::Endpoint(
@@ -529,7 +461,7 @@ pub fn draw_command(rng: &mut SeededRng, world: &World, rows: &[AuditRow], numbe
             } else {
                 Field::Keep
             },
-            scopes: Some(vec![scope(rng)]),
+            scopes: Some(vec![draw_scope(rng)]),
             source: Field::Keep,
             external: None,
         },
@@ -551,23 +483,7 @@ pub fn draw_command(rng: &mut SeededRng, world: &World, rows: &[AuditRow], numbe
             PutMode::Edit,
             vec![UserRow { places: Field::To(at(rng)), ..UserRow::new(id(pick(rng, &USERS))) }],
         ),
-        // Sends changes that no command would make, as an undo.
-        21 => {
-            let control = world.acme_state().controls.values().nth(rng.below(4)).cloned();
-            let group = world.acme_state().user_groups.values().nth(rng.below(3)).cloned();
-            let (Some(control), Some(group)) = (control, group) else { return default(None) };
-            let filled = Control { scopes: vec![scope(rng)].into(), ..(*control).clone() };
-            let grant = ControlGrant {
-                control: filled.id.clone(),
-                places: Vec::new(),
-                bounds: bounds(rng, now),
-            };
-            let given = UserGroup { controls: vec![grant].into(), ..(*group).clone() };
-            let objects = [Stored::Control(filled.into()), Stored::UserGroup(given.into())];
-            let changes = objects
-                .map(|after| Delta { before: world.state.get(&after.id()), after: Some(after) });
-            Command::Revert { of: Revision(1), changes: codec::changes(changes.to_vec()) }
-        }
+        21 => draw_forged_undo(rng, world),
         _undo => {
             let latest = rows.iter().rev().take(12).collect::<Vec<_>>();
             latest
@@ -575,6 +491,105 @@ pub fn draw_command(rng: &mut SeededRng, world: &World, rows: &[AuditRow], numbe
                 .map_or_else(|| default(Some("POS")), |row| undo(row))
         }
     }
+}
+
+fn draw_scope(rng: &mut SeededRng) -> ScopeId {
+    id(pick(rng, &SCOPES))
+}
+
+fn draw_control_assignment(rng: &mut SeededRng, now: u64) -> Command {
+    let assign =
+        Assign { bounds: bounds(rng, now), ..Assign::new(pick(rng, &CONTROLS)).at(at(rng)) };
+    let verb = verb(rng);
+    let assign = if verb == Verb::Remove { Assign::new(&*assign.bundle.0) } else { assign };
+    Command::AssignControls {
+        org: id("acme"),
+        group: pick(rng, &GROUPS).into(),
+        verb,
+        controls: vec![assign],
+        users: Vec::new(),
+    }
+}
+
+fn draw_membership(rng: &mut SeededRng, now: u64) -> Command {
+    let verb = verb(rng);
+    let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { bounds(rng, now) };
+    Command::AssignMembers {
+        org: id("acme"),
+        group: pick(rng, &GROUPS).into(),
+        verb,
+        users: vec![id(pick(rng, &USERS))],
+        bounds,
+        applications: Vec::new(),
+    }
+}
+
+fn draw_set_assignment(rng: &mut SeededRng, now: u64) -> Command {
+    let assign = Assign { bounds: bounds(rng, now), ..Assign::new(pick(rng, &SETS)).at(at(rng)) };
+    let user = id(pick(rng, &USERS));
+    let verb = verb(rng);
+    let bounds = if verb == Verb::Remove { Bounds::ALWAYS } else { assign.bounds };
+    Command::AssignSets {
+        org: id("acme"),
+        user,
+        verb,
+        sets: vec![Assign { bounds, ..assign }],
+        permissions: Vec::new(),
+    }
+}
+
+fn draw_store_move(rng: &mut SeededRng) -> Command {
+    let zone = [
+        Field::Keep,
+        Field::Clear,
+        Field::To(id("North")),
+        Field::To(id("North-a")),
+        Field::To(id("South")),
+    ];
+    let concept = [Field::Keep, Field::Clear, Field::To(id("Outlet"))];
+    let row = StoreRow {
+        zone: rng.choose(&zone).cloned().unwrap_or_default(),
+        concept: rng.choose(&concept).cloned().unwrap_or_default(),
+        ..StoreRow::new(id(pick(rng, &STORES)))
+    };
+    put_stores(PutMode::Edit, vec![row])
+}
+
+fn draw_endpoint(rng: &mut SeededRng) -> Command {
+    let (method, path) = rng.choose(&ENDPOINTS).copied().unwrap_or_default();
+    let scopes = (0..rng.below(3)).map(|_| draw_scope(rng)).collect();
+    let row = EndpointRow {
+        open: rng.one_in(4).then(|| rng.one_in(2)),
+        scopes: if rng.one_in(2) { Field::To(scopes) } else { Field::Keep },
+        all_scopes: rng.one_in(4).then(|| rng.one_in(2)),
+        permissions: if rng.one_in(4) {
+            Field::To(vec![id(pick(rng, &PERMISSIONS))])
+        } else {
+            Field::Keep
+        },
+        ..endpoint_row(method, path, "")
+    };
+    put_endpoints(PutMode::Import, vec![row])
+}
+
+/// Draws an undo whose changes no command would make.
+fn draw_forged_undo(rng: &mut SeededRng, world: &World) -> Command {
+    let control = world.acme_state().controls.values().nth(rng.below(4)).cloned();
+    let group = world.acme_state().user_groups.values().nth(rng.below(3)).cloned();
+    let (Some(control), Some(group)) = (control, group) else { return default(None) };
+
+    let filled = Control { scopes: vec![draw_scope(rng)].into(), ..(*control).clone() };
+    let grant = ControlGrant {
+        control: filled.id.clone(),
+        places: Vec::new(),
+        bounds: bounds(rng, world.now),
+    };
+    let given = UserGroup { controls: vec![grant].into(), ..(*group).clone() };
+
+    let objects = [Stored::Control(filled.into()), Stored::UserGroup(given.into())];
+    let changes =
+        objects.map(|after| Delta { before: world.state.get(&after.id()), after: Some(after) });
+    Command::Revert { of: Revision(1), changes: codec::changes(changes.to_vec()) }
 }
 
 /// Plays a history. Returns the number of accepted changes by people who aren't owners, and all
