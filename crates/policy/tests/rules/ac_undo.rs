@@ -135,54 +135,41 @@ fn what_is_gone_since_does_not_come_back_by_undo() {
     assert_eq!(world.no(undo(&cleared)), RejectionCode::ScopeUnknown);
 }
 
-/// The changes in an undo come from the caller, and may be anything. Unlawful ones are refused.
-#[test]
-fn a_forged_inverse_is_refused() {
+// The changes in an undo come from the caller, and may be anything. The tests below forge invalid
+// ones.
+
+fn sellers_and_buyers() -> World {
     let mut world = sellers();
     world.ok(user_group_for(Audience::Customer, "Buyers"));
+    world
+}
+
+fn forged_undo(before: Option<Stored>, after: Stored) -> Command {
+    Command::Revert { of: Revision(3), changes: vec![Delta { before, after: Some(after) }.into()] }
+}
+
+#[track_caller]
+fn assert_rejected<const N: usize>(world: &mut World, cases: [(RejectionCode, Command); N]) {
+    for (at, (code, command)) in cases.into_iter().enumerate() {
+        let rejection = world.rejection(command);
+        assert_eq!(rejection.code, code, "case {at}: {rejection}");
+    }
+}
+
+#[test]
+fn a_forged_undo_of_a_control_is_refused() {
+    let mut world = sellers_and_buyers();
     let org = world.acme_state().clone();
-    let revert = |before: Option<Stored>, after: Stored| Command::Revert {
-        of: Revision(3),
-        changes: vec![Delta { before, after: Some(after) }.into()],
-    };
     let of_control = |edit: &dyn Fn(&mut Control)| {
         let mut after = (*org.controls["export"]).clone();
         edit(&mut after);
-        revert(Some(Stored::Control(org.controls["export"].clone())), Stored::Control(after.into()))
-    };
-    let of_group = |edit: &dyn Fn(&mut UserGroup)| {
-        let mut after = (*org.user_groups["sellers"]).clone();
-        edit(&mut after);
-        revert(
-            Some(Stored::UserGroup(org.user_groups["sellers"].clone())),
-            Stored::UserGroup(after.into()),
+        forged_undo(
+            Some(Stored::Control(org.controls["export"].clone())),
+            Stored::Control(after.into()),
         )
-    };
-    let member = |group: &str| {
-        let mut more = org.users["eve"].more().clone();
-        more.groups.push(Membership { group: id(group), bounds: Bounds::ALWAYS });
-        more.groups.sort();
-        revert(
-            Some(Stored::User(org.users["eve"].clone())),
-            Stored::User(org.users["eve"].with_more(more).into()),
-        )
-    };
-    let grant = |control: &str, places: Vec<Place>| ControlGrant {
-        control: id(control),
-        places,
-        bounds: Bounds::ALWAYS,
-    };
-    let scope = |name: &str| Scope {
-        org: id("acme"),
-        id: id(name),
-        description: "".into(),
-        own: false,
-        meta: Default::default(),
     };
     let predefined = Control { id: id("ORDERS_VIEWER"), ..(*org.controls["export"]).clone() };
-    let own = Scope { own: true, ..(*org.scopes["order.export"]).clone() };
-    let entity =
-        bailiwick_policy::object::Entity { id: id("product"), ..(*org.entities["boat"]).clone() };
+
     let cases = [
         (RejectionCode::ControlEmpty, of_control(&|c| c.scopes = Vec::new().into())),
         (
@@ -196,7 +183,39 @@ fn a_forged_inverse_is_refused() {
         (RejectionCode::ScopeUnknown, of_control(&|c| c.scopes = scope_ids(&["nope"]).into())),
         (RejectionCode::AudienceImmutable, of_control(&|c| c.audience = Some(Audience::Customer))),
         (RejectionCode::NameTaken, of_control(&|c| c.name = id("orders viewer"))),
-        (RejectionCode::BuiltinImmutable, revert(None, Stored::Control(predefined.into()))),
+        (RejectionCode::BuiltinImmutable, forged_undo(None, Stored::Control(predefined.into()))),
+    ];
+    assert_rejected(&mut world, cases);
+}
+
+#[test]
+fn a_forged_undo_of_a_user_group_or_its_members_is_refused() {
+    let mut world = sellers_and_buyers();
+    let org = world.acme_state().clone();
+    let of_group = |edit: &dyn Fn(&mut UserGroup)| {
+        let mut after = (*org.user_groups["sellers"]).clone();
+        edit(&mut after);
+        forged_undo(
+            Some(Stored::UserGroup(org.user_groups["sellers"].clone())),
+            Stored::UserGroup(after.into()),
+        )
+    };
+    let member = |group: &str| {
+        let mut more = org.users["eve"].more().clone();
+        more.groups.push(Membership { group: id(group), bounds: Bounds::ALWAYS });
+        more.groups.sort();
+        forged_undo(
+            Some(Stored::User(org.users["eve"].clone())),
+            Stored::User(org.users["eve"].with_more(more).into()),
+        )
+    };
+    let grant = |control: &str, places: Vec<Place>| ControlGrant {
+        control: id(control),
+        places,
+        bounds: Bounds::ALWAYS,
+    };
+
+    let cases = [
         (RejectionCode::AudienceImmutable, of_group(&|g| g.audience = Audience::Customer)),
         (RejectionCode::NameTaken, of_group(&|g| g.name = id("BUYERS"))),
         (
@@ -228,22 +247,42 @@ fn a_forged_inverse_is_refused() {
         (RejectionCode::AudienceMismatch, member("buyers")),
         (RejectionCode::UserGroupUnknown, member("nope")),
         (RejectionCode::KeyRepeated, member("sellers")),
-        (RejectionCode::ScopeExists, revert(None, Stored::Scope(scope("order.order_read").into()))),
+    ];
+    assert_rejected(&mut world, cases);
+}
+
+#[test]
+fn a_forged_undo_of_a_scope_or_an_entity_is_refused() {
+    let mut world = sellers_and_buyers();
+    let org = world.acme_state().clone();
+    let scope = |name: &str| Scope {
+        org: id("acme"),
+        id: id(name),
+        description: "".into(),
+        own: false,
+        meta: Default::default(),
+    };
+    let own = Scope { own: true, ..(*org.scopes["order.export"]).clone() };
+    let entity =
+        bailiwick_policy::object::Entity { id: id("product"), ..(*org.entities["boat"]).clone() };
+
+    let cases = [
         (
             RejectionCode::ScopeExists,
-            revert(None, Stored::Scope(scope("boat.boat_read_own").into())),
+            forged_undo(None, Stored::Scope(scope("order.order_read").into())),
         ),
         (
             RejectionCode::ScopeExists,
-            revert(
+            forged_undo(None, Stored::Scope(scope("boat.boat_read_own").into())),
+        ),
+        (
+            RejectionCode::ScopeExists,
+            forged_undo(
                 Some(Stored::Scope(org.scopes["order.export"].clone())),
                 Stored::Scope(own.into()),
             ),
         ),
-        (RejectionCode::ScopeExists, revert(None, Stored::Entity(entity.into()))),
+        (RejectionCode::ScopeExists, forged_undo(None, Stored::Entity(entity.into()))),
     ];
-    for (at, (code, command)) in cases.into_iter().enumerate() {
-        let rejection = world.rejection(command);
-        assert_eq!(rejection.code, code, "case {at}: {rejection}");
-    }
+    assert_rejected(&mut world, cases);
 }
