@@ -8,16 +8,17 @@ use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Decision, Request, Subject, Verdict};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::*;
+use bailiwick_policy::impact::Impact;
 use bailiwick_policy::index::{Index, decide};
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::path::example;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::stored::{Delta, Stored};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
-use crate::sequences::{play, steps, world_of_own_endpoints};
+use crate::sequences::{Step, play, steps, world_of_own_endpoints};
 use crate::world::*;
 
 /// One in this many decisions is also explained. An explanation takes long, since it tries its
@@ -31,8 +32,8 @@ type Question = (String, String, String, String);
     clippy::disallowed_methods,
     reason = "how long this test runs is local; what it judges reads nothing"
 )]
-fn set(name: &str, otherwise: u64) -> u64 {
-    std::env::var(name).ok().map_or(otherwise, |text| text.parse().expect("a number"))
+fn env_number(name: &str, default: u64) -> u64 {
+    std::env::var(name).ok().map_or(default, |text| text.parse().expect("a number"))
 }
 
 /// Questions about every subject and every object in either state.
@@ -66,106 +67,45 @@ fn request((org, subject, method, path): &Question) -> Request<'_> {
     Request::call(org, Subject::parse(subject).expect("a subject"), method, path)
 }
 
+/// A state with its incrementally updated index.
+type Indexed<'a> = (&'a State, &'a Index);
+
+/// The stores and tills whose verdict a step has changed for some question.
+#[derive(Default)]
+struct Affected {
+    gained: BTreeSet<String>,
+    lost: BTreeSet<String>,
+}
+
+/// The seed of a run, and how much it has compared.
+#[derive(Default)]
+struct Run {
+    seed: u64,
+    decisions: u64,
+    permits: u64,
+    observed: u64,
+    explained: u64,
+    undone: u64,
+}
+
 #[test]
 fn many_decisions_agree() {
-    let (wanted, seed) = (set("DECISIONS", 100_000), set("SEED", 1));
+    let wanted = env_number("DECISIONS", 100_000);
+    let seed = env_number("SEED", 1);
     println!("DECISIONS={wanted} SEED={seed}");
+
     let mut bytes = [0; 32];
     bytes[..8].copy_from_slice(&seed.to_le_bytes());
-    let mut runner = TestRunner::new_with_rng(
-        Config::default(),
-        TestRng::from_seed(RngAlgorithm::ChaCha, &bytes),
-    );
-    let (mut decisions, mut permits, mut observed, mut explained, mut undone) =
-        (0u64, 0u64, 0u64, 0u64, 0u64);
-    while decisions < wanted {
+    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &bytes);
+    let mut runner = TestRunner::new_with_rng(Config::default(), rng);
+
+    let mut run = Run { seed, ..Run::default() };
+    while run.decisions < wanted {
         let steps = steps(24).new_tree(&mut runner).expect("steps").current();
-        let mut world = world_of_own_endpoints();
-        let mut index = Index::build(&world.state);
-        for step in &steps {
-            let before = world.clone();
-            let index_before = index.clone();
-            let asked = preview(
-                &before.state,
-                &step.actor,
-                std::slice::from_ref(&step.command),
-                Tick(world.now),
-                true,
-            );
-            let executed = play(&mut world, step);
-            if executed.changes.is_empty() {
-                continue;
-            }
-            index.apply(&world.state, &executed.changes);
-            let mut flipped = (BTreeSet::new(), BTreeSet::new());
-            for (number, question) in questions([&before.state, &world.state]).iter().enumerate() {
-                let request = request(question);
-                let decided = |state: &State, index: &Index| -> Decision {
-                    let decision = evaluate::decide(state, &request);
-                    assert_eq!(
-                        decide(index, &request),
-                        decision,
-                        "index ≠ reference, SEED={seed}: {question:?}"
-                    );
-                    decision
-                };
-                let (was, is) =
-                    (decided(&before.state, &index_before), decided(&world.state, &index));
-                decisions += 2;
-                permits += u64::from(is.verdict() == Verdict::Permit);
-                observed += u64::from(is.would_deny.is_some());
-                let place = matches!(request.subject, Subject::Store(_) | Subject::Till(_));
-                match (was.verdict(), is.verdict()) {
-                    _people if !place => false,
-                    (Verdict::Deny, Verdict::Permit) => flipped.0.insert(question.1.clone()),
-                    (Verdict::Permit, Verdict::Deny) => flipped.1.insert(question.1.clone()),
-                    _same => false,
-                };
-                if number % EXPLAINED == 0 {
-                    let explanation = explain(&world.state, &request);
-                    assert_eq!(explanation.decision(), is, "SEED={seed}: {question:?}");
-                    explained += 1;
-                }
-            }
-            // The subjects that gain or lose by these questions are those that the preview named.
-            // If a template takes calls from another, they show as gains of the new endpoint. So
-            // subjects are only compared if the catalogue didn't change.
-            let catalogue = executed.changes.iter().any(|c| {
-                matches!(
-                    c.after.as_ref().or(c.before.as_ref()),
-                    Some(Stored::Endpoint(_) | Stored::Resource(_))
-                )
-            });
-            if !catalogue {
-                let (gained, lost) = (asked.impact.gained > 0, asked.impact.lost > 0);
-                assert_eq!(
-                    (gained, lost),
-                    (!flipped.0.is_empty(), !flipped.1.is_empty()),
-                    "SEED={seed}: {:?}",
-                    step.command
-                );
-                let subjects = flipped.0.union(&flipped.1).count() as u64;
-                assert_eq!(
-                    asked.impact.stores + asked.impact.tills,
-                    subjects,
-                    "SEED={seed}: {:?}",
-                    step.command
-                );
-            }
-            if let Some(row) = &executed.row {
-                let mut back = world.clone();
-                if let Outcome::Committed { .. } = back.try_as(operator(), undo(row)).outcome {
-                    assert_eq!(
-                        live_content(&back.state),
-                        live_content(&before.state),
-                        "SEED={seed}: {}",
-                        row.command
-                    );
-                    undone += 1;
-                }
-            }
-        }
+        run.check_history(&steps);
     }
+
+    let Run { decisions, permits, observed, explained, undone, .. } = run;
     println!(
         "{decisions} decisions, {permits} permits, {observed} observed, {explained} explained, {undone} undone"
     );
@@ -173,4 +113,107 @@ fn many_decisions_agree() {
         permits > decisions / 50 && observed > 0 && explained > decisions / 100 && undone > 100,
         "the run was too idle to say anything"
     );
+}
+
+impl Run {
+    /// Plays the steps, and checks the decisions, the preview and the undo of each change.
+    fn check_history(&mut self, steps: &[Step]) {
+        let mut world = world_of_own_endpoints();
+        let mut index = Index::build(&world.state);
+        for step in steps {
+            let before = world.state.clone();
+            let index_before = index.clone();
+            let commands = std::slice::from_ref(&step.command);
+            let previewed = preview(&before, &step.actor, commands, Tick(world.now), true);
+
+            let executed = play(&mut world, step);
+            if executed.changes.is_empty() {
+                continue;
+            }
+            index.apply(&world.state, &executed.changes);
+
+            let affected = self.check_decisions((&before, &index_before), (&world.state, &index));
+
+            // If a template takes calls from another, they show as gains of the new endpoint. So
+            // the preview is only compared if the catalogue didn't change.
+            if !executed.changes.iter().any(changes_catalogue) {
+                self.check_preview(&previewed.impact, &affected, step);
+            }
+
+            if let Some(row) = &executed.row {
+                let mut undone = world.clone();
+                if let Outcome::Committed { .. } = undone.try_as(operator(), undo(row)).outcome {
+                    let restored = live_content(&undone.state);
+                    assert_eq!(
+                        restored,
+                        live_content(&before),
+                        "SEED={}: {}",
+                        self.seed,
+                        row.command
+                    );
+                    self.undone += 1;
+                }
+            }
+        }
+    }
+
+    /// Asks every question before and after a change.
+    fn check_decisions(&mut self, before: Indexed<'_>, after: Indexed<'_>) -> Affected {
+        let mut affected = Affected::default();
+        for (number, question) in questions([before.0, after.0]).iter().enumerate() {
+            let old = self.decide_both_ways(before, question);
+            let new = self.decide_both_ways(after, question);
+            self.decisions += 2;
+            self.permits += u64::from(new.verdict() == Verdict::Permit);
+            self.observed += u64::from(new.would_deny.is_some());
+
+            let request = request(question);
+            if matches!(request.subject, Subject::Store(_) | Subject::Till(_)) {
+                match (old.verdict(), new.verdict()) {
+                    (Verdict::Deny, Verdict::Permit) => affected.gained.insert(question.1.clone()),
+                    (Verdict::Permit, Verdict::Deny) => affected.lost.insert(question.1.clone()),
+                    _same => false,
+                };
+            }
+
+            if number % EXPLAINED == 0 {
+                let explanation = explain(after.0, &request);
+                assert_eq!(explanation.decision(), new, "SEED={}: {question:?}", self.seed);
+                self.explained += 1;
+            }
+        }
+        affected
+    }
+
+    /// Returns the decision of the reference evaluator, which the index must share.
+    fn decide_both_ways(&self, (state, index): Indexed<'_>, question: &Question) -> Decision {
+        let request = request(question);
+        let decision = evaluate::decide(state, &request);
+        assert_eq!(
+            decide(index, &request),
+            decision,
+            "index ≠ reference, SEED={}: {question:?}",
+            self.seed
+        );
+        decision
+    }
+
+    /// Asserts that a preview counted exactly the stores and tills that gained or lost access.
+    fn check_preview(&self, impact: &Impact, affected: &Affected, step: &Step) {
+        let seed = self.seed;
+        assert_eq!(
+            (impact.gained > 0, impact.lost > 0),
+            (!affected.gained.is_empty(), !affected.lost.is_empty()),
+            "SEED={seed}: {:?}",
+            step.command
+        );
+
+        let subjects = affected.gained.union(&affected.lost).count() as u64;
+        assert_eq!(impact.stores + impact.tills, subjects, "SEED={seed}: {:?}", step.command);
+    }
+}
+
+fn changes_catalogue(change: &Delta) -> bool {
+    let object = change.after.as_ref().or(change.before.as_ref());
+    matches!(object, Some(Stored::Endpoint(_) | Stored::Resource(_)))
 }
