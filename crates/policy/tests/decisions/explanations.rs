@@ -7,7 +7,7 @@ use bailiwick_policy::access::{Class, Level, Levels};
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::decide::evaluate::{self, codes, nearness};
 use bailiwick_policy::decide::request::{Decision, Obligations, Reason, Request, Subject, Verdict};
-use bailiwick_policy::explain::{Explanation, Step, explain};
+use bailiwick_policy::explain::{Explanation, Step, Way, explain};
 use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_policy::object::{Cluster, Credential, CredentialKind, Meta, Secret};
 use bailiwick_policy::plan::plan;
@@ -20,162 +20,143 @@ use proptest::test_runner::TestRunner;
 
 use crate::support::*;
 
+/// Returns `$value` for the first of the steps that matches `$pattern`.
+macro_rules! find_step {
+    ($steps:expr, $pattern:pat => $value:expr) => {
+        $steps.iter().find_map(|step| if let $pattern = step { Some($value) } else { None })
+    };
+}
+
 /// Decides again from the steps alone. This proves that the steps are complete.
 pub fn replay(explanation: &Explanation) -> Decision {
-    steps(explanation).unwrap_or_else(Decision::from)
+    try_replay(explanation).unwrap_or_else(Decision::from)
 }
 
-/// Returns the first match among the steps.
-fn first<'a, T>(steps: &'a [Step], find: impl Fn(&'a Step) -> Option<T>) -> Option<T> {
-    steps.iter().find_map(find)
-}
-
-fn steps(explanation: &Explanation) -> Result<Decision, Reason> {
+fn try_replay(explanation: &Explanation) -> Result<Decision, Reason> {
     let steps = &explanation.steps;
-    let (call, subject) =
-        (!explanation.method.is_empty(), Subject::parse(&explanation.subject).unwrap());
-    if !first(steps, |step| if let Step::Org { active, .. } = step { Some(*active) } else { None })
-        .ok_or(Reason::OrgUnknown)?
-    {
-        return Err(Reason::OrgSuspended);
+    let is_call = !explanation.method.is_empty();
+    let subject = Subject::parse(&explanation.subject).unwrap();
+
+    check_org(steps)?;
+    if !matches!(subject, Subject::Store(_) | Subject::Till(_)) {
+        check_user_or_application(steps)?;
     }
-    let is_place = matches!(subject, Subject::Store(_) | Subject::Till(_));
-    if !is_place {
-        match first(steps, |step| {
-            if let Step::Subject { active, keyed_out, .. } = step {
-                Some((*active, *keyed_out))
-            } else {
-                None
-            }
-        }) {
-            None => return Err(Reason::SubjectUnknown),
-            Some((false, _)) => return Err(Reason::SubjectInactive),
-            Some((true, true)) => return Err(Reason::KeyExpired),
-            Some((true, false)) => {}
-        }
-    }
-    if call {
-        first(steps, |step| if let Step::Path { .. } = step { Some(()) } else { None })
-            .ok_or(Reason::PathMalformed)?;
-        match first(steps, |step| {
-            if let Step::Endpoint { open, routed, .. } = step {
-                Some((*open, *routed))
-            } else {
-                None
-            }
-        }) {
-            None => return Err(Reason::EndpointUnknown),
-            // No step says whether an application gets card data.
-            Some((true, _)) => {
-                return Ok(Decision {
-                    obligations: explanation.obligations & Obligations::OMIT_PCI,
-                    ..Reason::PermitOpen.into()
-                });
-            }
-            Some((false, false)) => return Err(Reason::EndpointUnmapped),
-            Some((false, true)) => {}
-        }
+    if is_call && check_endpoint(steps)? {
+        // No step says whether an application gets card data.
+        let obligations = explanation.obligations & Obligations::OMIT_PCI;
+        return Ok(Decision { obligations, ..Reason::PermitOpen.into() });
     }
     if steps.contains(&Step::Forbidden {}) {
         return Err(Reason::ForbiddenToApplications);
     }
-    if let Some(closed) =
-        first(steps, |step| if let Step::Place { closed, .. } = step { *closed } else { None })
-    {
+    if let Some(closed) = find_step!(steps, Step::Place { closed: Some(reason), .. } => *reason) {
         return Err(closed);
     }
-    if let Some((ways, otherwise, always)) = first(steps, |step| {
-        if let Step::Ways { ways, otherwise, always } = step {
-            Some((ways, *otherwise, *always))
-        } else {
-            None
-        }
-    }) {
-        let permits = ways
-            .iter()
-            .filter(|way| way.reason.verdict() == Verdict::Permit)
-            .map(|way| (way.reason, way.obligations));
-        let nearest = ways
-            .iter()
-            .map(|way| way.reason)
-            .reduce(|first, next| if nearness(next) > nearness(first) { next } else { first });
-        return match permits.reduce(|(first, all), (_, one)| (first, all.either(one))) {
-            Some((reason, obligations)) => {
-                Ok(Decision { reason, would_deny: None, obligations: obligations | always })
-            }
-            None => Err(nearest.unwrap_or(otherwise)),
-        };
+
+    // Users and applications are decided by their grants.
+    let grants =
+        find_step!(steps, Step::Ways { ways, otherwise, always } => (ways, *otherwise, *always));
+    if let Some((ways, otherwise, always)) = grants {
+        return replay_grants(ways, otherwise, always);
     }
-    if !call {
-        // Either the module is unknown, or the place of the subject is.
-        return if explanation.reason == Reason::ModuleUnknown {
-            Err(Reason::ModuleUnknown)
-        } else {
-            place(steps, subject).and(Err(Reason::PermissionMissing))
-        };
+
+    // Stores and tills are decided by their access group, which permits only calls.
+    if !is_call && explanation.reason == Reason::ModuleUnknown {
+        return Err(Reason::ModuleUnknown);
     }
-    place(steps, subject)?;
-    let (via, observes) = first(steps, |step| {
-        if let Step::Group { via, observe, .. } = step { Some((*via, *observe)) } else { None }
-    })
-    .ok_or(Reason::NoAccessGroup)?;
-    let permit =
-        if via == Via::Explicit { Reason::PermitGroup } else { Reason::PermitDefaultGroup };
-    let cell = first(steps, |step| {
-        if let Step::Cell { held, needed, left_out, .. } = step {
-            Some((*held, *needed, *left_out))
-        } else {
-            None
-        }
-    });
-    // An endpoint without a resource can only be reached by other routes than access groups, and a
-    // till has none.
-    let reason = match cell {
-        None => Reason::ResourceNone,
-        Some((held, needed, left_out)) if held.intersects(needed) => {
-            if left_out {
-                Reason::EndpointExcluded
-            } else {
-                permit
-            }
-        }
-        Some((held, ..)) if held.is_empty() => Reason::ResourceNone,
-        Some((_, needed, _)) => {
-            if needed == Levels::R {
-                Reason::NeedsRead
-            } else {
-                Reason::NeedsWrite
-            }
-        }
-    };
-    let denied = reason.verdict() == Verdict::Deny;
-    Ok(if observes && denied {
-        Decision { would_deny: Some(reason), ..permit.into() }
-    } else {
-        reason.into()
-    })
+    check_store_and_till(steps, subject)?;
+    if !is_call {
+        return Err(Reason::PermissionMissing);
+    }
+    replay_access_group(steps)
 }
 
-fn place(steps: &[Step], subject: Subject<'_>) -> Result<(), Reason> {
+fn check_org(steps: &[Step]) -> Result<(), Reason> {
+    match find_step!(steps, Step::Org { active, .. } => *active) {
+        None => Err(Reason::OrgUnknown),
+        Some(false) => Err(Reason::OrgSuspended),
+        Some(true) => Ok(()),
+    }
+}
+
+fn check_user_or_application(steps: &[Step]) -> Result<(), Reason> {
+    match find_step!(steps, Step::Subject { active, keyed_out, .. } => (*active, *keyed_out)) {
+        None => Err(Reason::SubjectUnknown),
+        Some((false, _)) => Err(Reason::SubjectInactive),
+        Some((true, true)) => Err(Reason::KeyExpired),
+        Some((true, false)) => Ok(()),
+    }
+}
+
+/// Checks that the path leads to an endpoint, and returns whether that is open to every subject.
+fn check_endpoint(steps: &[Step]) -> Result<bool, Reason> {
+    if !steps.iter().any(|step| matches!(step, Step::Path { .. })) {
+        return Err(Reason::PathMalformed);
+    }
+
+    match find_step!(steps, Step::Endpoint { open, routed, .. } => (*open, *routed)) {
+        None => Err(Reason::EndpointUnknown),
+        Some((false, false)) => Err(Reason::EndpointUnmapped),
+        Some((open, _)) => Ok(open),
+    }
+}
+
+fn check_store_and_till(steps: &[Step], subject: Subject<'_>) -> Result<(), Reason> {
     let (_, till) = codes(subject).ok_or(Reason::TillUnknown)?;
-    if !first(
-        steps,
-        |step| if let Step::Store { active, .. } = step { Some(*active) } else { None },
-    )
-    .ok_or(Reason::StoreUnknown)?
-    {
+    let store_is_active = find_step!(steps, Step::Store { active, .. } => *active);
+    if !store_is_active.ok_or(Reason::StoreUnknown)? {
         return Err(Reason::StoreInactive);
     }
-    let active =
-        first(
-            steps,
-            |step| if let Step::Till { active, .. } = step { Some(*active) } else { None },
-        );
-    match (till, active) {
+
+    let till_is_active = find_step!(steps, Step::Till { active, .. } => *active);
+    match (till, till_is_active) {
         (None, _) | (Some(_), Some(true)) => Ok(()),
         (Some(_), None) => Err(Reason::TillUnknown),
         (Some(_), Some(false)) => Err(Reason::TillSuspended),
     }
+}
+
+/// The first grant that permits gives the reason. If none does, the nearest miss gives it.
+fn replay_grants(ways: &[Way], otherwise: Reason, always: Obligations) -> Result<Decision, Reason> {
+    let permit = ways
+        .iter()
+        .filter(|way| way.reason.verdict() == Verdict::Permit)
+        .map(|way| (way.reason, way.obligations))
+        .reduce(|(first, all), (_, one)| (first, all.either(one)));
+    if let Some((reason, obligations)) = permit {
+        return Ok(Decision { reason, would_deny: None, obligations: obligations | always });
+    }
+
+    let nearest = ways
+        .iter()
+        .map(|way| way.reason)
+        .reduce(|first, next| if nearness(next) > nearness(first) { next } else { first });
+    Err(nearest.unwrap_or(otherwise))
+}
+
+fn replay_access_group(steps: &[Step]) -> Result<Decision, Reason> {
+    let group = find_step!(steps, Step::Group { via, observe, .. } => (*via, *observe));
+    let (via, observes) = group.ok_or(Reason::NoAccessGroup)?;
+    let permit =
+        if via == Via::Explicit { Reason::PermitGroup } else { Reason::PermitDefaultGroup };
+
+    let cell =
+        find_step!(steps, Step::Cell { held, needed, left_out, .. } => (*held, *needed, *left_out));
+    let reason = match cell {
+        // An endpoint without a resource can only be reached by other routes than access groups,
+        // and a till has none.
+        None => Reason::ResourceNone,
+        Some((held, needed, true)) if held.intersects(needed) => Reason::EndpointExcluded,
+        Some((held, needed, false)) if held.intersects(needed) => permit,
+        Some((held, ..)) if held.is_empty() => Reason::ResourceNone,
+        Some((_, needed, _)) if needed == Levels::R => Reason::NeedsRead,
+        Some(_) => Reason::NeedsWrite,
+    };
+
+    if observes && reason.verdict() == Verdict::Deny {
+        return Ok(Decision { would_deny: Some(reason), ..permit.into() });
+    }
+    Ok(reason.into())
 }
 
 proptest! {
