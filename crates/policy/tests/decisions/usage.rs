@@ -440,41 +440,46 @@ fn a_way_into_another_path_of_the_same_endpoint_is_nothing_new() {
     );
 }
 
-/// If something is held at several places or by several rights, each of them is recorded
-/// separately.
-#[test]
-fn another_place_and_another_right_of_the_same_person_are_new() {
-    let mut state = acme();
+/// A catalogue with one module, and with endpoints that need `p1`, `p2` or either of them.
+fn platform_with_two_privileges() -> Platform {
     let privilege = |text: &str| Privilege {
         id: text.parse().unwrap(),
         description: "".into(),
         kind: PrivilegeKind::Application,
     };
-    let way = |path: &str, privileges: &[&str]| PlatformEndpoint {
+    let endpoint = |path: &str, privileges: &[&str]| PlatformEndpoint {
         id: format!("GET {path}").parse().unwrap(),
         template: path.into(),
         endpoint_privilege: None,
         privileges: privileges.iter().map(|text| text.parse().unwrap()).collect(),
         by_type: false,
     };
-    let modules = vec![Module { id: "Desk/Notes".parse().unwrap(), offered: Actions::all() }];
-    let (privileges, endpoints) = (
-        vec![privilege("p1"), privilege("p2")],
-        vec![way("/one", &["p1"]), way("/any", &["p1", "p2"]), way("/two", &["p2"])],
-    );
-    state.put(&Stored::Platform(Arc::new(Platform {
+
+    Platform {
         version: 1,
-        modules,
-        privileges,
-        endpoints,
+        modules: vec![Module { id: "Desk/Notes".parse().unwrap(), offered: Actions::all() }],
+        privileges: vec![privilege("p1"), privilege("p2")],
+        endpoints: vec![
+            endpoint("/one", &["p1"]),
+            endpoint("/any", &["p1", "p2"]),
+            endpoint("/two", &["p2"]),
+        ],
         ..Platform::default()
-    })));
+    }
+}
+
+/// Acme, where `bob` has a permission set at two stores, and `erp` has a role with two privileges.
+fn acme_with_overlapping_grants() -> State {
+    let org: OrgCode = "acme".parse().unwrap();
+    let name: Name = "desk".parse().unwrap();
+    let meta = Meta::default();
+    let mut state = acme();
+    state.put(&Stored::Platform(Arc::new(platform_with_two_privileges())));
+
     let grants = Arc::new(vec![ModuleGrant {
         module: "Desk/Notes".parse().unwrap(),
         actions: Actions::all(),
     }]);
-    let (org, meta): (OrgCode, _) = ("acme".parse().unwrap(), Meta::default());
-    let name: Name = "desk".parse().unwrap();
     state.put(&Stored::Set(Arc::new(PermissionSet {
         org: org.clone(),
         id: "desk".parse().unwrap(),
@@ -496,6 +501,7 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
         more: None,
     };
     state.put(&Stored::User(Arc::new(bob.with_more(more))));
+
     let rights = Arc::new(vec!["p1".parse().unwrap(), "p2".parse().unwrap()]);
     state.put(&Stored::Role(Arc::new(Role {
         org: org.clone(),
@@ -520,7 +526,14 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
         external: false,
         meta,
     })));
+    state
+}
 
+/// If something is held at several places or by several rights, each of them is recorded
+/// separately.
+#[test]
+fn another_place_and_another_right_of_the_same_person_are_new() {
+    let state = acme_with_overlapping_grants();
     let (index, recent_uses) = (Index::build(&state), RecentUses::new(1));
     let ask = |request: Request<'_>| {
         let (decision, new) = decide_noting(&index, &request, &recent_uses);
@@ -535,6 +548,7 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
             ..call
         })
     };
+
     assert_eq!(
         [
             at(Some("store:s")),
@@ -545,18 +559,21 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
         ],
         [true, false, true, false, false]
     );
+
     index.forget_use();
     assert_eq!(
         [at(Some("store:s")), at(None), at(Some("store:s2"))],
         [true, true, false],
         "to look everywhere is to look at each"
     );
+
     index.forget_use();
     let call = |path| ask(Request::call("acme", Subject::Application("erp"), "GET", path));
     assert_eq!(
         [call("/one"), call("/one"), call("/any"), call("/two")],
         [true, false, true, false]
     );
+
     index.forget_use();
     assert_eq!(
         [call("/two"), call("/any"), at(Some("store:s"))],
@@ -564,6 +581,7 @@ fn another_place_and_another_right_of_the_same_person_are_new() {
         "all is forgotten"
     );
     assert!(ask(Request::call("acme", Subject::Store("s"), "GET", "/v2/points/1")));
+
     index.forget_use();
     assert!(ask(Request::call("acme", Subject::Store("s"), "GET", "/v2/points/1")));
 }
