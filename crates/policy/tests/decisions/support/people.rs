@@ -434,61 +434,21 @@ pub fn clock() -> impl Strategy<Value = Stored> {
 
 /// A small catalogue, some of which may be missing.
 pub fn platform() -> impl Strategy<Value = Stored> {
-    let scope = |(name, level, implies): (&str, ScopeLevel, &[&str])| {
-        let (domain, entity) = name.split_once('.').unwrap();
-        PlatformScope {
-            id: id(name),
-            domain: id(domain),
-            entity: id(entity.split('_').next().unwrap()),
-            level,
-            description: "".into(),
-            implies: implies.iter().map(|scope| id(scope)).collect(),
-        }
-    };
-    let scopes: Vec<PlatformScope> = [
-        ("sales.order_manage", ScopeLevel::Manage, &[][..]),
-        ("sales.order_manageOwn", ScopeLevel::ManageOwn, &[]),
-        ("sales.order_read", ScopeLevel::Read, &["stores.stock_read"]),
-        ("sales.order_readOwn", ScopeLevel::ReadOwn, &["sales.order_readOwn", "unheard of"]),
-        ("stores.stock_manage", ScopeLevel::Manage, &["loyalty.points_award", "gift.gift_read"]),
-        ("stores.stock_read", ScopeLevel::Read, &[]),
-    ]
-    .into_iter()
-    .map(scope)
-    .collect();
-    let endpoint =
-        |template: &str, method: &str, alone: Option<&str>, privileges: &[&str], by_type: bool| {
-            let shape = bailiwick_policy::path::template(template).unwrap();
-            PlatformEndpoint {
-                id: id(&format!("{method} {}", shape.canonical)),
-                template: shape.shown.into(),
-                endpoint_privilege: alone.map(id),
-                privileges: privileges.iter().map(|privilege| id(privilege)).collect(),
-                by_type,
-            }
-        };
-    let endpoints = vec![
-        endpoint("/a", "POST", Some("endpoint.getSites"), &["advanced"], false),
-        endpoint("/a/{id}", "GET", None, &["agent", "extensions"], true),
-        endpoint("/customers", "GET", Some("endpoint.getSites"), &["advanced", "agent"], false),
-        endpoint("/customers/b", "DELETE", None, &[], false),
-        endpoint("/{id}", "GET", None, &["agent", "gone"], false),
-        endpoint("/{id}/b", "POST", None, &["extensions"], true),
-    ];
     let modules = MODULES[..5].iter().zip([31, 15, 7, 31, 3]).map(|(module, offered)| Module {
         id: id(module),
         offered: Actions::from_bits_truncate(offered),
     });
-    let rest = (
-        subsequence(scopes, 3..=6),
-        subsequence(endpoints, 3..=6),
+    let parts = (
+        subsequence(platform_scopes(), 3..=6),
+        subsequence(platform_endpoints(), 3..=6),
         subsequence(modules.collect::<Vec<_>>(), 3..=5),
         grants(),
         ids::<ScopeId>(&SCOPES[..5], 2),
         ids::<PrivilegeId>(&PRIVILEGES[..4], 4),
         1u32..9,
     );
-    rest.prop_map(|(scopes, endpoints, modules, grants, defaults, rights, version)| {
+
+    parts.prop_map(|(scopes, endpoints, modules, grants, defaults, rights, version)| {
         let name = |text: &str| text.parse().unwrap();
         let kind = |text: &str| match text {
             "agent" => PrivilegeKind::Internal,
@@ -540,6 +500,53 @@ pub fn platform() -> impl Strategy<Value = Stored> {
             ..Platform::default()
         }))
     })
+}
+
+fn platform_scopes() -> Vec<PlatformScope> {
+    let scope = |(name, level, implies): (&str, ScopeLevel, &[&str])| {
+        let (domain, entity) = name.split_once('.').unwrap();
+        PlatformScope {
+            id: id(name),
+            domain: id(domain),
+            entity: id(entity.split('_').next().unwrap()),
+            level,
+            description: "".into(),
+            implies: implies.iter().map(|scope| id(scope)).collect(),
+        }
+    };
+    [
+        ("sales.order_manage", ScopeLevel::Manage, &[][..]),
+        ("sales.order_manageOwn", ScopeLevel::ManageOwn, &[]),
+        ("sales.order_read", ScopeLevel::Read, &["stores.stock_read"]),
+        ("sales.order_readOwn", ScopeLevel::ReadOwn, &["sales.order_readOwn", "unheard of"]),
+        ("stores.stock_manage", ScopeLevel::Manage, &["loyalty.points_award", "gift.gift_read"]),
+        ("stores.stock_read", ScopeLevel::Read, &[]),
+    ]
+    .into_iter()
+    .map(scope)
+    .collect()
+}
+
+fn platform_endpoints() -> Vec<PlatformEndpoint> {
+    let endpoint =
+        |template: &str, method: &str, alone: Option<&str>, privileges: &[&str], by_type: bool| {
+            let shape = bailiwick_policy::path::template(template).unwrap();
+            PlatformEndpoint {
+                id: id(&format!("{method} {}", shape.canonical)),
+                template: shape.shown.into(),
+                endpoint_privilege: alone.map(id),
+                privileges: privileges.iter().map(|privilege| id(privilege)).collect(),
+                by_type,
+            }
+        };
+    vec![
+        endpoint("/a", "POST", Some("endpoint.getSites"), &["advanced"], false),
+        endpoint("/a/{id}", "GET", None, &["agent", "extensions"], true),
+        endpoint("/customers", "GET", Some("endpoint.getSites"), &["advanced", "agent"], false),
+        endpoint("/customers/b", "DELETE", None, &[], false),
+        endpoint("/{id}", "GET", None, &["agent", "gone"], false),
+        endpoint("/{id}/b", "POST", None, &["extensions"], true),
+    ]
 }
 
 /// A question that isn't about a call.
