@@ -103,8 +103,8 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
     ));
     let floor = Floor::new(&state, &index)?;
     let calls = calls(&state);
-    let mut chance = Chance(0x9e37_79b9_7f4a_7c15);
-    check_against_reference(&state, &index, &floor, &calls, stores, &mut chance)?;
+    let mut rng = Xorshift(0x9e37_79b9_7f4a_7c15);
+    check_against_reference(&state, &index, &floor, &calls, stores, &mut rng)?;
 
     let clock = clock_cost();
     let (mut of_index, mut of_floor, mut permitted) = (Vec::new(), Vec::new(), 0usize);
@@ -113,8 +113,8 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
         // The index answers for one store, the floor for another: neither warms the memory for the
         // other.
         for turn in 0..2 {
-            let (method, path) = chance.choose(&calls).ok_or("no calls")?;
-            set_key(&mut key, chance.below(stores));
+            let (method, path) = rng.choose(&calls).ok_or("no calls")?;
+            set_key(&mut key, rng.below(stores));
             let subject = key.get(ORG.len() + 1..).unwrap_or_default();
             let request = Request::call(ORG, Subject::Till(subject), method, path);
             if (turn + sample) % 2 == 0 {
@@ -139,15 +139,15 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
     figures.push((
         "match alone p50",
         "ns",
-        match_alone(&floor, &calls, samples / 4, clock, &mut chance),
+        match_alone(&floor, &calls, samples / 4, clock, &mut rng),
     ));
     figures.push((
         "batch of 1000",
         "decisions/s",
-        batches(&index, &calls, stores, samples, &mut chance),
+        batches(&index, &calls, stores, samples, &mut rng),
     ));
     let asked: Vec<_> = (0..4 * noted::REQUESTS)
-        .filter_map(|_| Some((subject(chance.below(stores)), chance.choose(&calls)?)))
+        .filter_map(|_| Some((subject(rng.below(stores)), rng.choose(&calls)?)))
         .collect();
     let requests = asked
         .iter()
@@ -156,7 +156,7 @@ fn measure(stores: usize, samples: usize) -> Fallible<Figures> {
     figures.push(("subjects per pair", "bytes", index.subject_bytes() as f64 / stores as f64));
     figures.push(("resident per pair", "bytes", grown as f64 / stores as f64));
     figures.push(("floor per pair", "bytes", floor.bytes() as f64 / stores as f64));
-    publishes(&mut figures, &state, index, stores, &mut chance)?;
+    publishes(&mut figures, &state, index, stores, &mut rng)?;
     Ok(figures)
 }
 
@@ -227,11 +227,11 @@ fn check_against_reference(
     floor: &Floor<'_>,
     calls: &[(String, String)],
     stores: usize,
-    chance: &mut Chance,
+    rng: &mut Xorshift,
 ) -> Fallible<()> {
     let mut key = String::new();
     for (method, path) in calls.iter().take(200) {
-        set_key(&mut key, chance.below(stores));
+        set_key(&mut key, rng.below(stores));
         let subject = Subject::Till(key.get(ORG.len() + 1..).unwrap_or_default());
         let request = Request::call(ORG, subject, method, path);
         let expect = evaluate::decide(state, &request);
@@ -248,11 +248,11 @@ fn match_alone(
     calls: &[(String, String)],
     samples: usize,
     clock: Duration,
-    chance: &mut Chance,
+    rng: &mut Xorshift,
 ) -> f64 {
     let mut took = Vec::new();
     for _ in 0..samples {
-        let Some((method, path)) = chance.choose(calls) else { break };
+        let Some((method, path)) = rng.choose(calls) else { break };
         took.push(timed(|| black_box(floor.endpoints.find(method, path))).1.saturating_sub(clock));
     }
     percentiles(&mut took).0
@@ -264,16 +264,16 @@ fn batches(
     calls: &[(String, String)],
     stores: usize,
     samples: usize,
-    chance: &mut Chance,
+    rng: &mut Xorshift,
 ) -> f64 {
     let mut took = Vec::new();
     let mut decisions = Vec::with_capacity(BATCH);
     for _ in 0..samples.div_ceil(BATCH) {
-        let subjects: Vec<String> = (0..BATCH).map(|_| subject(chance.below(stores))).collect();
+        let subjects: Vec<String> = (0..BATCH).map(|_| subject(rng.below(stores))).collect();
         let requests: Vec<Request<'_>> = subjects
             .iter()
             .filter_map(|subject| {
-                let (method, path) = chance.choose(calls)?;
+                let (method, path) = rng.choose(calls)?;
                 Some(Request::call(ORG, Subject::Till(subject), method, path))
             })
             .collect();
@@ -291,7 +291,7 @@ fn publishes(
     state: &State,
     index: Index,
     stores: usize,
-    chance: &mut Chance,
+    rng: &mut Xorshift,
 ) -> Fallible<()> {
     let org = state.orgs.get(ORG).ok_or("no org")?;
     let mut published = index;
@@ -305,10 +305,10 @@ fn publishes(
     };
     let mut took = Vec::new();
     for _ in 0..2_000 {
-        let code = code(chance.below(stores));
+        let code = code(rng.below(stores));
         let before = org.stores.get(code.as_str()).ok_or("no such store")?.clone();
         let mut after = (*before).clone();
-        after.group = Some(group_id(chance.below(GROUPS))?);
+        after.group = Some(group_id(rng.below(GROUPS))?);
         let change = Delta {
             before: Some(Stored::Store(before)),
             after: Some(Stored::Store(Arc::new(after))),
@@ -402,7 +402,7 @@ fn world(stores: usize) -> Fallible<State> {
     let org: OrgCode = ORG.parse()?;
     let name: Name = "a name".parse()?;
     let meta = Meta { created_by: "probe".into(), updated_by: "probe".into(), ..Meta::default() };
-    let mut chance = Chance(7);
+    let mut rng = Xorshift(7);
     let default_group = Some(group_id(0)?);
     state.put(&Stored::Org(Arc::new(Org {
         org: org.clone(),
@@ -443,7 +443,7 @@ fn world(stores: usize) -> Fallible<State> {
         let mut grants = Vec::new();
         for of in 0..RESOURCES {
             for class in Class::ALL {
-                let levels = Levels::from_bits_truncate(chance.below(4) as u8);
+                let levels = Levels::from_bits_truncate(rng.below(4) as u8);
                 if !levels.is_empty() {
                     grants.push(Grant { resource: resource(of)?, class, levels, narrow: None });
                 }
@@ -465,7 +465,7 @@ fn world(stores: usize) -> Fallible<State> {
         })));
     }
     for at in 0..stores {
-        let group = if at % 2 == 0 { None } else { Some(group_id(chance.below(GROUPS))?) };
+        let group = if at % 2 == 0 { None } else { Some(group_id(rng.below(GROUPS))?) };
         let (code, name, meta) = (code(at).parse()?, name.clone(), meta.clone());
         state.put(&Stored::Store(Arc::new(Store {
             org: org.clone(),
@@ -615,10 +615,10 @@ fn resident_bytes() -> usize {
     pages.unwrap_or(0) * 4_096
 }
 
-/// Xorshift: the same requests in every run.
-struct Chance(u64);
+/// A seeded random number generator, so that every run makes the same requests.
+struct Xorshift(u64);
 
-impl Chance {
+impl Xorshift {
     fn below(&mut self, end: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;

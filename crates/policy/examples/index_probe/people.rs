@@ -8,7 +8,7 @@ use bailiwick_policy::access::{Class, Level};
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict};
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::ScopeId;
 use bailiwick_policy::index::Index;
 use bailiwick_policy::object::*;
 use bailiwick_policy::path::template;
@@ -23,7 +23,7 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
 
 use crate::{
-    Chance, Fallible, Figures, ORG, clock_cost, code, named, noted, percentiles, timed, world,
+    Fallible, Figures, ORG, Xorshift, clock_cost, code, named, noted, percentiles, timed, world,
 };
 
 pub const STORES: usize = 5_000;
@@ -42,11 +42,11 @@ const PRIVILEGES: usize = 60;
 /// All of it, each answer compared with the reference first.
 pub fn measure(samples: usize) -> Fallible<Figures> {
     let mut figures = Figures::new();
-    let mut chance = Chance(11);
-    let state = people(&mut chance)?;
+    let mut rng = Xorshift(11);
+    let state = people(&mut rng)?;
     let (index, took) = timed(|| Index::build(&state));
     figures.push(("people: build", "ms", took.as_secs_f64() * 1e3));
-    let asks = asks(&mut chance);
+    let asks = asks(&mut rng);
     let clock = clock_cost();
     for (name, kind) in [
         ("user, endpoint by scope", Kind::Endpoint),
@@ -57,7 +57,7 @@ pub fn measure(samples: usize) -> Fallible<Figures> {
         let (mut took, mut permitted) = (Vec::new(), 0usize);
         for sample in 0..samples {
             // Fresh in the cache, like what was just read from a connection.
-            let Some(asked) = asks.get(chance.below(asks.len())).cloned() else { break };
+            let Some(asked) = asks.get(rng.below(asks.len())).cloned() else { break };
             let request = asked.request(kind);
             if sample < 200 && decide(&index, &request) != evaluate::decide(&state, &request) {
                 return Err(format!("answers differ for {request:?}").into());
@@ -162,18 +162,14 @@ impl Asked {
     }
 }
 
-fn asks(chance: &mut Chance) -> Vec<Asked> {
+fn asks(rng: &mut Xorshift) -> Vec<Asked> {
     let one = |_| Asked {
-        user: format!("user-{}", 10 * chance.below(USERS / 10)),
-        application: format!("application-{}", chance.below(APPLICATIONS)),
-        path: format!("/entities/e{}/{}", chance.below(ENTITIES), chance.below(1_000_000)),
-        platform_path: format!(
-            "/ccadmin/v1/things{}/{}",
-            chance.below(PRIVILEGES),
-            chance.below(1_000)
-        ),
-        module: format!("Area {}/Part", chance.below(MODULES)),
-        place: format!("store:{}", code(chance.below(STORES))),
+        user: format!("user-{}", 10 * rng.below(USERS / 10)),
+        application: format!("application-{}", rng.below(APPLICATIONS)),
+        path: format!("/entities/e{}/{}", rng.below(ENTITIES), rng.below(1_000_000)),
+        platform_path: format!("/ccadmin/v1/things{}/{}", rng.below(PRIVILEGES), rng.below(1_000)),
+        module: format!("Area {}/Part", rng.below(MODULES)),
+        place: format!("store:{}", code(rng.below(STORES))),
     };
     (0..20_000).map(one).collect()
 }
@@ -233,41 +229,56 @@ fn catalogue() -> Fallible<Platform> {
     Ok(platform)
 }
 
-fn people(chance: &mut Chance) -> Fallible<State> {
+fn people(rng: &mut Xorshift) -> Fallible<State> {
     let mut state = world(STORES)?;
-    let org: OrgCode = ORG.parse()?;
-    let meta = Meta::default();
     let platform = catalogue()?;
     let scopes: Vec<_> = platform.scopes.iter().map(|scope| scope.id.clone()).collect();
     state.put(&Stored::Platform(Arc::new(platform)));
+
+    add_zones_and_tills(&mut state, rng)?;
+    add_endpoints(&mut state)?;
+    add_controls_and_user_groups(&mut state, rng, &scopes)?;
+    add_permission_sets(&mut state, rng)?;
+    add_roles(&mut state, rng)?;
+    add_users(&mut state, rng)?;
+    add_applications(&mut state, rng, &scopes)?;
+    Ok(state)
+}
+
+/// Adds the zones, and gives each store a random zone and more tills.
+fn add_zones_and_tills(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
     for at in 0..ZONES {
         let parent = if at < 10 { None } else { Some(format!("zone-{}", at % 10).parse()?) };
         state.put(&Stored::Zone(Arc::new(Zone {
-            org: org.clone(),
+            org: ORG.parse()?,
             code: format!("zone-{at}").parse()?,
             name: "a zone".parse()?,
             parent,
-            meta: meta.clone(),
+            meta: Meta::default(),
             suspended: false,
         })));
     }
+
     let stores: Vec<_> = state.orgs.get(ORG).ok_or("no org")?.stores.values().cloned().collect();
     for store in stores {
         let mut store = (*store).clone();
-        store.zone = Some(format!("zone-{}", chance.below(ZONES)).parse()?);
+        store.zone = Some(format!("zone-{}", rng.below(ZONES)).parse()?);
         for till in 2..=TILLS_PER_STORE {
-            let (store, code) = (store.code.clone(), format!("till-{till}").parse()?);
             state.put(&Stored::Till(Arc::new(Till {
-                org: org.clone(),
-                store,
-                code,
+                org: ORG.parse()?,
+                store: store.code.clone(),
+                code: format!("till-{till}").parse()?,
                 name: None,
                 active: true,
-                meta: meta.clone(),
+                meta: Meta::default(),
             })));
         }
         state.put(&Stored::Store(Arc::new(store)));
     }
+    Ok(())
+}
+
+fn add_endpoints(state: &mut State) -> Fallible<()> {
     for at in 0..ENTITIES {
         let shape = template(&format!("/entities/e{at}/{{id}}"))?;
         let scope = |suffix: &str| format!("d{}.e{at}{suffix}", at % DOMAINS).parse();
@@ -277,7 +288,7 @@ fn people(chance: &mut Chance) -> Fallible<State> {
             ..Routes::default()
         };
         state.put(&Stored::Endpoint(Arc::new(Endpoint {
-            org: org.clone(),
+            org: ORG.parse()?,
             id: format!("GET {}", shape.canonical).parse()?,
             method: "GET".into(),
             template: shape.shown.into(),
@@ -286,87 +297,103 @@ fn people(chance: &mut Chance) -> Fallible<State> {
             resource: None,
             class: Class::Data,
             level: Level::Read,
-            meta: meta.clone(),
+            meta: Meta::default(),
             routes: Some(Arc::new(routes)),
         })));
     }
+    Ok(())
+}
+
+/// Adds the access controls, each with a user group that holds it.
+fn add_controls_and_user_groups(
+    state: &mut State,
+    rng: &mut Xorshift,
+    scopes: &[ScopeId],
+) -> Fallible<()> {
     for at in 0..CONTROLS {
         let mut held: Vec<_> =
-            (0..20).filter_map(|_| scopes.get(chance.below(scopes.len())).cloned()).collect();
+            (0..20).filter_map(|_| scopes.get(rng.below(scopes.len())).cloned()).collect();
         held.sort();
         held.dedup();
-        let (id, name, scopes) =
-            (format!("control-{at}").parse()?, format!("Control {at}").parse()?, Arc::new(held));
         state.put(&Stored::Control(Arc::new(Control {
-            org: org.clone(),
-            id,
-            name,
+            org: ORG.parse()?,
+            id: format!("control-{at}").parse()?,
+            name: format!("Control {at}").parse()?,
             description: "".into(),
             audience: None,
-            scopes,
-            meta: meta.clone(),
+            scopes: Arc::new(held),
+            meta: Meta::default(),
         })));
+
         let control = format!("control-{at}").parse()?;
-        let places = if at % 3 == 0 { vec![place(chance, 0)?] } else { Vec::new() };
-        let controls = Arc::new(vec![ControlGrant { control, places, bounds: Bounds::ALWAYS }]);
-        let (id, name) = (format!("group-{at}").parse()?, format!("Users {at}").parse()?);
-        let audience = Audience::Employee;
+        let places = if at % 3 == 0 { vec![place(rng, 0)?] } else { Vec::new() };
         state.put(&Stored::UserGroup(Arc::new(UserGroup {
-            org: org.clone(),
-            id,
-            name,
+            org: ORG.parse()?,
+            id: format!("group-{at}").parse()?,
+            name: format!("Users {at}").parse()?,
             description: "".into(),
-            audience,
-            controls,
-            meta: meta.clone(),
+            audience: Audience::Employee,
+            controls: Arc::new(vec![ControlGrant { control, places, bounds: Bounds::ALWAYS }]),
+            meta: Meta::default(),
         })));
     }
+    Ok(())
+}
+
+fn add_permission_sets(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
     for at in 0..SETS {
         let mut grants = Vec::new();
         for _ in 0..8 {
-            let actions = Actions::from_bits_truncate(1 + chance.below(31) as u8);
+            let actions = Actions::from_bits_truncate(1 + rng.below(31) as u8);
             grants.push(ModuleGrant {
-                module: format!("Area {}/Part", chance.below(MODULES)).parse()?,
+                module: format!("Area {}/Part", rng.below(MODULES)).parse()?,
                 actions,
             });
         }
         grants.sort();
         grants.dedup_by(|left, right| left.module == right.module);
-        let (id, name, grants) =
-            (format!("set-{at}").parse()?, format!("Set {at}").parse()?, Arc::new(grants));
+
         state.put(&Stored::Set(Arc::new(PermissionSet {
-            org: org.clone(),
-            id,
-            name,
+            org: ORG.parse()?,
+            id: format!("set-{at}").parse()?,
+            name: format!("Set {at}").parse()?,
             description: "".into(),
-            grants,
-            meta: meta.clone(),
+            grants: Arc::new(grants),
+            meta: Meta::default(),
         })));
     }
+    Ok(())
+}
+
+fn add_roles(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
     for at in 0..ROLES {
         let mut rights = Vec::new();
         for _ in 0..6 {
-            rights.push(format!("privilege-{}", chance.below(PRIVILEGES)).parse()?);
+            rights.push(format!("privilege-{}", rng.below(PRIVILEGES)).parse()?);
         }
         rights.sort();
-        let (id, name, rights) =
-            (format!("role-{at}").parse()?, format!("Role {at}").parse()?, Arc::new(rights));
+
         state.put(&Stored::Role(Arc::new(Role {
-            org: org.clone(),
-            id,
-            name,
+            org: ORG.parse()?,
+            id: format!("role-{at}").parse()?,
+            name: format!("Role {at}").parse()?,
             description: "".into(),
-            rights,
-            meta: meta.clone(),
+            rights: Arc::new(rights),
+            meta: Meta::default(),
         })));
     }
+    Ok(())
+}
+
+fn add_users(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
     for at in 0..USERS {
         let (groups, sets) = if at % 10 == 0 { (20, 30) } else { (2, 3) };
         let mut more = UserMore { places: vec![Place::Org], ..UserMore::default() };
         if at % 20 == 0 {
-            more.places = (0..10).map(|_| place(chance, 0)).collect::<Fallible<_>>()?;
+            more.places = (0..10).map(|_| place(rng, 0)).collect::<Fallible<_>>()?;
         }
-        let first = chance.below(CONTROLS);
+
+        let first = rng.below(CONTROLS);
         for of in 0..groups {
             more.groups.push(Membership {
                 group: format!("group-{}", (first + of) % CONTROLS).parse()?,
@@ -374,9 +401,9 @@ fn people(chance: &mut Chance) -> Fallible<State> {
             });
         }
         for _ in 0..sets {
-            let places = vec![place(chance, 1)?, place(chance, 2)?];
+            let places = vec![place(rng, 1)?, place(rng, 2)?];
             more.sets.push(SetGrant {
-                set: format!("set-{}", chance.below(SETS)).parse()?,
+                set: format!("set-{}", rng.below(SETS)).parse()?,
                 places,
                 bounds: Bounds::ALWAYS,
             });
@@ -384,58 +411,55 @@ fn people(chance: &mut Chance) -> Fallible<State> {
         more.places.sort();
         more.groups.sort();
         more.sets.sort();
-        let (id, name, user_type) =
-            (format!("user-{at}").parse()?, format!("User {at}").parse()?, UserType::Standard);
-        let blank = User {
-            org: org.clone(),
-            id,
-            name,
-            user_type,
+
+        let user = User {
+            org: ORG.parse()?,
+            id: format!("user-{at}").parse()?,
+            name: format!("User {at}").parse()?,
+            user_type: UserType::Standard,
             active: true,
-            meta: meta.clone(),
+            meta: Meta::default(),
             more: None,
         };
-        state.put(&Stored::User(Arc::new(blank.with_more(more))));
+        state.put(&Stored::User(Arc::new(user.with_more(more))));
     }
+    Ok(())
+}
+
+fn add_applications(state: &mut State, rng: &mut Xorshift, scopes: &[ScopeId]) -> Fallible<()> {
     for at in 0..APPLICATIONS {
         let mut roles = Vec::new();
         for _ in 0..4 {
             roles.push(RoleGrant {
-                role: format!("role-{}", chance.below(ROLES)).parse()?,
+                role: format!("role-{}", rng.below(ROLES)).parse()?,
                 bounds: Bounds::ALWAYS,
             });
         }
         roles.sort();
         roles.dedup();
-        let (id, name) =
-            (format!("application-{at}").parse()?, format!("Application {at}").parse()?);
-        let scopes = Arc::new(scopes.iter().skip(at).step_by(37).cloned().collect());
-        let (kind, roles, inert_roles) =
-            (ApplicationType::Application, Arc::new(roles), Arc::default());
-        let org = org.clone();
-        let meta = meta.clone();
+
         state.put(&Stored::Application(Arc::new(Application {
-            org,
-            id,
-            name,
-            kind,
+            org: ORG.parse()?,
+            id: format!("application-{at}").parse()?,
+            name: format!("Application {at}").parse()?,
+            kind: ApplicationType::Application,
             active: true,
-            roles,
-            inert_roles,
-            scopes,
+            roles: Arc::new(roles),
+            inert_roles: Arc::default(),
+            scopes: Arc::new(scopes.iter().skip(at).step_by(37).cloned().collect()),
             group: None,
             source: None,
             external: false,
-            meta,
+            meta: Meta::default(),
         })));
     }
-    Ok(state)
+    Ok(())
 }
 
 /// A zone, and now and then a store.
-fn place(chance: &mut Chance, salt: usize) -> Fallible<Place> {
-    if (chance.below(4) + salt).is_multiple_of(3) {
-        return Ok(Place::Store(code(chance.below(STORES)).parse()?));
+fn place(rng: &mut Xorshift, salt: usize) -> Fallible<Place> {
+    if (rng.below(4) + salt).is_multiple_of(3) {
+        return Ok(Place::Store(code(rng.below(STORES)).parse()?));
     }
-    Ok(Place::Zone(format!("zone-{}", chance.below(ZONES)).parse()?))
+    Ok(Place::Zone(format!("zone-{}", rng.below(ZONES)).parse()?))
 }
