@@ -15,7 +15,7 @@ use bailiwick_policy::decide::request::{
 use bailiwick_policy::decide::target;
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::*;
-use bailiwick_policy::impact::Impact;
+use bailiwick_policy::impact::{Impact, PeopleRow};
 use bailiwick_policy::path::{Part, canonical_segments, example};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Place;
@@ -257,6 +257,13 @@ impl<'a> Answers<'a> {
         self
     }
 
+    /// Returns whether a different answer at this place must be reported for its subject. A zone,
+    /// concept or store that opens or closes is reported only as a place, although it also changes
+    /// the answers to questions without a place.
+    fn is_comparable(&self, place: Option<&str>) -> bool {
+        place.is_some() || self.flipping.iter().all(|place| place.starts_with("till:"))
+    }
+
     /// All stores, tills, users and applications of either state.
     pub fn subjects(&self) -> BTreeSet<String> {
         let of = |state: &State| -> Vec<String> {
@@ -366,12 +373,12 @@ impl<'a> Answers<'a> {
 
     /// Whether the answers bear out an entry of an impact. Rules are compared for any values and any
     /// opening hours, which samples cannot confirm, so a rule only has to be held at the place.
-    fn confirms(&self, subject: &str, told: &Entitlement) -> bool {
-        let Some(rule) = rule_of(told) else {
-            return self.differing(subject, |asked, _| Self::is_about(told, asked)).is_some();
+    fn confirms(&self, subject: &str, entry: &Entitlement) -> bool {
+        let Some(rule) = rule_of(entry) else {
+            return self.differing(subject, |asked, _| Self::is_about(entry, asked)).is_some();
         };
 
-        let place = told.place.to_string();
+        let place = entry.place.to_string();
         let request = Request {
             org: self.org,
             subject: Subject::parse(subject).expect("a subject"),
@@ -382,8 +389,8 @@ impl<'a> Answers<'a> {
     }
 
     /// Returns whether a question is about this entry of an impact.
-    pub fn is_about(told: &Entitlement, asked: &Asked) -> bool {
-        match (&told.what, asked) {
+    pub fn is_about(entry: &Entitlement, asked: &Asked) -> bool {
+        match (&entry.what, asked) {
             (What::Everything, _) => true,
             (What::Scope(scope, opened, _), asked) => match asked {
                 Asked::Scope(of) => of == scope.as_str(),
@@ -419,21 +426,70 @@ impl<'a> Answers<'a> {
 }
 
 /// The rule that an entry of an impact names.
-fn rule_of(told: &Entitlement) -> Option<&str> {
-    let What::Node(text) = &told.what else { return None };
+fn rule_of(entry: &Entitlement) -> Option<&str> {
+    let What::Node(text) = &entry.what else { return None };
     Some(text.split_once(" (rule ")?.1.split_once(')')?.0)
 }
 
 /// Asserts that an impact is what asking every question finds, now and at each later moment.
 /// `advance` takes a state to such a moment. Where nothing should differ, only some of the
 /// questions are asked.
-pub fn exact(
+pub fn check_impact(
     (before, after): (&State, &State),
     org: &str,
-    found: &Impact,
+    impact: &Impact,
     advance: &dyn Fn(&State, Tick) -> State,
     (stride, first): (usize, usize),
 ) -> Result<(), TestCaseError> {
+    let now = Answers::new(before, after, org);
+    let later = later_states(before, after, advance);
+    let (stores_and_tills, people): (Vec<_>, Vec<_>) = now
+        .subjects()
+        .into_iter()
+        .partition(|subject| subject.starts_with("store:") || subject.starts_with("till:"));
+
+    // Places are reported exactly if some open or close.
+    let both_active = [before, after].iter().all(|state| state.orgs[org].org.active);
+    prop_assert_eq!(
+        impact.places.is_empty(),
+        now.flipping.is_empty() || !both_active,
+        "{:?} flip: {:?}",
+        now.flipping,
+        impact.places
+    );
+
+    // What is reported for a user or an application happens, and nothing else does.
+    for subject in &people {
+        let names_subject = |row: &&PeopleRow| row.examples.iter().any(|id| **id == **subject);
+        let rows: Vec<_> = impact.people.iter().filter(names_subject).collect();
+        for row in &rows {
+            check_reported(&now, &later, subject, row)?;
+        }
+
+        if rows.is_empty() {
+            check_unaffected(&now, &later, subject, (stride, first))?;
+        } else if rows.iter().all(|row| row.later) {
+            prop_assert_eq!(
+                now.differing(subject, |_, place| now.is_comparable(place)),
+                None,
+                "{} is reported for later only",
+                subject
+            );
+        }
+    }
+
+    // Stores and tills are reported exactly if some get another answer.
+    let differs = stores_and_tills.iter().any(|subject| calls_differ(&now, &later, subject));
+    prop_assert_eq!(!impact.rows.is_empty(), differs, "{:#?}", impact.rows);
+    Ok(())
+}
+
+/// Both states at each later moment at which something begins or ends.
+fn later_states(
+    before: &State,
+    after: &State,
+    advance: &dyn Fn(&State, Tick) -> State,
+) -> Vec<(State, State)> {
     let clock = before.clock.max(after.clock);
     let moments: BTreeSet<Tick> = before
         .moments
@@ -442,94 +498,83 @@ pub fn exact(
         .map(|(moment, _)| *moment)
         .filter(|moment| *moment > clock)
         .collect();
-    let later: Vec<(State, State)> =
-        moments.iter().map(|moment| (advance(before, *moment), advance(after, *moment))).collect();
-    let now = Answers::new(before, after, org);
-    let both_open = [before, after].iter().all(|state| state.orgs[org].org.active);
-    prop_assert_eq!(
-        found.places.is_empty(),
-        now.flipping.is_empty() || !both_open,
-        "{:?} flip: {:?}",
-        now.flipping,
-        found.places
-    );
-    let mut places_differ = false;
-    // Break-glass is the only thing about stores and tills that ends by itself.
-    let has_ends = [before, after].iter().any(|state| !state.orgs[org].overrides.is_empty());
-    // What opens or closes is reported as a place, also where it changes what is permitted without
-    // a place.
-    let same_places = now.flipping.iter().all(|place| place.starts_with("till:"));
-    let is_told_apart = |place: Option<&str>| place.is_some() || same_places;
-    for subject in now.subjects() {
-        let is_place = subject.starts_with("store:") || subject.starts_with("till:");
-        if is_place {
-            let differ = |(was, is): &(State, State)| {
-                Answers::new(was, is, org).differing(&subject, |_, _| true).is_some()
-            };
-            places_differ = places_differ
-                || now.differing(&subject, |_, _| true).is_some()
-                || (has_ends && later.iter().any(differ));
-            continue;
-        }
-        let rows: Vec<_> = found
-            .people
-            .iter()
-            .filter(|row| row.examples.iter().any(|id| **id == *subject))
-            .collect();
-        for row in &rows {
-            for told in row
-                .lost_examples
-                .iter()
-                .chain(&row.gained_examples)
-                .filter(|told| told.what != What::StandardUsers)
-            {
-                let now = [(before.clone(), after.clone())];
-                let differs = if row.later { &later[..] } else { &now }.iter().any(|(was, is)| {
-                    Answers::new(was, is, org).everywhere().confirms(&subject, told)
-                });
-                prop_assert!(
-                    differs,
-                    "{} is told of {:?}, and no answer differs: {:?}",
-                    subject,
-                    told,
-                    row
-                );
-            }
-        }
-        if rows.is_empty() {
-            prop_assert_eq!(
-                now.managed(before, &subject),
-                now.managed(after, &subject),
-                "{} is not told of whom they manage",
-                subject
-            );
-            let mut number = first;
-            let mut some = |_: &Asked, place: Option<&str>| {
-                number += 1;
-                number % stride == 0 && is_told_apart(place)
-            };
-            prop_assert_eq!(now.differing(&subject, &mut some), None, "{} is not told", subject);
-            let actions = |asked: &Asked, place: Option<&str>| {
-                matches!(asked, Asked::Action(_)) && is_told_apart(place)
-            };
-            prop_assert_eq!(now.differing(&subject, actions), None, "{} is not told", subject);
-            for (was, is) in &later {
-                prop_assert_eq!(
-                    Answers::new(was, is, org).differing(&subject, &mut some),
-                    None,
-                    "{} is not told, later",
-                    subject
-                );
-            }
-        } else if rows.iter().all(|row| row.later) {
-            prop_assert_eq!(
-                now.differing(&subject, |_, place| is_told_apart(place)),
-                None,
-                "{} is told for later only",
-                subject
-            );
-        }
+    moments.iter().map(|moment| (advance(before, *moment), advance(after, *moment))).collect()
+}
+
+/// Asserts that some answer confirms each gain and loss that a row gives as an example.
+fn check_reported(
+    now: &Answers<'_>,
+    later: &[(State, State)],
+    subject: &str,
+    row: &PeopleRow,
+) -> Result<(), TestCaseError> {
+    let present = [(now.before.clone(), now.after.clone())];
+    let states = if row.later { later } else { &present };
+
+    let examples = row.lost_examples.iter().chain(&row.gained_examples);
+    for entry in examples.filter(|entry| entry.what != What::StandardUsers) {
+        let is_confirmed = states.iter().any(|(before, after)| {
+            Answers::new(before, after, now.org).everywhere().confirms(subject, entry)
+        });
+        prop_assert!(
+            is_confirmed,
+            "{} is reported with {:?}, and no answer differs: {:?}",
+            subject,
+            entry,
+            row
+        );
     }
-    prop_assert_eq!(!found.rows.is_empty(), places_differ, "{:#?}", found.rows);
     Ok(())
+}
+
+/// Asserts that nothing changes for a subject, now or later. It asks one in `stride` questions,
+/// counting from `first`, and every question about an action at the present.
+fn check_unaffected(
+    now: &Answers<'_>,
+    later: &[(State, State)],
+    subject: &str,
+    (stride, first): (usize, usize),
+) -> Result<(), TestCaseError> {
+    prop_assert_eq!(
+        now.managed(now.before, subject),
+        now.managed(now.after, subject),
+        "{} manages other users, and is not reported",
+        subject
+    );
+
+    let mut number = first;
+    let mut sample = |_: &Asked, place: Option<&str>| {
+        number += 1;
+        number % stride == 0 && now.is_comparable(place)
+    };
+    prop_assert_eq!(now.differing(subject, &mut sample), None, "{} is not reported", subject);
+
+    let actions = |asked: &Asked, place: Option<&str>| {
+        matches!(asked, Asked::Action(_)) && now.is_comparable(place)
+    };
+    prop_assert_eq!(now.differing(subject, actions), None, "{} is not reported", subject);
+
+    for (before, after) in later {
+        prop_assert_eq!(
+            Answers::new(before, after, now.org).differing(subject, &mut sample),
+            None,
+            "{} is not reported for later",
+            subject
+        );
+    }
+    Ok(())
+}
+
+/// Returns whether a store or a till gets another answer to some call, now or later.
+fn calls_differ(now: &Answers<'_>, later: &[(State, State)], subject: &str) -> bool {
+    let differs = |answers: &Answers<'_>| answers.differing(subject, |_, _| true).is_some();
+    if differs(now) {
+        return true;
+    }
+
+    // Break-glass is the only thing about stores and tills that ends by itself.
+    let has_break_glass =
+        [now.before, now.after].iter().any(|state| !state.orgs[now.org].overrides.is_empty());
+    has_break_glass
+        && later.iter().any(|(before, after)| differs(&Answers::new(before, after, now.org)))
 }

@@ -6,7 +6,7 @@ use bailiwick_policy::impact::{Impact, impact};
 use bailiwick_policy::object::{Clock, Entity, Meta, User, UserType};
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
-use bailiwick_testkit::answers::exact;
+use bailiwick_testkit::answers::check_impact;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -74,6 +74,6 @@ proptest! {
     #[test]
     fn nobodys_access_changes_exactly_when_no_answer_differs(before in state(), acts in vec(act(), 1..4), first in 0usize..50) {
         let (before, after, org, found) = played(before, acts);
-        exact((&before, &after), &org, &found, &at, (50, first))?;
+        check_impact((&before, &after), &org, &found, &at, (50, first))?;
     }
 }

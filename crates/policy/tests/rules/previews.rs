@@ -11,7 +11,7 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
-use bailiwick_testkit::answers::exact;
+use bailiwick_testkit::answers::check_impact;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -302,8 +302,10 @@ fn play(wishes: &[Wish], first: usize) -> Result<(u64, u64), TestCaseError> {
             .iter()
             .all(|change| change.org().is_none_or(|org| org.as_str() == "acme"));
         if !executed.changes.is_empty() && of_acme {
-            let told = exact((&before, &world.state), "acme", &shown.impact, &ticked, (97, first));
-            told.map_err(|why| TestCaseError::fail(format!("{why}\nby {:?}", envelope.command)))?;
+            let result =
+                check_impact((&before, &world.state), "acme", &shown.impact, &ticked, (97, first));
+            result
+                .map_err(|why| TestCaseError::fail(format!("{why}\nby {:?}", envelope.command)))?;
             *(if shown.impact.is_none() { &mut none } else { &mut some }) += 1;
         }
         rows.extend(executed.row);
