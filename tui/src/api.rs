@@ -67,4 +67,6 @@ pub trait Api: Send + Sync + 'static {
     fn ca(&self) -> PathBuf;
     /// The addresses at which the client reaches the nodes.
     fn nodes(&self) -> Vec<String>;
+    /// The directory in which imports record their progress, if there is one.
+    fn jobs_directory(&self) -> Option<PathBuf>;
 }

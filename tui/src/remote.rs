@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bailiwick_client::health::ClusterHealth;
+use bailiwick_client::home::{environment, state_file};
 use bailiwick_client::{Client, ClientError, Committed, WriteOutcome};
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_rpc::api::{
@@ -177,5 +178,10 @@ impl Api for Remote {
 
     fn nodes(&self) -> Vec<String> {
         self.client.config().nodes.clone()
+    }
+
+    /// `$XDG_STATE_HOME/bailiwick/jobs`, or below `~/.local/state`.
+    fn jobs_directory(&self) -> Option<PathBuf> {
+        state_file(&environment, "jobs")
     }
 }

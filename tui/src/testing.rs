@@ -398,4 +398,8 @@ impl Api for Fake {
     fn nodes(&self) -> Vec<String> {
         Vec::new()
     }
+
+    fn jobs_directory(&self) -> Option<PathBuf> {
+        Some(self.jobs.path().to_owned())
+    }
 }

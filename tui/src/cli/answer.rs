@@ -290,7 +290,6 @@ fn context<'a, A>(
         common,
         org,
         read_only: true,
-        jobs: None,
         terminal: None,
         proposing: None,
         scheduling: None,

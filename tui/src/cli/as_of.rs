@@ -94,7 +94,7 @@ pub(crate) async fn pin<A: Api>(
 impl Pinned {
     /// The context in which the subcommand runs.
     pub fn context<'a, A>(&'a self, outer: &Context<'a, A>) -> Context<'a, A> {
-        Context { common: &self.common, org: outer.org.clone(), jobs: outer.jobs.clone(), ..*outer }
+        Context { common: &self.common, org: outer.org.clone(), ..*outer }
     }
 }
 

@@ -1,7 +1,6 @@
 //! What all subcommands share: the cluster, the flags, the organisation, and common ways to read
 //! objects and lists.
 
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use bailiwick_admin::schedule::Due;
@@ -40,8 +39,6 @@ pub(crate) struct Context<'a, A> {
     pub org: Option<OrgCode>,
     /// Whether all changes are refused.
     pub read_only: bool,
-    /// Where job files are kept.
-    pub jobs: Option<PathBuf>,
     /// Reads a line from the terminal; none if there is no terminal.
     pub terminal: Option<ReadLine>,
     /// Set if changes are to be proposed instead of made.

@@ -20,7 +20,7 @@ pub(crate) async fn list<A: Api>(
     context: &Context<'_, A>,
     this_cluster: bool,
 ) -> Result<JobList, CliError> {
-    let directory = context.jobs.clone().map_or_else(jobs_directory, Ok)?;
+    let directory = jobs_directory(context.api)?;
     let mut jobs = Job::all(&directory);
     if this_cluster {
         let cluster = context.api.call(WhoAmIRequest::new()).await?.cluster;

@@ -43,7 +43,6 @@ pub(super) async fn run(cli: &Cli, file: &Path, out: &mut Out<'_>) -> Result<Exi
         common: &cli.common,
         org: Some(org),
         read_only: true,
-        jobs: None,
         terminal: None,
         proposing: None,
         scheduling: None,
@@ -141,6 +140,10 @@ impl Api for Offline {
 
     fn nodes(&self) -> Vec<String> {
         Vec::new()
+    }
+
+    fn jobs_directory(&self) -> Option<PathBuf> {
+        None
     }
 }
 

@@ -117,7 +117,6 @@ pub(crate) async fn propose<A: Api>(
     }
     let context = Context {
         org: context.org.clone(),
-        jobs: context.jobs.clone(),
         proposing: Some(Proposing { lasts_ms: args.lasts.map(commands::ms) }),
         ..*context
     };

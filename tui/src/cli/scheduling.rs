@@ -32,7 +32,6 @@ pub(crate) async fn run<A: Api>(
             let proposes = matches!(verb, ScheduleVerb::Cancel { propose: true, .. });
             let context = Context {
                 org: context.org.clone(),
-                jobs: context.jobs.clone(),
                 proposing: proposes.then_some(Proposing { lasts_ms: None }),
                 ..*context
             };
@@ -95,7 +94,6 @@ async fn schedule<A: Api>(
     let context = Context {
         common: &common,
         org: context.org.clone(),
-        jobs: context.jobs.clone(),
         proposing: args.propose.then_some(Proposing { lasts_ms: None }),
         scheduling: Some(&due),
         ..*context

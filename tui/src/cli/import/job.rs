@@ -5,12 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use bailiwick_admin::import::{LabelOptions, UserOptions, openapi};
-#[cfg(not(test))]
-use bailiwick_client::home::{environment, state_file};
 use bailiwick_policy::ids::{OrgCode, RequestId, Tick};
 use bailiwick_policy::moment::moment;
 use serde::{Deserialize, Serialize};
 
+use crate::api::Api;
 use crate::cli::exit::CliError;
 use crate::cli::new_file::NewFile;
 
@@ -143,17 +142,9 @@ impl Job {
     }
 }
 
-/// A directory for each test, which leaves nothing among the user's files.
-#[cfg(test)]
-pub fn directory() -> Result<PathBuf, CliError> {
-    thread_local!(static OWN: tempfile::TempDir = tempfile::tempdir().expect("a folder"));
-    Ok(OWN.with(|own| own.path().to_owned()))
-}
-
-/// The directory of job files: `$XDG_STATE_HOME/bailiwick/jobs`, or below `~/.local/state`.
-#[cfg(not(test))]
-pub fn directory() -> Result<PathBuf, CliError> {
-    state_file(&environment, "jobs").ok_or_else(|| {
+/// The directory of job files.
+pub fn directory(api: &impl Api) -> Result<PathBuf, CliError> {
+    api.jobs_directory().ok_or_else(|| {
         CliError::Local(
             "cannot locate the directory for job files: set XDG_STATE_HOME or HOME".to_owned(),
         )

@@ -9,7 +9,7 @@ use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::job::Job;
 use super::result::ImportResult;
-use super::{digest, read_source, send};
+use super::{digest, jobs_directory, read_source, send};
 use crate::api::Api;
 use crate::cli::args::Import;
 use crate::cli::context::Context;
@@ -24,7 +24,7 @@ pub(super) async fn resume<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<ImportResult, CliError> {
     context.writable()?;
-    let job = Job::load(&send::directory(context)?, id)?;
+    let job = Job::load(&jobs_directory(context.api)?, id)?;
     check_resumable(context, &job, args.kind.name()).await?;
     if args.file.is_none() && job.read_stdin() {
         return Err(CliError::Usage(format!(

@@ -1,6 +1,6 @@
 //! Submits an import's batches in order, and records each in the job file once it is applied.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Instant;
 
 use bailiwick_admin::backend::SubmitOutcome;
@@ -19,11 +19,6 @@ use crate::cli::out::Out;
 use crate::cli::progress::Progress;
 use crate::cli::write;
 
-/// The directory of job files.
-pub(super) fn directory<A>(context: &Context<'_, A>) -> Result<PathBuf, CliError> {
-    context.jobs.clone().map_or_else(jobs_directory, Ok)
-}
-
 /// Submits the batches that aren't applied yet. `impact` is that of the whole import.
 pub(super) async fn submit_remaining<A: Api>(
     context: &Context<'_, A>,
@@ -34,7 +29,8 @@ pub(super) async fn submit_remaining<A: Api>(
     out: &mut Out<'_>,
 ) -> Result<ImportResult, CliError> {
     // Only `--resume` needs the job file, so the import runs without one too.
-    let directory = match directory(context).and_then(|path| job.save(&path).map(|()| path)) {
+    let saved = jobs_directory(context.api).and_then(|path| job.save(&path).map(|()| path));
+    let directory = match saved {
         Ok(path) => Some(path),
         Err(error) => {
             out.note(&format!("this import cannot be resumed if it is interrupted: {error}"))?;

@@ -80,7 +80,6 @@ fn wrappers_list_a_command_if_they_accept_one_of_its_examples() {
                 common: &cli.common,
                 org: None,
                 read_only: true,
-                jobs: None,
                 terminal: None,
                 proposing: None,
                 scheduling: None,

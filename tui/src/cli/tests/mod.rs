@@ -210,7 +210,6 @@ fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused
         common: &cli.common,
         org,
         read_only: cli.common.read_only,
-        jobs: Some(fake.jobs.path().to_owned()),
         terminal,
         proposing: None,
         scheduling: None,

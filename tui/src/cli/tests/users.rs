@@ -234,7 +234,6 @@ fn um_23_a_code_invites_once_and_becomes_a_credential_kept_in_a_profile() {
             common: &cli.common,
             org: None,
             read_only: false,
-            jobs: None,
             terminal: None,
             proposing: None,
             scheduling: None,

@@ -39,7 +39,7 @@ pub fn open_form(model: &mut Model, _: &mut Effects) {
         current(model).into_iter().chain(&model.stage.edits).find_map(|it| it.timing.as_ref());
     let when = timing.map(|timing| timing.text.clone()).unwrap_or_default();
     let zone = timing.and_then(|timing| timing.due.time_zone.as_deref().map(str::to_owned));
-    let zone = zone.or_else(machine_zone).unwrap_or_default();
+    let zone = zone.or_else(default_zone).unwrap_or_default();
     let note = "The change runs once, with the rights that you have at that time.";
     let fields = [("when", when.as_str()), ("schedule zone", zone.as_str())];
     Form::new("Schedule the change", note, &fields, submit).reopen(model);
@@ -68,7 +68,7 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
 
 fn parse(text: &str, zone: &str, now: Tick) -> Result<Due, String> {
     // The form suggests the machine's zone, so a zone in the time overrides that one.
-    let default = machine_zone();
+    let default = default_zone();
     let zone = Some(zone).filter(|zone| !zone.is_empty() && default.as_deref() != Some(*zone));
     match Due::parse(text, zone, default.as_deref(), now) {
         Ok(due) if due.at <= now => {
@@ -78,4 +78,9 @@ fn parse(text: &str, zone: &str, now: Tick) -> Result<Due, String> {
         Err(DueError::Time(cause)) => Err(format!("When: {cause}")),
         Err(DueError::Zone(cause)) => Err(format!("Time zone: {cause}")),
     }
+}
+
+/// The machine's time zone. Unit tests are always in UTC.
+fn default_zone() -> Option<String> {
+    if cfg!(test) { Some("UTC".to_owned()) } else { machine_zone() }
 }
