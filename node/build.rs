@@ -30,7 +30,7 @@ fn main() {
 
 fn commit_of_checkout() -> Option<String> {
     // Otherwise a source archive that was unpacked in another repository would get its commit.
-    if !Path::new("../.git").exists() {
+    if !workspace_root()?.join(".git").exists() {
         return None;
     }
     let commit = git(&["rev-parse", "HEAD"])?;
@@ -41,6 +41,11 @@ fn commit_of_checkout() -> Option<String> {
         let _ = watch(&branch) || watch("reftable") || watch("refs/heads");
     }
     Some(commit.chars().take(ABBREVIATED).collect())
+}
+
+/// The packages that use this script are one or two levels below the root.
+fn workspace_root() -> Option<&'static Path> {
+    ["..", "../.."].into_iter().map(Path::new).find(|path| path.join("Cargo.lock").exists())
 }
 
 /// Reruns this script when a path in the git directory changes. Returns whether the path exists,

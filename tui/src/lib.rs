@@ -1,26 +1,22 @@
-//! Bailiwick's terminal console and command line.
+//! Bailiwick's terminal console, and the entry point of the binary `bailiwick`.
 //!
-//! Both use the same modules: `api` and `remote` for calls to a cluster, `show` for objects as
-//! text, and `parse` and `time` for values as people write them.
+//! The command line is in `bailiwick_cli`. The console's forms call its handlers, and both use its
+//! `api` for calls to a cluster and its `show` for objects as text.
 
 use std::process::ExitCode;
 
 use bailiwick_admin::parse;
+use bailiwick_cli::{self as cli, api, built_ins, irreversible, limit_table, sentence, show};
 use bailiwick_policy::moment as time;
 
-mod api;
-mod built_ins;
-mod irreversible;
-mod last_change;
-mod limit_table;
-mod remote;
-mod sentence;
-mod show;
-#[cfg(test)]
-mod testing;
-
-pub mod cli;
 pub mod console;
+
+// The cluster in memory that the command line's tests use too, and the module that it imports.
+#[cfg(test)]
+#[path = "../../crates/cli/src/testing/mod.rs"]
+mod testing;
+#[cfg(test)]
+use bailiwick_cli::offline;
 
 /// Runs a subcommand, or the console if there is none.
 pub fn main() -> ExitCode {

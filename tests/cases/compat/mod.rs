@@ -50,7 +50,7 @@ macro_rules! checks {
     (basic) => {
         #[test]
         fn subcommands_flags_and_environment_variables_still_exist() {
-            let cli = bailiwick_tui::cli::args::Cli::command();
+            let cli = bailiwick_cli::args::Cli::command();
             let node = bailiwick_node::cli::Cli::command();
             release().assert_compatible(&options::observe(&release(), cli, node));
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_tui::cli::args::Subcommand;
+use bailiwick_cli::args::Subcommand;
 use clap::{Arg, Command, CommandFactory, Subcommand as _};
 
 use super::page::Page;
@@ -14,7 +14,7 @@ const WRAPPERS: [&str; 3] = ["preview", "propose", "schedule"];
 fn commands_match_the_help() {
     let mut text = String::new();
     for (name, mut command) in [
-        ("bailiwick", bailiwick_tui::cli::args::Cli::command()),
+        ("bailiwick", bailiwick_cli::args::Cli::command()),
         ("bailiwick-node", bailiwick_node::cli::Cli::command()),
     ] {
         command.build();

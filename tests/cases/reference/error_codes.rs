@@ -79,7 +79,7 @@ fn management_api_codes_are_listed() {
 #[test]
 fn cli_codes_are_listed() {
     let mut codes = BTreeSet::new();
-    for (_, text) in source::read_all(&["tui/src/cli/", "crates/admin/"]) {
+    for (_, text) in source::read_all(&["crates/cli/src/", "crates/admin/"]) {
         let returns_codes = |line: &str| line.contains("fn code(") || line == "impl RowErrorCode {";
         for body in source::bodies(&text, returns_codes) {
             codes.extend(source::codes(&body));
@@ -91,7 +91,7 @@ fn cli_codes_are_listed() {
 #[test]
 fn exit_codes_are_listed() {
     let page = Page::read(PAGE);
-    let variants = source::body(&source::read("tui/src/cli/exit.rs"), "enum Exit");
+    let variants = source::body(&source::read("crates/cli/src/exit.rs"), "enum Exit");
     let codes = variants.lines().filter_map(|line| line.split_once(" = ")?.1.strip_suffix(','));
     page.assert_lists("Exit codes of bailiwick", codes);
 

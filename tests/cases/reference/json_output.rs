@@ -18,7 +18,7 @@ const PAGE: &str = "json-output.md";
 /// Fields whose content depends on the machine, or on which node answered.
 const VOLATILE: [&str; 2] = ["alarms", "decisions"];
 /// Files whose serializable types are never printed.
-const NOT_RESULTS: [&str; 2] = ["tui/src/cli/sso/provider.rs", "tui/src/cli/sso/session.rs"];
+const NOT_RESULTS: [&str; 2] = ["crates/cli/src/sso/provider.rs", "crates/cli/src/sso/session.rs"];
 
 #[test]
 fn every_field_of_a_result_is_mentioned() {
@@ -27,7 +27,7 @@ fn every_field_of_a_result_is_mentioned() {
     let mentioned: BTreeSet<&str> = code_spans(&prose).collect();
 
     let (mut missing, mut found) = (BTreeSet::new(), 0);
-    for (path, text) in source::read_all(&["crates/admin/src/results/", "tui/src/cli/"]) {
+    for (path, text) in source::read_all(&["crates/admin/src/results/", "crates/cli/src/"]) {
         if NOT_RESULTS.contains(&path.as_str()) {
             continue;
         }

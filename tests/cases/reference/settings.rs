@@ -72,7 +72,7 @@ fn client_settings_are_listed() {
 fn environment_variables_are_listed() {
     let standard = ["NO_COLOR", "COLORTERM", "COLORFGBG", "LC_ALL", "LC_CTYPE", "LANG"];
     let mut variables = BTreeSet::new();
-    for (_, text) in source::read_all(&["node/", "tui/", "crates/client/"]) {
+    for (_, text) in source::read_all(&["node/", "tui/", "crates/cli/", "crates/client/"]) {
         variables.extend(source::literals(&text).into_iter().filter(|name| {
             let has_prefix = name.starts_with("BAILIWICK_") || name.starts_with("XDG_");
             (has_prefix && !name.contains(' ') && !name.ends_with('_'))

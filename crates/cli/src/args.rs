@@ -1,0 +1,460 @@
+//! The command-line arguments, as clap parses them. The doc comments are the `--help` text.
+//!
+//! `questions` has the access checks, `changes` the policy changes, `files` the imports and
+//! exports, and `reports` the audit log and other reports. Each of the other modules has the
+//! subcommands for one or a few kinds of object.
+
+mod applications;
+mod assign;
+mod bundles;
+mod catalogue;
+mod changes;
+mod common;
+mod directories;
+mod files;
+mod followers;
+mod issuers;
+mod matrix;
+mod notify;
+mod people;
+mod places;
+mod platform;
+mod proposals;
+mod questions;
+mod reports;
+mod reviews;
+mod rules;
+mod schedules;
+mod scopes;
+mod users;
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::sync::LazyLock;
+
+use bailiwick_help::completion::Shell;
+use bailiwick_policy::ids::RequestId;
+use bailiwick_rpc::api::Build;
+use clap::Parser;
+use clap::error::ErrorKind;
+
+pub use self::applications::*;
+pub use self::assign::*;
+pub use self::bundles::*;
+pub use self::catalogue::*;
+pub use self::changes::*;
+pub use self::common::*;
+pub use self::directories::*;
+pub use self::files::*;
+pub use self::followers::*;
+pub use self::issuers::*;
+pub use self::matrix::*;
+pub use self::notify::*;
+pub use self::people::*;
+pub use self::places::*;
+pub use self::platform::*;
+pub use self::proposals::*;
+pub use self::questions::*;
+pub use self::reports::*;
+pub use self::reviews::*;
+pub use self::rules::*;
+pub use self::schedules::*;
+pub use self::scopes::*;
+pub use self::users::*;
+
+/// The exit codes and an example, printed after the top-level help.
+const AFTER_HELP: &str = "\
+Run without a subcommand to open the interactive console.
+
+Environment (flags take precedence; not used with --dev or --profile):
+  BAILIWICK_NODES, BAILIWICK_CA          like --nodes and --ca
+  BAILIWICK_TOKEN                        the token itself
+  BAILIWICK_TOKEN_FILE                   like --token-file
+  BAILIWICK_CERTIFICATE, BAILIWICK_KEY   like --certificate and --key
+
+Exit codes:
+  0  success, or access permitted
+  1  error, or change rejected
+  2  usage error
+  3  denied
+  4  indeterminate
+  5  outcome unknown
+  6  differences found (`diff --exit-code`)
+  7  applied, but not yet at every follower (`--wait-for-followers`)
+
+Example:
+  bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42";
+
+static LONG_VERSION: LazyLock<String> =
+    LazyLock::new(|| Build::current(env!("BUILD_COMMIT")).long_version());
+
+/// Manage and query the access policy of a Bailiwick cluster
+#[derive(Parser, Clone, Debug)]
+#[command(name = "bailiwick", version, about, after_help = AFTER_HELP, max_term_width = 110, subcommand_help_heading = "Commands")]
+#[command(long_version = LONG_VERSION.as_str())]
+pub struct Cli {
+    /// The flags that every subcommand accepts.
+    #[command(flatten)]
+    pub common: Common,
+    /// The subcommand. Without one, the console opens.
+    #[command(subcommand)]
+    pub verb: Option<Verb>,
+}
+
+impl Cli {
+    /// Parses the arguments that follow `bailiwick`.
+    pub(crate) fn from_words<'a>(
+        words: impl IntoIterator<Item = &'a String>,
+    ) -> Result<Self, clap::Error> {
+        let words = std::iter::once("bailiwick").chain(words.into_iter().map(String::as_str));
+        Self::from_args(&words.map(OsString::from).collect::<Vec<_>>())
+    }
+
+    /// Parses a whole command line. The help is arranged only if it may be shown.
+    pub(crate) fn from_args(args: &[OsString]) -> Result<Self, clap::Error> {
+        Self::try_parse_from(args).map_err(|error| match error.kind() {
+            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+                crate::help::for_args(args).try_get_matches_from(args).err().unwrap_or(error)
+            }
+            _ => error,
+        })
+    }
+}
+
+/// The top-level subcommands.
+#[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
+#[expect(clippy::large_enum_variant, reason = "one is parsed in the life of the program")]
+pub enum Verb {
+    /// The subcommands that can also follow `preview`, `propose` and `schedule`.
+    #[command(flatten)]
+    Subcommand(Subcommand),
+    /// Show a command's changes, impact and revision without applying it
+    #[command(after_help = "Example:\n  bailiwick --dev preview default set Instore")]
+    Preview {
+        /// The command to preview.
+        #[command(subcommand)]
+        subcommand: Box<Subcommand>,
+    },
+    /// Propose a change, which takes effect once a second person approves it
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev propose allocate --group Instore --zone north --reason 'spring pilot'
+  bailiwick --dev propose --dry-run default set Instore
+  bailiwick --dev propose --for 2d undo 41")]
+    Propose(Propose),
+    /// Schedule a change for a later time, or list, show and cancel scheduled changes
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev schedule --when '31 December 24:00 America/Chicago' suspend zone north
+  bailiwick --dev schedule --when 2h --dry-run default set Instore
+  bailiwick --dev schedule list")]
+    Schedule(Schedule),
+    /// Open the console with a five-minute guided tour of the demo organisation
+    #[command(after_help = "Example:\n  bailiwick --dev tour")]
+    Tour,
+    /// Generate a shell completion script
+    #[command(
+        after_help = "Example:\n  bailiwick completions bash > /etc/bash_completion.d/bailiwick"
+    )]
+    Completions {
+        /// Shell to generate the script for
+        shell: Shell,
+    },
+    /// Generate the man pages
+    #[command(after_help = "Example:\n  bailiwick man /usr/local/share/man/man1")]
+    Man {
+        /// Directory to write the pages to
+        dir: PathBuf,
+    },
+}
+
+/// A query or a change.
+#[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum Subcommand {
+    /// Check whether a subject has access (exit code 0 permit, 3 deny, 4 indeterminate)
+    #[command(
+        after_help = "Example:\n  bailiwick --dev check --subject till:north-7/t1 --action POST --resource /v2/customers/42 --json"
+    )]
+    Check(Question),
+    /// Check access and explain the decision, including the nearest miss for a denial
+    #[command(
+        after_help = "Example:\n  bailiwick --dev explain --subject till:north-7/t1 --action DELETE --resource /v2/customers/42"
+    )]
+    Explain(Question),
+    /// Allocate an access group to stores, or return them to the default group
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev allocate --group Instore --zone north --reason 'spring pilot'\n  bailiwick --dev allocate --clear north-7"
+    )]
+    Allocate(Allocate),
+    /// Manage the default access group, which stores without an allocation inherit
+    #[command(subcommand, arg_required_else_help = true)]
+    Default(DefaultVerb),
+    /// Suspend an object, immediately denying all access for it and everything under it
+    #[command(subcommand, arg_required_else_help = true)]
+    Suspend(Target),
+    /// Resume a suspended object
+    #[command(subcommand, arg_required_else_help = true)]
+    Resume(Target),
+    /// Manage organisations
+    #[command(subcommand, arg_required_else_help = true)]
+    Org(OrgVerb),
+    /// Manage zones
+    #[command(subcommand, arg_required_else_help = true)]
+    Zone(PlaceVerb),
+    /// Manage concepts
+    #[command(subcommand, arg_required_else_help = true)]
+    Concept(PlaceVerb),
+    /// Manage stores
+    #[command(subcommand, arg_required_else_help = true)]
+    Store(StoreVerb),
+    /// Manage tills
+    #[command(subcommand, arg_required_else_help = true)]
+    Till(TillVerb),
+    /// Manage resources (named sets of endpoints)
+    #[command(subcommand, arg_required_else_help = true)]
+    Resource(ResourceVerb),
+    /// Manage the endpoints in the API catalogue
+    #[command(subcommand, arg_required_else_help = true)]
+    Endpoint(EndpointVerb),
+    /// Manage access groups
+    #[command(subcommand, arg_required_else_help = true)]
+    AccessGroup(GroupVerb),
+    /// Manage scopes, which access controls and credentials grant
+    #[command(subcommand, arg_required_else_help = true)]
+    Scope(ScopeVerb),
+    /// Manage custom entities, each of which defines four scopes
+    #[command(subcommand, arg_required_else_help = true)]
+    Entity(EntityVerb),
+    /// Manage access controls (sets of scopes assigned to user groups)
+    #[command(subcommand, arg_required_else_help = true)]
+    AccessControl(ControlVerb),
+    /// Manage rules, such as "cashiers may refund up to 50 while the store is open"
+    #[command(subcommand, arg_required_else_help = true)]
+    Rule(RuleVerb),
+    /// Manage opening hours, which the test `store is open` of a rule reads
+    #[command(subcommand, arg_required_else_help = true)]
+    Hours(HoursVerb),
+    /// Manage user groups
+    #[command(subcommand, arg_required_else_help = true)]
+    UserGroup(UserGroupVerb),
+    /// Manage users
+    #[command(subcommand, arg_required_else_help = true)]
+    User(UserVerb),
+    /// Manage permission sets (actions on sub-modules, assigned to users at places)
+    #[command(subcommand, arg_required_else_help = true)]
+    PermissionSet(SetVerb),
+    /// Manage roles (sets of privileges assigned to applications)
+    #[command(subcommand, arg_required_else_help = true)]
+    Role(RoleVerb),
+    /// Manage exclusions: permission sets, user groups and roles of which nobody may hold two
+    #[command(subcommand, arg_required_else_help = true)]
+    Exclusion(ExclusionVerb),
+    /// Manage the organisation's own sub-modules, on which permission sets grant actions
+    #[command(subcommand, arg_required_else_help = true)]
+    Module(ModuleVerb),
+    /// Manage applications and their keys
+    #[command(subcommand, arg_required_else_help = true)]
+    Application(ApplicationVerb),
+    /// Manage followers: servers in shops that keep deciding while the cluster is unreachable
+    #[command(subcommand, arg_required_else_help = true)]
+    Follower(FollowerVerb),
+    /// Manage directories: the systems, such as Entra ID or Okta, that provision users with SCIM
+    #[command(subcommand, arg_required_else_help = true)]
+    Directory(DirectoryVerb),
+    /// Manage token issuers: the identity providers trusted to authenticate a gateway's callers
+    #[command(subcommand, arg_required_else_help = true)]
+    Issuer(IssuerVerb),
+    /// List the predefined endpoint privileges
+    #[command(subcommand, arg_required_else_help = true)]
+    EndpointPrivilege(EndpointPrivilegeVerb),
+    /// Allocate an access group to stores temporarily, then revert automatically (requires
+    /// --reason)
+    #[command(
+        after_help = "Example:\n  bailiwick --dev break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'"
+    )]
+    BreakGlass(BreakGlass),
+    /// Manage the platform catalogue shared by all organisations: standard permission sets,
+    /// predefined access controls and roles, scopes and modules
+    #[command(subcommand, arg_required_else_help = true)]
+    Catalogue(CatalogueVerb),
+    /// List the tills, users and applications that have a given access
+    ///
+    /// Lists everyone who is permitted anywhere within --place or the organisation, with place,
+    /// source and end date. All pages of the result are read at one revision.
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev who-can --action POST --resource /v2/customers --kind till --limit 20\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --place zone:north\n  bailiwick --dev who-can --module 'Member Care/Customer PII' --do view --during 90d.."
+    )]
+    WhoCan(WhoCan),
+    /// List what a subject can access: endpoints, sub-modules, scopes or navigation nodes
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev what-can --subject application:erp\n  bailiwick --dev what-can --subject user:bob --navigation"
+    )]
+    WhatCan(WhatCan),
+    /// Compare two subjects' access, including its conditions, at one revision
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev compare user:bob user:ann\n  bailiwick --dev compare till:north-7/t1 till:north-1/t1 --json"
+    )]
+    Compare(Compare),
+    /// Show a permission matrix as a table, CSV or JSON
+    #[command(subcommand, arg_required_else_help = true)]
+    Matrix(AnyMatrix),
+    /// Import a CSV file, a workbook or an OpenAPI document; if any part is invalid, nothing is
+    /// imported
+    #[command(after_help = "\
+Columns (* = required):
+  endpoints  method* path* resource class level name scopes all_scopes permissions open instance
+             Separate scopes with spaces, commas or `|`, and permissions with commas or `|`.
+  zones      code* name* parent
+  concepts   code* name* parent
+  stores     code* name* external_ids zone concept latitude longitude time_zone language currency
+             hours.weekly, such as 'Mon-Fri 08:00-20:00; Sat 09:00-17:00', closed or inherit
+             access_group and tills are read only if you name their columns with --map.
+  tills      store* code* name
+  allocations  store* access_group* via
+             If access_group is blank or via is `default`, the store inherits the default group.
+  users      email* id name userRole groupName title firstName middleName lastName mobile
+             accessibleEntities userType audience active externalId startDate endDate
+             A staff list can have Name, Email, Store, Group, Start date and End date instead,
+             with a store's code or name. The dates limit the memberships that a row adds.
+             Either email or id is required. userRole is NAME:LEVEL. accessibleEntities lists
+             places such as zone:north, separated by `;`. Places and groups are added to those
+             that the user already has. If active is `false`, the user is suspended. Files from
+             Entra ID, Google Workspace and Okta are recognised by their headers.
+
+`openapi` imports each operation as an endpoint. Its first tag is the resource, its operationId is
+the name, and its security requirements give the scopes.
+
+Examples:
+  bailiwick --dev import stores stores.csv --map code=store_id --map name=address --dry-run
+  bailiwick --dev import stores stores.csv --label 'Postal Code' --label owner=Franchisee --dry-run
+  bailiwick --dev import endpoints scopes.tsv --map scopes=scopes_any_of --dry-run
+  bailiwick --dev import users users.csv --map email='E-mail' --dry-run
+  bailiwick --dev import users entra.csv --default place=zone:north --map externalId=id --dry-run
+  bailiwick --dev import stores stores.csv --ignore zone --default currency=GBP --dry-run
+  bailiwick --dev import stores stores.xlsx --sheet Open --dry-run
+  bailiwick --dev import openapi openapi.yaml --read-prefix /search --dry-run
+  bailiwick --dev import endpoints --resume 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
+    Import(Import),
+    /// List the import jobs started on this machine and their progress
+    #[command(after_help = "Example:\n  bailiwick --dev jobs")]
+    Jobs {
+        /// List only the imports into the selected cluster
+        #[arg(long)]
+        this_cluster: bool,
+    },
+    /// Apply a YAML policy file to the organisation (`preview apply FILE` shows the changes first)
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev preview apply acme.yaml --prune\n  bailiwick --dev apply acme.yaml\n  bailiwick --dev apply acme.yaml --expect 3f2a9c"
+    )]
+    Apply(Apply),
+    /// Run the access checks in test files, and fail if any decision is unexpected
+    ///
+    /// The checks are linearizable, unless --at gives another level.
+    #[command(after_help = "\
+Test file format:
+  tests:
+    - subject: till:north-7/t1
+      action: POST
+      resource: /v2/customers
+      expect: permit
+    - subject: user:ann
+      module: Member Care/Customer PII
+      do: view
+      place: zone:south
+      expect: deny
+      reason: out_of_scope
+
+Examples:
+  bailiwick --dev test access.yaml
+  bailiwick --dev test access.yaml tills.yaml --if 'apply acme.yaml --prune'")]
+    Test(TestFiles),
+    /// Export the policy as YAML, or lists of objects as CSV
+    #[command(subcommand, arg_required_else_help = true)]
+    Export(Export),
+    /// Stream changes as they take effect, until interrupted
+    #[command(after_help = "Example:\n  bailiwick --dev watch --json --from 100")]
+    Watch(Watch),
+    /// Tell people about proposals, reviews, expiring access and failed schedules, by email or
+    /// webhook, until interrupted
+    #[command(
+        after_help = "Example:\n  bailiwick notify --smtp smtp://mail.example.com --mail-from access@example.com --state sent"
+    )]
+    Notify(Notify),
+    /// Search and export the audit log
+    #[command(subcommand, arg_required_else_help = true)]
+    Audit(AuditVerb),
+    /// Undo an audit log entry, provided that its objects have not changed since
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev preview undo 41\n  bailiwick --dev undo 41 --reason 'wrong zone'"
+    )]
+    Undo {
+        /// Revision of the audit log entry
+        revision: u64,
+    },
+    /// Run access reviews, in which managers confirm or revoke their people's rights
+    #[command(subcommand, arg_required_else_help = true)]
+    Review(ReviewVerb),
+    /// List, show, approve, decline and withdraw proposals
+    #[command(subcommand, arg_required_else_help = true)]
+    Proposal(ProposalVerb),
+    /// Alias of `proposal list`
+    #[command(hide = true)]
+    Proposals(Listing),
+    /// Alias of `proposal approve`
+    #[command(hide = true)]
+    Approve(Approve),
+    /// Alias of `proposal decline`
+    #[command(hide = true)]
+    Decline {
+        /// Proposal ID
+        id: RequestId,
+    },
+    /// Alias of `proposal withdraw`
+    #[command(hide = true)]
+    Withdraw {
+        /// Proposal ID
+        id: RequestId,
+    },
+    /// `schedule list`, `show` and `cancel`, which [`Verb::Schedule`] parses.
+    #[command(skip)]
+    Schedules(ScheduleVerb),
+    /// Show how the policy differs between two revisions, or from a policy file
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev diff 40 42\n  bailiwick --dev diff --file acme.yaml --prune --exit-code"
+    )]
+    Diff(Diff),
+    /// List recent denials, aggregated across all nodes
+    #[command(after_help = "Example:\n  bailiwick --dev denies --text needs_write --follow")]
+    Denies(Denies),
+    /// Show when grants were last used on any node, to find unused ones
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev usage --of user:bob\n  bailiwick --dev usage --unused 90 --json"
+    )]
+    Usage(Usage),
+    /// Find valid but probably mistaken policy in the organisation or in a file
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev lint\n  bailiwick lint endpoints endpoints.tsv --map resource=access_group_resource"
+    )]
+    Lint(Lint),
+    /// Suggest policy from a request log
+    #[command(subcommand, arg_required_else_help = true)]
+    Suggest(SuggestVerb),
+    /// Show cluster status, manage members, take backups and raise the cluster version
+    #[command(subcommand, arg_required_else_help = true)]
+    Cluster(ClusterVerb),
+    /// Manage credentials
+    #[command(subcommand, arg_required_else_help = true)]
+    Credential(CredentialVerb),
+    /// Show the identity that you are authenticated as
+    #[command(after_help = "Example:\n  bailiwick --dev whoami")]
+    Whoami,
+    /// Sign in with an invitation code or by single sign-on, and save the credential in a profile
+    #[command(
+        override_usage = "bailiwick login [OPTIONS] <CODE>\n       bailiwick login --sso [OPTIONS]",
+        after_help = "Examples:\n  bailiwick --nodes 10.0.0.1:7410,10.0.0.2:7410 --ca ca.pem login bw_0123 --as north\n  bailiwick --dev login - --as bob\n  bailiwick --nodes 10.0.0.1:7410 --ca ca.pem --org acme login --sso\n  bailiwick --profile north login --sso --device-code"
+    )]
+    Login(Login),
+    /// End a sign-in from `login --sso`: revoke its credential and delete its tokens
+    #[command(after_help = "Example:\n  bailiwick --profile north logout")]
+    Logout,
+}

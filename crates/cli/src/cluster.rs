@@ -1,0 +1,201 @@
+//! The cluster as one node sees it.
+
+use std::collections::BTreeSet;
+
+use bailiwick_admin::results::cluster::NodeBuild;
+use bailiwick_rpc::api::{ClusterStatus, ClusterVersion, NodeStatus, VersionReport};
+use bailiwick_rpc::call::{StatusRequest, VersionsRequest};
+use futures::future::try_join;
+use indicatif::HumanCount;
+use serde::Serialize;
+
+use crate::api::{Api, CallError};
+use crate::context::Context;
+use crate::exit::{CliError, Exit};
+use crate::render::{Render, Text};
+use crate::versions;
+
+/// Number of entries behind the others from which a node counts as lagging.
+pub const LAG_MANY: u64 = 1_000;
+
+/// Entries that a node has yet to apply, of those that any node knows to be committed.
+pub fn lag(status: &ClusterStatus, node: &NodeStatus) -> u64 {
+    status.nodes.iter().map(|node| node.committed).max().unwrap_or(0).saturating_sub(node.applied)
+}
+
+/// Whether too few voters answer, and how many must agree and may fail.
+pub fn quorum(status: &ClusterStatus) -> (bool, String) {
+    let voters = status.nodes.iter().filter(|node| node.role == "voter");
+    let (all, well) = (voters.clone().count(), voters.filter(|node| node.error.is_none()).count());
+    let needed = all / 2 + 1;
+    if all > 0 && well < needed {
+        (true, format!("no quorum: changes fail until {needed} of {all} voters are reachable"))
+    } else {
+        (false, status.quorum.clone())
+    }
+}
+
+/// What is wrong with the cluster, each with whether it is more than a warning.
+pub fn faults(status: &ClusterStatus) -> Vec<(bool, String)> {
+    let mut faults = Vec::from_iter(Some(quorum(status)).filter(|(is_lost, _)| *is_lost));
+    for node in &status.nodes {
+        let lag = lag(status, node);
+        if let Some(error) = &node.error {
+            faults.push((true, format!("node {} is unreachable: {error}", node.id)));
+        } else if lag > LAG_MANY {
+            faults.push((false, format!("node {} lags by {} entries", node.id, HumanCount(lag))));
+        }
+        faults.extend(node.alarms.iter().map(|alarm| (true, format!("node {}: {alarm}", node.id))));
+    }
+    let versions: BTreeSet<&str> = status
+        .nodes
+        .iter()
+        .map(|node| node.version.as_str())
+        .filter(|version| !version.is_empty())
+        .collect();
+    if versions.len() > 1 {
+        faults.push((false, format!("mixed versions: {}", Vec::from_iter(versions).join(", "))));
+    }
+    faults
+}
+
+/// The status of every node. Its exit code is 1 without a quorum.
+#[derive(Clone, Serialize)]
+#[serde(into = "StatusRecord")]
+pub(crate) struct StatusView {
+    #[serde(skip)]
+    status: ClusterStatus,
+    /// Older nodes do not offer this report, and the status is useful without it.
+    #[serde(skip)]
+    versions: Result<VersionReport, CallError>,
+    #[serde(skip)]
+    show_hashes: bool,
+}
+
+/// The JSON form of a [`StatusView`].
+#[derive(Serialize)]
+struct StatusRecord {
+    answered_by: u64,
+    cluster_version: Option<ClusterVersion>,
+    nodes: Vec<NodeRecord>,
+    quorum: String,
+}
+
+#[derive(Serialize)]
+struct NodeRecord {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
+    #[serde(flatten)]
+    status: NodeStatus,
+    #[serde(flatten)]
+    build: NodeBuild,
+}
+
+impl From<StatusView> for StatusRecord {
+    fn from(view: StatusView) -> Self {
+        let ClusterStatus { answered_by, nodes, quorum } = view.status;
+        let report = view.versions.as_ref();
+        let record = |status: NodeStatus| {
+            let reported = report.ok().and_then(|report| report.build_of(status.id));
+            let mut build = reported.cloned().map(NodeBuild::from).unwrap_or_default();
+            // An older node has its package version only in its status.
+            if build.build.is_none() && !status.version.is_empty() {
+                build.build = Some(status.version.clone());
+            }
+            let name = report.ok().and_then(|report| report.name_of(status.id)).map(str::to_owned);
+            NodeRecord { name, status, build }
+        };
+        let nodes = nodes.into_iter().map(record).collect();
+        Self { answered_by, cluster_version: versions::cluster_version(report), nodes, quorum }
+    }
+}
+
+/// Reads the status and the build of every node.
+pub(crate) async fn status<A: Api>(
+    context: &Context<'_, A>,
+    hashes: bool,
+) -> Result<StatusView, CliError> {
+    let versions = async { Ok(context.api.call(VersionsRequest::new()).await) };
+    match try_join(context.api.call(StatusRequest::new(hashes)), versions).await {
+        Ok((status, versions)) => Ok(StatusView { status, versions, show_hashes: hashes }),
+        Err(error) if error.is_temporary() => Err(CliError::Local(format!(
+            "{error}: check that the nodes are running and that the addresses in --nodes or the \
+             profile are correct"
+        ))),
+        Err(error) => Err(error.into()),
+    }
+}
+
+const COLUMNS: [&str; 10] = [
+    "node",
+    "address",
+    "state",
+    "role",
+    "term",
+    "leader",
+    "applied",
+    "revision",
+    "staleness",
+    "version",
+];
+
+impl Render for StatusView {
+    fn render(&self, text: &mut Text) {
+        let name =
+            |node: &NodeStatus| Some(self.versions.as_ref().ok()?.name_of(node.id)?.to_owned());
+        let has_names = self.status.nodes.iter().any(|node| name(node).is_some());
+        let columns: Vec<&str> = has_names.then_some("name").into_iter().chain(COLUMNS).collect();
+        let named_row = |node: &NodeStatus| -> Vec<String> {
+            has_names.then(|| name(node).unwrap_or_default()).into_iter().chain(row(node)).collect()
+        };
+        text.table(&columns, self.status.nodes.iter().map(named_row));
+        text.lines(lines(&self.status, self.show_hashes));
+        text.lines(versions::status_lines(self.versions.as_ref()));
+        text.line(format!("answered by node {}", self.status.answered_by));
+    }
+
+    fn exit(&self) -> Exit {
+        let (is_lost, _) = quorum(&self.status);
+        if is_lost { Exit::Failed } else { Exit::Done }
+    }
+}
+
+fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {
+    let mut lines: Vec<String> = faults(status).into_iter().map(|(_, fault)| fault).collect();
+    for node in status.nodes.iter().filter(|node| hashes && node.error.is_none()) {
+        let content = node.content_hash.as_deref().unwrap_or("not computed");
+        lines.push(format!("node {}: history {}  content {content}", node.id, node.history_hash));
+    }
+    if !status.quorum.is_empty() {
+        let silent = status.nodes.iter().filter(|node| node.error.is_some()).count();
+        let now = if silent > 0 {
+            format!(
+                "; {} currently unreachable",
+                if silent == 1 { "1 node is".to_owned() } else { format!("{silent} nodes are") }
+            )
+        } else {
+            String::new()
+        };
+        lines.push(format!("quorum: {}{now}", status.quorum));
+    }
+    lines
+}
+
+fn row(node: &NodeStatus) -> Vec<String> {
+    let id = node.id.to_string();
+    if node.error.is_some() {
+        return vec![id, node.client.clone(), "unreachable".to_owned()];
+    }
+    vec![
+        id,
+        node.client.clone(),
+        node.state.clone(),
+        node.role.clone(),
+        node.term.to_string(),
+        node.leader.map_or("none".to_owned(), |leader| leader.to_string()),
+        node.applied.to_string(),
+        node.revision.to_string(),
+        node.staleness_ms.map_or("unknown".to_owned(), |ms| format!("{ms} ms")),
+        node.version.clone(),
+    ]
+}

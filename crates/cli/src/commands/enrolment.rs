@@ -1,0 +1,204 @@
+//! `follower enrol`: gives each store a follower, an enforcement point and a directory.
+//!
+//! A directory is complete before its keys are registered, and is never changed or removed. A run
+//! that follows an interrupted or rejected one registers the keys that it finds.
+
+mod config;
+mod directories;
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use bailiwick_policy::command::Command;
+use bailiwick_policy::follower::{self, Follower};
+use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, StoreCode};
+use bailiwick_policy::impact::counted;
+use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::place::Place;
+use bailiwick_policy::report::list::{Item, List};
+use serde::Serialize;
+
+use self::directories::{Directories, Keys};
+use super::followers::{apply, find};
+use crate::action::Plan;
+use crate::api::Api;
+use crate::args::{Enrol, FollowerFlags};
+use crate::context::Context;
+use crate::exit::{CliError, Exit};
+use crate::out::Out;
+use crate::render::{Render, Text};
+use crate::write::{self, ChangeResult, WriteOptions};
+use crate::{build, secret, selection};
+
+/// A shop takes five objects, and a batch must remain small enough to be proposed.
+const SHOPS_PER_BATCH: usize = 250;
+
+/// An enrolment that has neither written nor submitted anything.
+pub(crate) struct Enrolment {
+    pub plan: Plan,
+    shops: Vec<Shop>,
+    directories: Directories,
+    already_enrolled: usize,
+}
+
+#[derive(Serialize)]
+struct Shop {
+    store: StoreCode,
+    follower: CredentialId,
+    enforcement_point: CredentialId,
+    #[serde(skip)]
+    keys: Keys,
+}
+
+#[derive(Serialize)]
+pub(crate) struct EnrolmentResult {
+    /// Absent if no shop was missing.
+    #[serde(flatten)]
+    change: Option<ChangeResult>,
+    directory: PathBuf,
+    shops: Vec<Shop>,
+    already_enrolled: usize,
+}
+
+/// Finds the stores without a follower, and builds their files and commands in memory.
+pub(crate) async fn prepare<A: Api>(
+    context: &Context<'_, A>,
+    args: &Enrol,
+) -> Result<Enrolment, CliError> {
+    let org = context.org().await?;
+    let mut directories = Directories::open(&args.out, config::files(args, &context.api.ca())?)?;
+
+    let rows = find(context, &[]).await?;
+    let covered = BTreeSet::from_iter(rows.into_iter().map(|row| row.settings.place));
+    let stores = selected_stores(context, &org, args).await?;
+    let (enrolled, missing): (Vec<_>, Vec<_>) =
+        stores.into_iter().partition(|store| covered.contains(&Place::Store(store.clone())));
+    let used_ids = credential_ids(context, &org).await?;
+
+    let mut plan = Plan::default();
+    let mut shops = Vec::new();
+    for store in missing {
+        let follower: CredentialId = build::value("PREFIX", &format!("{}-{store}", args.prefix))?;
+        let enforcement_point: CredentialId =
+            build::value("PREFIX", &format!("{follower}-gateway"))?;
+        if let Some(id) = used_ids.get(&follower).or(used_ids.get(&enforcement_point)) {
+            plan.warnings.push(format!(
+                "skipped `store:{store}`, because `{id}` is revoked or in use: enrol it with \
+                 another prefix"
+            ));
+            continue;
+        }
+
+        let hosts = args.hosts.iter().map(|host| host.replace("{store}", store.as_str()));
+        let keys = directories.add(&follower, &Vec::from_iter(hosts))?;
+        shops.push(Shop { store, follower, enforcement_point, keys });
+    }
+
+    for batch in shops.chunks(SHOPS_PER_BATCH) {
+        plan.commands.push(registration(&org, batch, &args.settings)?);
+    }
+    Ok(Enrolment { plan, shops, directories, already_enrolled: enrolled.len() })
+}
+
+impl Enrolment {
+    /// Writes the directories, and then registers their keys.
+    pub async fn submit<A: Api>(
+        self,
+        context: &Context<'_, A>,
+        out: &mut Out<'_>,
+    ) -> Result<EnrolmentResult, CliError> {
+        let Self { plan, shops, directories, already_enrolled } = self;
+
+        let change = if shops.is_empty() {
+            None
+        } else {
+            directories.write()?;
+            Some(write::execute(context, &plan.commands, WriteOptions::default(), out).await?)
+        };
+        Ok(EnrolmentResult { change, directory: directories.root, shops, already_enrolled })
+    }
+}
+
+impl Render for EnrolmentResult {
+    fn render(&self, text: &mut Text) {
+        if self.already_enrolled > 0 {
+            let stores = counted(self.already_enrolled as u64, "store");
+            text.note(format!("{stores} already had a follower"));
+        }
+        let Some(change) = &self.change else { return text.note("no shops were added") };
+        change.render(text);
+
+        let shops = counted(self.shops.len() as u64, "shop");
+        let advice = if change.exit() == Exit::Done {
+            "copy each shop's directory to that shop, and keep `ca` here"
+        } else {
+            "keep them, and run the command again to register their keys"
+        };
+        text.note(format!("the files of {shops} are in {}: {advice}", self.directory.display()));
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        self.change.as_ref().map(Render::remarks).unwrap_or_default()
+    }
+
+    fn exit(&self) -> Exit {
+        self.change.as_ref().map_or(Exit::Done, Render::exit)
+    }
+}
+
+async fn selected_stores<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+    args: &Enrol,
+) -> Result<Vec<StoreCode>, CliError> {
+    match (&args.selector, &args.settings.place) {
+        (Some(selector), _) => selection::matching(context, org, selector).await,
+        (None, Some(Place::Store(store))) => {
+            let id = ObjectId::Store(org.clone(), store.clone());
+            context.get_at(id, context.at_for_change()).await?;
+            Ok(vec![store.clone()])
+        }
+        (None, _) => Err(CliError::Usage(
+            "--place must be a store: select several stores with --where, or use `follower \
+             create` for a follower of a larger place"
+                .to_owned(),
+        )),
+    }
+}
+
+/// Includes revoked credentials, whose IDs are never reused.
+async fn credential_ids<A: Api>(
+    context: &Context<'_, A>,
+    org: &OrgCode,
+) -> Result<BTreeSet<CredentialId>, CliError> {
+    let at = context.at_for_change();
+    let listed = context.list_at(Some(org.clone()), List::Credentials, "", None, at).await?;
+
+    let ids = listed.items.iter().filter_map(|item| match item {
+        Item::Credential { credential } => Some(credential.id.clone()),
+        _other => None,
+    });
+    Ok(ids.collect())
+}
+
+/// One atomic change, so that no follower exists without its enforcement point.
+fn registration(org: &OrgCode, shops: &[Shop], flags: &FollowerFlags) -> Result<Command, CliError> {
+    let mut followers = Vec::new();
+    let mut enforcement_points = Vec::new();
+    for shop in shops {
+        let mut settings = apply(flags, Follower::new(Place::Store(shop.store.clone())))?;
+        settings.enforcement_points.insert(shop.enforcement_point.clone());
+
+        followers.push((shop.follower.clone(), secret::hash(&shop.keys.follower), settings));
+        enforcement_points.push(Command::CreateCredential {
+            id: shop.enforcement_point.clone(),
+            label: build::value("PREFIX", shop.enforcement_point.as_str())?,
+            kind: CredentialKind::EnforcementPoint { org: org.clone() },
+            secret: secret::hash(&shop.keys.gateway),
+        });
+    }
+
+    let mut change = follower::create(org, followers);
+    change.commands.extend(enforcement_points);
+    Ok(change.into_command())
+}

@@ -1,0 +1,72 @@
+//! The `hours` commands.
+
+use bailiwick_admin::results::item::{ItemView, Related};
+use bailiwick_admin::results::rules::HoursList;
+use bailiwick_policy::command::Command;
+use bailiwick_policy::model::hours::{HoursCommand, Opening};
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::place::Place;
+use bailiwick_rpc::api::{ClusterVersion, HoursFilter};
+
+use super::values;
+use crate::action::Action;
+use crate::api::Api;
+use crate::args::HoursVerb;
+use crate::context::Context;
+use crate::exit::CliError;
+use crate::render::{Render, Text};
+use crate::{read, rows, versions};
+
+pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a HoursVerb) -> Action<'a> {
+    match verb {
+        // `--closed` stands for no windows.
+        HoursVerb::Set { place, date, open, closed: _ } => Action::command(async move {
+            let opening = match *date {
+                Some(date) => Opening::Dated { date, windows: values("--open", open)? },
+                None => Opening::Weekly(values("--open", open)?),
+            };
+            command(context, place, HoursCommand::Set(opening)).await
+        }),
+        HoursVerb::Remove { place, date } => {
+            Action::command(command(context, place, HoursCommand::Remove { date: *date }))
+        }
+        HoursVerb::List { place, own } => {
+            let filter = match place.clone() {
+                Some(place) if *own => HoursFilter::Own(place),
+                Some(place) => HoursFilter::Effective(place),
+                None => HoursFilter::All,
+            };
+            Action::query(rows::list::<HoursList, _, _>(context, filter))
+        }
+    }
+}
+
+/// Reads a store or a zone with the hours in effect there.
+pub(super) async fn show_place<A: Api>(
+    context: &Context<'_, A>,
+    place: Place,
+) -> Result<ItemView, CliError> {
+    let org = context.org().await?;
+    let view = read::show(context, place.id(&org)).await?;
+
+    let filter = HoursFilter::Effective(place);
+    let reply = rows::read_at_revision(context.api, &org, filter, view.at_revision).await?;
+    Ok(ItemView { related: Some(Related::Hours { hours: HoursList::from(reply).hours }), ..view })
+}
+
+async fn command<A: Api>(
+    context: &Context<'_, A>,
+    place: &Place,
+    request: HoursCommand,
+) -> Result<Command, CliError> {
+    versions::require_version(context, ClusterVersion::V4, "changing opening hours").await?;
+    Ok(Mutation::Hours { org: context.org().await?, place: place.clone(), request }.into_command())
+}
+
+impl Render for HoursList {
+    fn render(&self, text: &mut Text) {
+        let entries = self.hours.iter();
+        let rows = entries.map(|it| vec![it.place.clone(), it.day().to_owned(), it.describe()]);
+        text.table(&["place", "day", "open"], rows);
+    }
+}

@@ -1,0 +1,43 @@
+//! The `org` commands.
+
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::report::list::List;
+
+use super::platform;
+use crate::action::Action;
+use crate::api::Api;
+use crate::args::OrgVerb;
+use crate::context::Context;
+use crate::{build, read};
+
+pub(crate) fn action<'a, A: Api>(context: &'a Context<'_, A>, verb: &'a OrgVerb) -> Action<'a> {
+    match verb {
+        OrgVerb::Create { code, name, owner, owner_name } => {
+            Action::command(async { build::create_org(code, name, owner, owner_name.as_deref()) })
+        }
+        OrgVerb::Edit { code, name } => Action::command(async {
+            Ok(Command::EditOrg {
+                org: build::value("org", code)?,
+                name: build::value("--name", name)?,
+            })
+        }),
+        OrgVerb::Settings { contact: None, least_privilege_registration: None, approval: None } => {
+            Action::query(platform::show_settings(context))
+        }
+        OrgVerb::Settings { contact, least_privilege_registration, approval } => {
+            Action::command(async {
+                Ok(Command::EditSettings {
+                    org: context.org().await?,
+                    contact: build::text_field(contact.as_deref()),
+                    least_privilege_registration: *least_privilege_registration,
+                    approval_required: *approval,
+                })
+            })
+        }
+        OrgVerb::List(listing) => Action::query(read::list_in(context, None, List::Orgs, listing)),
+        OrgVerb::Show { code } => Action::query(async {
+            read::show(context, ObjectId::Org(build::value("org", code)?)).await
+        }),
+    }
+}

@@ -1,0 +1,354 @@
+//! The subcommands `export org` and `apply`. Both rebuild the organisation's state from its lists,
+//! at one revision.
+
+mod large;
+
+use std::path::{Path, PathBuf};
+
+use bailiwick_admin::backend::SubmitOutcome;
+use bailiwick_admin::policy_file::{self, ApplyOptions, PolicyFileError};
+use bailiwick_admin::results::change::ImpactReport;
+use bailiwick_admin::yaml::Budget;
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
+use bailiwick_policy::impact::Impact;
+use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{Meta, Scope};
+use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::scopes::Tier;
+use bailiwick_policy::state::State;
+use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_policy::version::{ClusterVersion, Feature};
+use bailiwick_rpc::api::{
+    ApiError, At, AttachmentsRequest, HoursFilter, Receipt, RejectionBody, RuleFilter,
+};
+use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
+use serde::Serialize;
+
+use crate::action::Plan;
+use crate::api::{Api, CallError};
+use crate::args::Apply;
+use crate::context::Context;
+use crate::document::read_document;
+use crate::escape::safe_json;
+use crate::exit::{CliError, Exit};
+use crate::export::Exported;
+use crate::input::file_error;
+use crate::out::Out;
+use crate::render::{Render, Text};
+use crate::show;
+use crate::write::{self, ChangeResult, PreviewResult, Refusal, WriteOptions};
+use crate::{attachments, confirm, new_file, rows, versions};
+
+/// Exports the organisation's policy as YAML or JSON.
+pub(crate) async fn export<A: Api>(
+    context: &Context<'_, A>,
+    file: Option<&Path>,
+    json: bool,
+) -> Result<Exported, CliError> {
+    let file = new_file::named(file);
+    let org = context.org().await?;
+    let (state, revision) = read_state(context, &org).await?;
+    let who = context.api.call(WhoAmIRequest::new()).await?;
+    let text = policy_file::export((&who).into(), &state, &org).and_then(|policy| {
+        Ok(match (json, file) {
+            (false, _) => policy.to_yaml(revision)?,
+            (true, None) => safe_json(&policy.to_json()?) + "\n",
+            (true, Some(_)) => format!("{:#}\n", policy.to_json()?),
+        })
+    });
+    let text = text.map_err(|error| CliError::Local(error.to_string()))?;
+    Exported::to(
+        file,
+        text.into_bytes(),
+        &format!("the policy of organisation `{org}` at revision {revision}"),
+    )
+}
+
+/// The result of `apply`.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum ApplyResult {
+    Unchanged(Box<Unchanged>),
+    Changed(ChangeResult),
+}
+
+/// The policy already matches the file. The JSON form has the fields of a committed change.
+#[derive(Serialize)]
+#[serde(tag = "outcome", rename = "committed")]
+pub(crate) struct Unchanged {
+    revision: Revision,
+    receipt: Option<Receipt>,
+    changed: bool,
+    warnings: Vec<String>,
+    request_id: Option<RequestId>,
+    impact: ImpactReport,
+    #[serde(skip)]
+    file: PathBuf,
+}
+
+impl Render for ApplyResult {
+    fn render(&self, text: &mut Text) {
+        match self {
+            Self::Unchanged(result) => {
+                let file = result.file.display();
+                text.line(format!("nothing to change: the policy already matches {file}"));
+            }
+            Self::Changed(result) => result.render(text),
+        }
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        match self {
+            Self::Unchanged(_) => Vec::new(),
+            Self::Changed(result) => result.remarks(),
+        }
+    }
+
+    fn exit(&self) -> Exit {
+        match self {
+            Self::Unchanged(_) => Exit::Done,
+            Self::Changed(result) => result.exit(),
+        }
+    }
+}
+
+/// Makes the organisation's policy match the file. `fingerprint` identifies the request across
+/// retries.
+pub(crate) async fn apply<A: Api>(
+    context: &Context<'_, A>,
+    args: &Apply,
+    fingerprint: Option<&str>,
+    out: &mut Out<'_>,
+) -> Result<ApplyResult, CliError> {
+    let planned = plan(context, &args.file, args.into()).await?;
+    if planned.commands.is_empty() {
+        return Ok(ApplyResult::Unchanged(Box::new(Unchanged {
+            revision: planned.revision,
+            receipt: None,
+            changed: false,
+            warnings: Vec::new(),
+            request_id: None,
+            impact: ImpactReport::from(&Impact::default()),
+            file: args.file.clone(),
+        })));
+    }
+    context.writable()?;
+    for warning in planned.warnings() {
+        out.note(&format!("warning: {warning}"))?;
+    }
+
+    let expect = args.expect.as_deref();
+    let is_reviewed = expect.is_some() || confirm::is_interactive(context);
+    let local_preview = if is_reviewed { large::preview(context, &planned).await? } else { None };
+    let options = WriteOptions {
+        fingerprint,
+        show_impact: true,
+        expect,
+        reads: &[],
+        local_preview: local_preview.as_ref(),
+    };
+
+    let Planned { commands, text, .. } = planned;
+    let mut result = write::execute(context, &commands, options, out).await?;
+    match &mut result {
+        ChangeResult::Refused(Refusal(body)) => text.locate(body),
+        ChangeResult::Submitted(written) => {
+            if let SubmitOutcome::Rejected(body) = &mut written.outcome {
+                text.locate(body);
+            }
+        }
+    }
+    Ok(ApplyResult::Changed(result))
+}
+
+/// Shows what applying the file would do.
+pub(crate) async fn preview<A: Api>(
+    context: &Context<'_, A>,
+    args: &Apply,
+) -> Result<PreviewResult, CliError> {
+    let planned = plan(context, &args.file, args.into()).await?;
+    let mut result = match large::preview(context, &planned).await? {
+        Some(reply) => PreviewResult(reply),
+        None => write::dry_run(context, &planned.commands).await?,
+    };
+    result.0.warnings.extend(planned.warnings());
+    if let Some((_, body)) = &mut result.0.rejected {
+        planned.text.locate(body);
+    }
+    Ok(result)
+}
+
+/// The commands that make the organisation's policy match the file; none if it already does.
+pub(crate) async fn commands<A: Api>(
+    context: &Context<'_, A>,
+    args: &Apply,
+) -> Result<Plan, CliError> {
+    let planned = plan(context, &args.file, args.into()).await?;
+    Ok(Plan { warnings: planned.warnings(), commands: planned.commands, reads: Vec::new() })
+}
+
+impl From<&Apply> for ApplyOptions {
+    fn from(args: &Apply) -> Self {
+        Self { prune: args.prune, from_other_org: args.from_other_org }
+    }
+}
+
+/// What a policy file amounts to.
+pub(crate) struct Planned {
+    pub commands: Vec<Command>,
+    /// The revision that the file was compared with.
+    pub revision: Revision,
+    pub text: PolicyText,
+    /// The policy at that revision, as far as the caller sees it.
+    state: State,
+}
+
+impl Planned {
+    fn warnings(&self) -> Vec<String> {
+        policy_file::warnings(&self.state, &self.commands)
+    }
+}
+
+/// The content of a policy file, which is kept because a pipe can't be read again.
+pub(crate) struct PolicyText {
+    path: PathBuf,
+    bytes: Vec<u8>,
+}
+
+impl PolicyText {
+    /// Starts the message of a rejection with the line that it is about, if that can be found.
+    pub fn locate(&self, body: &mut RejectionBody) {
+        if let Some(place) = policy_file::locate_rejection(&self.bytes, body) {
+            body.message = format!("{}: {place}: {}", self.path.display(), body.message);
+        }
+    }
+}
+
+/// Compares a file with the organisation's policy.
+pub(crate) async fn plan<A: Api>(
+    context: &Context<'_, A>,
+    path: &Path,
+    options: ApplyOptions,
+) -> Result<Planned, CliError> {
+    let convert = |error| match error {
+        PolicyFileError::Yaml(_) | PolicyFileError::Truncated | PolicyFileError::Invalid { .. } => {
+            file_error(path, error)
+        }
+        PolicyFileError::OtherOrg { .. } => {
+            file_error(path, format!("{error}, or pass --from-other-org to copy it"))
+        }
+        PolicyFileError::PruneTooLarge => CliError::Local(format!("--prune: {error}")),
+        PolicyFileError::Encode(error) => CallError::Api(error).into(),
+        other => CliError::Local(other.to_string()),
+    };
+    let bytes = read_document(path)?;
+    let file = policy_file::load(&bytes, Budget::LOCAL).map_err(convert)?;
+    let org = context.org().await?;
+    let (mut state, revision) = read_state(context, &org).await?;
+    if file.lists_issuers() && versions::has_version_2(context).await? {
+        state.cluster_version = ClusterVersion::V2;
+    }
+    let commands = policy_file::plan(file, &state, &org, options).map_err(convert)?;
+    require_support(context, &commands).await?;
+    let text = PolicyText { path: path.to_owned(), bytes };
+    Ok(Planned { commands, revision, text, state })
+}
+
+/// Fails before the first batch if the cluster cannot store an object of a later one.
+pub(crate) async fn require_support<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+) -> Result<(), CliError> {
+    let mut attachment = None;
+    let mut newest = None;
+    for command in commands {
+        let Mutation::Apply { changes, .. } = Mutation::from(command) else { continue };
+        attachment = attachment.or_else(|| changes.iter().find_map(Delta::attachment_key));
+        let features = changes.iter().filter_map(|change| change.after.as_ref()?.feature());
+        newest = Feature::newest(newest.into_iter().chain(features));
+    }
+
+    match (newest, attachment) {
+        (Some(feature), _) if feature.version >= ClusterVersion::V4 => {
+            versions::require_version(context, feature.version, feature.name).await
+        }
+        (_, Some((kind, _))) => attachments::require_support(context, kind).await,
+        (_, None) => Ok(()),
+    }
+}
+
+/// Reads, at one revision, the part of the state that a policy file describes.
+async fn read_state<A: Api>(
+    context: &Context<'_, A>,
+    code: &OrgCode,
+) -> Result<(State, Revision), CliError> {
+    let mut state = State::default();
+    let lists = [
+        List::Orgs,
+        List::Zones,
+        List::Concepts,
+        List::Resources,
+        List::Endpoints { resource: None, class: None },
+        List::Groups { active: None },
+        List::Scopes,
+        List::Entities,
+        List::Controls,
+        List::UserGroups,
+        List::Sets,
+        List::Roles,
+        List::Stores { zone: None, concept: None, group: None, active: None, below: false },
+        List::Tills { store: None },
+        List::Users,
+        List::Applications,
+    ];
+    let mut at = context.at_for_change();
+    let mut revision = Revision(0);
+    let org = context.get_at(ObjectId::Org(code.clone()), at.clone()).await?;
+    put(&mut state, code, org.0);
+    for list in lists {
+        let listed = context.list_at(Some(code.clone()), list, "", None, at).await?;
+        revision = listed.revision;
+        at = At::AtExactly(revision);
+        listed.items.into_iter().for_each(|item| put(&mut state, code, item));
+    }
+    for id in [ObjectId::Settings(code.clone()), ObjectId::Platform] {
+        match context.api.call(GetRequest::new(id, At::AtExactly(revision))).await {
+            Ok(reply) => put(&mut state, code, reply.item),
+            Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    let (org, at) = (Some(code.clone()), At::AtExactly(revision));
+    let request = AttachmentsRequest { org, at, ..AttachmentsRequest::default() };
+    for attachment in attachments::read_all(context.api, request).await? {
+        state.put(&attachment.into());
+    }
+
+    let rules = rows::read_at_revision(context.api, code, RuleFilter::default(), revision).await?;
+    let hours = rows::read_at_revision(context.api, code, HoursFilter::All, revision).await?;
+    for object in rules.rows.into_iter().chain(hours.rows) {
+        state.put(&object.into());
+    }
+    Ok((state, revision))
+}
+
+/// Adds the object of a list item to the state, unless the platform provides it.
+fn put(state: &mut State, code: &OrgCode, item: Item) {
+    let object = match item {
+        Item::Org { org, .. } if org.org != *code => None,
+        Item::Control { predefined: true, .. }
+        | Item::Set { standard: true, .. }
+        | Item::Role { predefined: true, .. } => None,
+        Item::Store { store, over, .. } => {
+            // The store's row also says which group it gets back after break-glass.
+            over.into_iter().for_each(|over| state.put(&Stored::Override(over)));
+            Some(Stored::Store(store))
+        }
+        Item::Scope { scope, tier: Tier::Tenant, own, description, .. } => Some(Stored::Scope(
+            Scope { org: code.clone(), id: scope, description, own, meta: Meta::default() }.into(),
+        )),
+        other => show::object_of(other),
+    };
+    object.iter().for_each(|object| state.put(object));
+}

@@ -1,0 +1,108 @@
+//! Submits an import's batches in order, and records each in the job file once it is applied.
+
+use std::path::Path;
+use std::time::Instant;
+
+use bailiwick_admin::backend::SubmitOutcome;
+use bailiwick_admin::import::{Batch, ParsedFile};
+use bailiwick_admin::request_id;
+use bailiwick_admin::results::change::ImpactReport;
+use bailiwick_policy::impact::counted;
+
+use super::job::Job;
+use super::jobs_directory;
+use super::result::{Completed, ImportResult, Stopped};
+use crate::api::Api;
+use crate::context::Context;
+use crate::exit::CliError;
+use crate::out::Out;
+use crate::progress::Progress;
+use crate::write;
+
+/// Submits the batches that aren't applied yet. `impact` is that of the whole import.
+pub(super) async fn submit_remaining<A: Api>(
+    context: &Context<'_, A>,
+    mut job: Job,
+    batches: &[Batch],
+    file: ParsedFile,
+    impact: Option<ImpactReport>,
+    out: &mut Out<'_>,
+) -> Result<ImportResult, CliError> {
+    // Only `--resume` needs the job file, so the import runs without one too.
+    let saved = jobs_directory(context.api).and_then(|path| job.save(&path).map(|()| path));
+    let directory = match saved {
+        Ok(path) => Some(path),
+        Err(error) => {
+            out.note(&format!("this import cannot be resumed if it is interrupted: {error}"))?;
+            None
+        }
+    };
+    let total = batches.len();
+    out.note(&format!(
+        "job {}: {} {} into organisation `{}` in {total} {}",
+        job.job,
+        if job.applied == 0 { "importing" } else { "resuming the import of" },
+        counted(file.notes.rows, "row"),
+        job.org,
+        if total == 1 { "batch" } else { "batches" }
+    ))?;
+    let started = Instant::now();
+    let rows_done: usize = batches.iter().take(job.applied).map(|batch| batch.rows.len()).sum();
+    let progress = Progress::new(rows_done as u64, file.rows.len() as u64, "rows", out);
+    let (mut any_changed, mut all_warnings, mut last) = (false, Vec::new(), None);
+    for (number, batch) in (1..).zip(batches).skip(job.applied) {
+        let id = request_id::for_import_batch(job.job, number, job.attempt);
+        let outcome =
+            write::submit(context, &batch.command, id, Some(job.job), job.reason.clone()).await?;
+        let SubmitOutcome::Committed { receipt, revision, changed, warnings } = outcome else {
+            progress.end();
+            if let SubmitOutcome::Rejected(_) = outcome {
+                job.attempt = job.attempt.wrapping_add(1);
+                save(&job, directory.as_deref(), out)?;
+            }
+            return Ok(ImportResult::Stopped(Stopped {
+                outcome,
+                job: job.job,
+                batch: number,
+                batches: total,
+                applied: job.applied,
+                resume: directory.map(|_| job.resume()),
+            }));
+        };
+        any_changed |= changed;
+        all_warnings.extend(warnings);
+        (job.applied, job.attempt) = (number, 0);
+        save(&job, directory.as_deref(), out)?;
+        let rows = batch.rows.len() as u64;
+        let line =
+            format!("batch {number} of {total}: {}, revision {revision}", counted(rows, "row"));
+        progress.batch(&line, rows, out)?;
+        if let Some(on_batch) = out.on_batch {
+            on_batch(number);
+        }
+        last = Some((receipt, revision));
+    }
+    progress.end();
+    let (receipt, revision) = last.unzip();
+    Ok(ImportResult::Completed(Box::new(Completed {
+        job: job.job,
+        batches: total,
+        applied: job.applied,
+        revision,
+        receipt,
+        changed: any_changed,
+        impact,
+        warnings: all_warnings,
+        notes: file.notes,
+        elapsed_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
+    })))
+}
+
+/// Updates the job file, if there is one. A failure isn't fatal: `--resume` sends an unrecorded
+/// batch again under the same ID, so it is still applied once.
+fn save(job: &Job, directory: Option<&Path>, out: &mut Out<'_>) -> Result<(), CliError> {
+    match directory.map(|directory| job.save(directory)) {
+        Some(Err(error)) => out.note(&format!("could not update the job file: {error}")),
+        Some(Ok(())) | None => Ok(()),
+    }
+}

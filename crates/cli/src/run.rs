@@ -1,0 +1,295 @@
+//! Runs, previews or proposes a subcommand, and prints its result.
+
+use crate::action::{Action, Change, Download, Follow, Plan};
+use crate::api::Api;
+use crate::args::{CredentialVerb, Import, Propose, Subcommand, Sure, UserVerb};
+use crate::commands::{self, applications, enrolment, followers};
+use crate::context::{Context, Proposing};
+use crate::exit::{CliError, Exit};
+use crate::out::Out;
+use crate::retry_key::retry_key;
+use crate::write::{self, WriteOptions};
+use crate::{
+    as_of, audit, backup, denies, dispatch, erase, export, files, import, members, proposals,
+    replace, secret, versions, watch,
+};
+
+/// Runs a subcommand.
+pub(crate) async fn subcommand<A: Api>(
+    context: &Context<'_, A>,
+    subcommand: &Subcommand,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let pinned = as_of::pin(context, subcommand).await?;
+    for note in pinned.iter().flat_map(|pinned| &pinned.notes) {
+        out.note(note)?;
+    }
+    let in_the_past = pinned.as_ref().map(|pinned| pinned.context(context));
+    let context = in_the_past.as_ref().unwrap_or(context);
+    match dispatch::action(context, subcommand) {
+        Action::Query(_) if context.proposing.is_some() => {
+            Err(CliError::Usage("nothing to propose: this command makes no changes".to_owned()))
+        }
+        Action::Query(query) => out.report(query.await?.as_ref()),
+        Action::Change(change) => {
+            let key = retry_key(context.org.as_ref(), context.proposing, subcommand);
+            let key = match context.scheduling {
+                Some(due) => key.map(|key| format!("{key} due {}", due.at.0)),
+                None => key,
+            };
+            submit(context, change, key.as_deref(), out).await
+        }
+        Action::Import(args) => {
+            let (result, _) = import::import(context, args, false, out).await?;
+            out.report(&result)
+        }
+        Action::Membership(change, sure) => {
+            let outcome = members::change(context, change.await?, sure, out).await?;
+            out.report(&outcome)
+        }
+        Action::Replace(args) => {
+            let outcome = replace::replace(context, args, args.sure.dry_run, out).await?;
+            out.report(&outcome)
+        }
+        Action::Upgrade(sure) => {
+            let outcome = versions::upgrade(context, sure, out).await?;
+            out.report(&outcome)
+        }
+        Action::Download(what) => download(context, what, out).await,
+        Action::Follow(Follow::Changes(args)) => watch::watch(context, args, out).await,
+        Action::Follow(Follow::Denies(args)) => denies::follow(context, args, out).await,
+        Action::Follow(Follow::Notices(args)) => crate::notify::notify(context, args, out).await,
+        Action::Follow(Follow::Audit(args)) => audit::stream(context, args, out).await,
+        Action::Login => Err(nested_login()),
+    }
+}
+
+/// Shows what a subcommand would do.
+pub(crate) async fn preview<A: Api>(
+    context: &Context<'_, A>,
+    subcommand: &Subcommand,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    as_of::refuse(context.common)?;
+    match dispatch::action(context, subcommand) {
+        Action::Change(Change::Apply(args)) => out.report(&files::preview(context, args).await?),
+        Action::Change(change) => {
+            let (plan, _secret) = dispatch::plan(context, change).await?;
+            warn(&plan, out)?;
+            out.report(&write::dry_run(context, &plan.commands).await?)
+        }
+        Action::Import(args) => {
+            let (result, _) = import::import(context, args, true, out).await?;
+            out.report(&result)
+        }
+        Action::Membership(change, _) => {
+            let outcome =
+                members::change(context, change.await?, Sure { dry_run: true }, out).await?;
+            out.report(&outcome)
+        }
+        Action::Replace(args) => {
+            let outcome = replace::replace(context, args, true, out).await?;
+            out.report(&outcome)
+        }
+        Action::Upgrade(_) => {
+            let outcome = versions::upgrade(context, Sure { dry_run: true }, out).await?;
+            out.report(&outcome)
+        }
+        Action::Query(_) | Action::Download(_) | Action::Follow(_) | Action::Login => {
+            Err(CliError::Usage(
+                "`preview` requires a command that makes a change, such as `allocate`".to_owned(),
+            ))
+        }
+    }
+}
+
+/// Proposes the change of a subcommand, or previews the proposal.
+pub(crate) async fn propose<A: Api>(
+    context: &Context<'_, A>,
+    args: &Propose,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    if !can_be_proposed(&args.subcommand) {
+        return Err(CliError::Usage(
+            "`propose` requires a command that changes an organisation, such as `allocate`"
+                .to_owned(),
+        ));
+    }
+    let context = Context {
+        org: context.org.clone(),
+        proposing: Some(Proposing { lasts_ms: args.lasts.map(commands::ms) }),
+        ..*context
+    };
+    if args.dry_run {
+        return preview(&context, &args.subcommand, out).await;
+    }
+    context.writable()?;
+    let exit = subcommand(&context, &args.subcommand, out).await?;
+    let is_import = matches!(&*args.subcommand, Subcommand::Import(Import { dry_run: false, .. }));
+    if is_import && exit == Exit::Done && !out.json {
+        out.note("each batch is a proposal awaiting approval: see `bailiwick proposal list`")?;
+    }
+    Ok(exit)
+}
+
+/// Writes an export or a backup.
+pub(crate) async fn download<A: Api>(
+    context: &Context<'_, A>,
+    what: Download<'_>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    match what {
+        Download::Export(what) => export::export(context, &what, out.json).await?.print(out),
+        Download::Audit { file, filter } => audit::export(context, filter, file, out).await,
+        Download::Report(file) => crate::cluster_report::write(context, file, out).await,
+        Download::Backup(args) => backup::backup(context, args, out).await,
+    }
+}
+
+/// The error for `login` anywhere but on the program's own command line.
+pub(crate) fn nested_login() -> CliError {
+    CliError::Usage(
+        "`login` and `logout` must be run on their own, because they change the credential"
+            .to_owned(),
+    )
+}
+
+async fn submit<A: Api>(
+    context: &Context<'_, A>,
+    change: Change<'_>,
+    retry_key: Option<&str>,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let show_impact = matches!(change, Change::Apply(_));
+    let options = WriteOptions { fingerprint: retry_key, show_impact, ..WriteOptions::default() };
+    // On a retry, the same arguments may produce other commands, or fail to produce any.
+    if let Some(earlier) = write::find_earlier(context, options).await? {
+        return out.report(&earlier);
+    }
+    match change {
+        Change::Commands(task) => {
+            let plan = task.await?;
+            context.writable()?;
+            warn(&plan, out)?;
+            erase::confirm(context, &plan.commands, out).await?;
+            audit::retention::confirm(context, &plan.commands, out).await?;
+            let options = WriteOptions { reads: &plan.reads, ..options };
+            let result = write::execute(context, &plan.commands, options, out).await?;
+            out.report(&result)
+        }
+        Change::Secret(task) => {
+            context.writable()?;
+            let (command, secret) = task.await?;
+            // The secret is printed before anything else is read, so that it cannot be lost.
+            let exit = out.report(&secret::register(context, &command, secret).await?)?;
+            if exit == Exit::Done
+                && !out.json
+                && let Some(note) = followers::no_callers_note(&command)
+            {
+                out.note(note)?;
+            }
+            if exit == Exit::Done
+                && context.proposing.is_none()
+                && !out.json
+                && let Some(note) = applications::default_role_note(context, &command).await
+            {
+                out.note(&note)?;
+            }
+            Ok(exit)
+        }
+        Change::Enrol(args) => {
+            context.writable()?;
+            let enrolment = enrolment::prepare(context, args).await?;
+            warn(&enrolment.plan, out)?;
+            let result = enrolment.submit(context, out).await?;
+            out.report(&result)
+        }
+        Change::Apply(args) => {
+            let result = files::apply(context, args, retry_key, out).await?;
+            out.report(&result)
+        }
+        Change::Approve(args) => {
+            let approval = proposals::approve(context, args, out).await?;
+            out.report(&approval)
+        }
+    }
+}
+
+fn warn(plan: &Plan, out: &mut Out<'_>) -> Result<(), CliError> {
+    let notes = crate::periods::notes(&plan.commands, crate::scheduling::machine_zone().as_deref());
+    notes.iter().try_for_each(|note| out.note(note))?;
+    plan.warnings.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))
+}
+
+/// Whether a subcommand can change an organisation's policy. Its read-only verbs are refused later.
+pub(crate) fn can_be_proposed(subcommand: &Subcommand) -> bool {
+    match subcommand {
+        Subcommand::Allocate(_)
+        | Subcommand::Default(_)
+        | Subcommand::Suspend(_)
+        | Subcommand::Resume(_)
+        | Subcommand::Org(_)
+        | Subcommand::Zone(_)
+        | Subcommand::Concept(_)
+        | Subcommand::Store(_)
+        | Subcommand::Till(_)
+        | Subcommand::Resource(_)
+        | Subcommand::Endpoint(_)
+        | Subcommand::AccessGroup(_)
+        | Subcommand::Scope(_)
+        | Subcommand::Entity(_)
+        | Subcommand::AccessControl(_)
+        | Subcommand::UserGroup(_)
+        | Subcommand::PermissionSet(_)
+        | Subcommand::Role(_)
+        | Subcommand::Exclusion(_)
+        | Subcommand::Rule(_)
+        | Subcommand::Hours(_)
+        | Subcommand::Follower(_)
+        | Subcommand::Module(_)
+        | Subcommand::Application(_)
+        | Subcommand::EndpointPrivilege(_)
+        | Subcommand::Directory(_)
+        | Subcommand::Issuer(_)
+        | Subcommand::BreakGlass(_)
+        | Subcommand::Catalogue(_)
+        | Subcommand::Import(_)
+        | Subcommand::Apply(_)
+        | Subcommand::Undo { .. }
+        | Subcommand::Review(_)
+        | Subcommand::Suggest(_) => true,
+        Subcommand::User(verb) => {
+            !matches!(verb, UserVerb::List { .. } | UserVerb::Show { .. } | UserVerb::Scopes { .. })
+        }
+        Subcommand::Credential(verb) => {
+            !matches!(verb, CredentialVerb::List(_) | CredentialVerb::Show { .. })
+        }
+        // These settle proposals, only read, or are about the cluster itself.
+        Subcommand::Proposals(_)
+        | Subcommand::Proposal(_)
+        | Subcommand::Schedules(_)
+        | Subcommand::Approve(_)
+        | Subcommand::Decline { .. }
+        | Subcommand::Withdraw { .. }
+        | Subcommand::Check(_)
+        | Subcommand::Explain(_)
+        | Subcommand::WhoCan(_)
+        | Subcommand::WhatCan(_)
+        | Subcommand::Compare(_)
+        | Subcommand::Matrix(_)
+        | Subcommand::Usage(_)
+        | Subcommand::Test(_)
+        | Subcommand::Export(_)
+        | Subcommand::Jobs { .. }
+        | Subcommand::Watch(_)
+        | Subcommand::Notify(_)
+        | Subcommand::Audit(_)
+        | Subcommand::Diff(_)
+        | Subcommand::Denies(_)
+        | Subcommand::Lint(_)
+        | Subcommand::Cluster(_)
+        | Subcommand::Whoami
+        | Subcommand::Logout
+        | Subcommand::Login(_) => false,
+    }
+}

@@ -1,0 +1,169 @@
+//! `schedule --when`: runs a subcommand in a context that turns its commands into schedules.
+
+use std::path::Path;
+
+use bailiwick_admin::schedule::{Due, DueError};
+use bailiwick_policy::command::Command;
+
+use crate::action::{Action, Change};
+use crate::api::Api;
+use crate::args::{Common, Import, Schedule, ScheduleTarget, ScheduleVerb, Subcommand};
+use crate::context::{Context, Proposing};
+use crate::exit::{CliError, Exit};
+use crate::out::Out;
+use crate::{as_of, dispatch, run, versions};
+
+/// Runs `schedule`.
+pub(crate) async fn run<A: Api>(
+    context: &Context<'_, A>,
+    args: &Schedule,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    let usage = |message: &str| Err(CliError::Usage(message.to_owned()));
+    match (&args.target, &args.when) {
+        (ScheduleTarget::Change(subcommand), Some(when)) => {
+            Box::pin(schedule(context, args, when, subcommand, out)).await
+        }
+        (ScheduleTarget::Change(_), None) => usage(
+            "--when is required: put it before the command, as in `schedule --when 2h suspend store north-7`",
+        ),
+        (ScheduleTarget::Manage(verb), None) => {
+            let subcommand = Subcommand::Schedules(verb.clone());
+            let proposes = matches!(verb, ScheduleVerb::Cancel { propose: true, .. });
+            let context = Context {
+                org: context.org.clone(),
+                proposing: proposes.then_some(Proposing { lasts_ms: None }),
+                ..*context
+            };
+            Box::pin(run::subcommand(&context, &subcommand, out)).await
+        }
+        (ScheduleTarget::Manage(_), Some(_)) => {
+            usage("--when cannot be used with `schedule list`, `show` or `cancel`: omit it")
+        }
+    }
+}
+
+/// Returns the command unchanged, or wrapped in a schedule if the context asks for that.
+pub(crate) fn wrapped<A>(context: &Context<'_, A>, command: &Command) -> Result<Command, CliError> {
+    let Some(due) = context.scheduling else { return Ok(command.clone()) };
+    let org = command.org().or(context.org.as_ref());
+    let Some(org) = org.filter(|_| !matches!(command, Command::CreateOrg { .. })) else {
+        return Err(CliError::Usage(format!(
+            "cannot schedule `{}`: only changes within an organisation can be scheduled",
+            command.name()
+        )));
+    };
+    Ok(due.schedule(org, command.clone()))
+}
+
+/// The name of this machine's time zone, if it has one. Unit tests are always in UTC.
+pub fn machine_zone() -> Option<String> {
+    if cfg!(test) {
+        return Some("UTC".to_owned());
+    }
+    zone_of(std::env::var("TZ").ok().as_deref(), Path::new("/etc"))
+}
+
+async fn schedule<A: Api>(
+    context: &Context<'_, A>,
+    args: &Schedule,
+    when: &str,
+    subcommand: &Subcommand,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    as_of::refuse(context.common)?;
+    check_schedulable(context, subcommand)?;
+    // A duration counts from the time in the request ID, so that a retry is the same command.
+    let request_id = context.request_id().await?;
+    let (zone, default_zone) = (args.time_zone.as_deref(), machine_zone());
+    let due = Due::parse(when, zone, default_zone.as_deref(), request_id.made_at());
+    let due = due.map_err(|error| match error {
+        DueError::Time(cause) => CliError::Usage(format!("--when: {cause}")),
+        DueError::Zone(cause) => CliError::Usage(format!("--time-zone: {cause}")),
+    })?;
+    versions::require_version_2(context, "a scheduled change").await?;
+    if !out.json {
+        out.note(&format!("due {}", due.describe(context.now().await?)))?;
+    }
+    due.note.iter().try_for_each(|note| out.note(note))?;
+
+    // An import has a job instead of a request ID.
+    let is_import = matches!(subcommand, Subcommand::Import(_));
+    let request_id = if is_import { context.common.request_id } else { Some(request_id) };
+    let common = Common { request_id, ..context.common.clone() };
+    let context = Context {
+        common: &common,
+        org: context.org.clone(),
+        proposing: args.propose.then_some(Proposing { lasts_ms: None }),
+        scheduling: Some(&due),
+        ..*context
+    };
+    if args.dry_run {
+        return run::preview(&context, subcommand, out).await;
+    }
+    context.writable()?;
+    let exit = run::subcommand(&context, subcommand, out).await?;
+    let has_batches = matches!(subcommand, Subcommand::Import(Import { dry_run: false, .. }));
+    if has_batches && exit == Exit::Done && !out.json {
+        out.note(if args.propose {
+            "each batch is a proposal awaiting approval: see `bailiwick proposal list`"
+        } else {
+            "each batch is a schedule: run `bailiwick schedule list` to list them"
+        })?;
+    }
+    Ok(exit)
+}
+
+fn check_schedulable<A: Api>(
+    context: &Context<'_, A>,
+    subcommand: &Subcommand,
+) -> Result<(), CliError> {
+    let message = match dispatch::action(context, subcommand) {
+        Action::Change(Change::Secret(_) | Change::Enrol(_)) => {
+            "this command cannot be scheduled, because it creates a secret: run it directly"
+        }
+        Action::Change(_) | Action::Import(_) if run::can_be_proposed(subcommand) => return Ok(()),
+        _ => "`schedule` requires a command that changes an organisation, such as `suspend`",
+    };
+    Err(CliError::Usage(message.to_owned()))
+}
+
+/// Finds the time zone as the C library does: in `TZ`, or else in `localtime` in the directory
+/// `etc`. Without either, a machine is in UTC.
+fn zone_of(variable: Option<&str>, etc: &Path) -> Option<String> {
+    let name_in = |path: &str| path.rsplit_once("zoneinfo/").map(|(_, name)| name.to_owned());
+    let localtime = match variable.map(|value| value.strip_prefix(':').unwrap_or(value)) {
+        Some("" | "UTC0") => return Some("UTC".to_owned()),
+        Some(path) if path.starts_with('/') => Path::new(path).to_owned(),
+        Some(name) => return Some(name.to_owned()),
+        None => etc.join("localtime"),
+    };
+    match std::fs::read_link(&localtime) {
+        Ok(target) => name_in(target.to_str()?),
+        Err(_) if variable.is_some() => name_in(localtime.to_str()?),
+        // A copy of a zone's file does not contain its name.
+        Err(_) if localtime.exists() => None,
+        Err(_) => Some("UTC".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_machine_zone_comes_from_tz_or_localtime_and_is_never_guessed() {
+        let etc = tempfile::tempdir().unwrap();
+        let zone = |variable: Option<&str>| zone_of(variable, etc.path());
+        assert_eq!(zone(None).as_deref(), Some("UTC"));
+        let localtime = etc.path().join("localtime");
+        std::os::unix::fs::symlink("../usr/share/zoneinfo/Europe/Paris", &localtime).unwrap();
+        assert_eq!(zone(None).as_deref(), Some("Europe/Paris"));
+        for variable in ["Asia/Tokyo", ":Asia/Tokyo", "/nowhere/zoneinfo/Asia/Tokyo"] {
+            assert_eq!(zone(Some(variable)).as_deref(), Some("Asia/Tokyo"), "{variable}");
+        }
+        std::fs::remove_file(&localtime).unwrap();
+        std::fs::write(&localtime, "TZif").unwrap();
+        assert_eq!(zone(None), None);
+    }
+}

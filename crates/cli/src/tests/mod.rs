@@ -1,0 +1,236 @@
+//! The command line as a script sees it: arguments go in; exit code, standard output and standard
+//! error come out. The cluster is in memory, and follows the real rules.
+
+mod files;
+mod holders;
+mod matrix;
+
+mod attachments;
+mod backups;
+mod batches;
+mod built_ins;
+mod changes;
+mod conditions;
+mod directories;
+mod erasure;
+mod exchange;
+mod followers;
+mod group_sets;
+mod help;
+mod histories;
+mod hours;
+mod import_options;
+mod imports;
+mod in_acme;
+mod issuers;
+mod labels;
+mod members;
+mod openapi;
+mod people;
+mod pipelines;
+mod placed_members;
+mod policy_tests;
+mod proposing;
+mod questions;
+mod reassignment;
+mod reports;
+mod request_ids;
+mod reviews;
+mod rule_files;
+mod rule_reports;
+mod rules;
+mod schedules;
+mod staff_lists;
+mod store_sheets;
+mod strict_input;
+mod temporary_places;
+mod terminal;
+mod usage;
+mod user_files;
+mod users;
+mod versions;
+mod workbooks;
+
+use bailiwick_policy::version::ClusterVersion;
+use clap::Parser;
+use serde_json::Value;
+
+use crate::args::{Cli, Verb};
+use crate::context::{Context, ReadLine};
+use crate::exit::Exit;
+use crate::out::Out;
+use crate::testing::{Fake, NOW};
+use crate::{run, start};
+
+/// What a script sees.
+#[derive(Debug)]
+struct Seen {
+    exit: Exit,
+    stdout: String,
+    stderr: String,
+}
+
+impl Seen {
+    /// The one line of JSON.
+    #[track_caller]
+    fn json(&self) -> Value {
+        serde_json::from_str(&self.stdout).expect("one line of JSON")
+    }
+
+    /// A field of it, as text.
+    #[track_caller]
+    fn field(&self, name: &str) -> String {
+        match self.json().get(name) {
+            Some(Value::String(text)) => text.clone(),
+            Some(other) => other.to_string(),
+            None => "absent".to_owned(),
+        }
+    }
+}
+
+impl Fake {
+    /// An empty cluster with its first operator. Its third node doesn't answer, and its audit has
+    /// short pages, so that readers must ask for the next one.
+    pub fn empty() -> Self {
+        let fake = Self::at(NOW);
+        fake.dead.set(vec![3]);
+        fake.page.set(5);
+        fake
+    }
+
+    /// Org `acme` with zones, a concept, three stores, a till and one endpoint; POS is its default.
+    pub fn acme() -> Self {
+        let fake = Self::empty();
+        for line in [
+            "org create acme --name Acme --owner ada",
+            "--org acme zone create north --name North",
+            "--org acme zone create east --name East",
+            "--org acme concept create quayside --name Quayside",
+            "--org acme default set POS",
+            "--org acme resource create Customer",
+            "--org acme endpoint create POST /v2/customers --resource Customer",
+            "--org acme endpoint create DELETE /v2/customers/{id} --resource Customer",
+            "--org acme store create north-7 --name Hexham --zone north",
+            "--org acme store create north-8 --name Alnwick --zone north",
+            "--org acme store create east-1 --name Cromer --zone east",
+            "--org acme till create north-7/t1",
+        ] {
+            let seen = bailiwick(&fake, line);
+            assert_eq!(seen.exit, Exit::Done, "{line}: {}", seen.stderr);
+        }
+        fake.arrived.borrow_mut().clear();
+        fake
+    }
+
+    /// Like [`Fake::acme`], at a cluster version.
+    fn acme_at(version: ClusterVersion) -> Self {
+        let fake = Self::acme();
+        fake.state.borrow_mut().cluster_version = version;
+        fake
+    }
+}
+
+/// Writes a file in the test's directory and returns its path.
+fn file(fake: &Fake, name: &str, text: &str) -> String {
+    let path = fake.jobs.path().join(name);
+    std::fs::write(&path, text).expect("written");
+    path.display().to_string()
+}
+
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "no `{part}` in:\n{text}");
+}
+
+/// Runs a command line against a cluster. Words are separated by blanks; `_` within one stands for
+/// a blank.
+fn bailiwick(fake: &Fake, line: &str) -> Seen {
+    words_of(fake, words(line), None)
+}
+
+/// Like [`bailiwick`], for a command that must succeed.
+#[track_caller]
+fn done(fake: &Fake, line: &str) -> Seen {
+    let seen = bailiwick(fake, line);
+    assert_eq!(seen.exit, Exit::Done, "{line}: {}{}", seen.stdout, seen.stderr);
+    seen
+}
+
+/// Like [`bailiwick`], with arguments split as by a shell.
+fn shelled(fake: &Fake, line: &str) -> Seen {
+    words_of(fake, help::shell(&format!("bailiwick {line}")), None)
+}
+
+/// Like [`bailiwick`], on a terminal where the user types a line when asked.
+fn bailiwick_typing(fake: &Fake, line: &str, typed: ReadLine) -> Seen {
+    words_of(fake, words(line), Some(typed))
+}
+
+fn words(line: &str) -> Vec<String> {
+    let words = line.split_whitespace().map(|word| word.replace('_', " "));
+    std::iter::once("bailiwick".to_owned()).chain(words).collect()
+}
+
+/// Like [`bailiwick`], with a paused clock, so that waiting takes no time.
+fn paused(fake: &Fake, line: &str) -> Seen {
+    run_words(fake, words(line), None, true)
+}
+
+fn words_of(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>) -> Seen {
+    run_words(fake, words, terminal, false)
+}
+
+fn run_words(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>, paused: bool) -> Seen {
+    let cli = match Cli::try_parse_from(words) {
+        Ok(cli) => cli,
+        Err(error) => {
+            let exit = if error.exit_code() == 2 { Exit::Usage } else { Exit::Done };
+            return Seen { exit, stdout: String::new(), stderr: error.to_string() };
+        }
+    };
+    let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+    let mut out = Out {
+        stdout: &mut stdout,
+        stderr: &mut stderr,
+        json: cli.common.json,
+        bars: false,
+        columns: None,
+        again: String::new(),
+        verdict: Exit::Done,
+        on_batch: None,
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .start_paused(paused)
+        .build()
+        .expect("a runtime");
+    let org = cli.common.org.as_deref().map(|org| org.parse().expect("a code"));
+    let context = Context {
+        api: fake,
+        common: &cli.common,
+        org,
+        read_only: cli.common.read_only,
+        terminal,
+        proposing: None,
+        scheduling: None,
+    };
+    let ended = runtime.block_on(async {
+        match &cli.verb {
+            Some(Verb::Subcommand(subcommand)) => {
+                run::subcommand(&context, subcommand, &mut out).await
+            }
+            Some(Verb::Preview { subcommand }) => {
+                run::preview(&context, subcommand, &mut out).await
+            }
+            Some(Verb::Propose(args)) => run::propose(&context, args, &mut out).await,
+            Some(Verb::Schedule(args)) => crate::scheduling::run(&context, args, &mut out).await,
+            Some(Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour) | None => Ok(Exit::Done),
+        }
+    });
+    let exit = ended.unwrap_or_else(|trouble| start::report_error(&trouble, &mut out));
+    Seen {
+        exit,
+        stdout: String::from_utf8(stdout).expect("UTF-8"),
+        stderr: String::from_utf8(stderr).expect("UTF-8"),
+    }
+}

@@ -1,0 +1,228 @@
+//! The cluster version: its part of `cluster status`, and `cluster upgrade`. An upgrade is
+//! previewed, confirmed by typing the new version, and then made.
+
+use bailiwick_admin::results::cluster::{NodeBuild, Upgrade, UpgradeOutcome};
+use bailiwick_rpc::api::{
+    ApiError, Build, ClusterVersion, UpgradeRequest, VersionRange, VersionReport,
+};
+use bailiwick_rpc::call::VersionsRequest;
+
+use crate::api::{Api, CallError};
+use crate::args::Sure;
+use crate::confirm::TypedConfirmation;
+use crate::context::Context;
+use crate::exit::{CliError, Exit};
+use crate::out::Out;
+use crate::render::{Render, Text};
+
+/// The cluster version, given the result of the request for a report.
+pub fn cluster_version(report: Result<&VersionReport, &CallError>) -> Option<ClusterVersion> {
+    match report {
+        Ok(report) => report.cluster_version(),
+        // The nodes that responded predate cluster versions, so they support only the first.
+        Err(error) => (error.code() == ApiError::UNSUPPORTED).then_some(ClusterVersion::V1),
+    }
+}
+
+/// Whether the cluster can store attachments, and the lifetimes, names and roles of credentials.
+pub(crate) async fn has_version_2<A: Api>(context: &Context<'_, A>) -> Result<bool, CliError> {
+    has_version(context, ClusterVersion::V2).await
+}
+
+/// Whether the cluster is at a version after the first, or at a later one.
+pub(crate) async fn has_version<A: Api>(
+    context: &Context<'_, A>,
+    version: ClusterVersion,
+) -> Result<bool, CliError> {
+    match context.api.call(VersionsRequest::new()).await {
+        Ok(report) => Ok(report.cluster_version() >= Some(version)),
+        Err(error) if error.code() == ApiError::UNSUPPORTED => Ok(context.common.policy.is_some()),
+        // The change itself will be rejected, with the usual exit code.
+        Err(error) if error.code() == ApiError::FORBIDDEN => Ok(true),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Fails below cluster version 2, naming the feature that needs it.
+pub(crate) async fn require_version_2<A: Api>(
+    context: &Context<'_, A>,
+    feature: &str,
+) -> Result<(), CliError> {
+    require_version(context, ClusterVersion::V2, feature).await
+}
+
+/// Fails below a cluster version with advice, which nodes that predate the feature cannot give.
+pub(crate) async fn require_version<A: Api>(
+    context: &Context<'_, A>,
+    version: ClusterVersion,
+    feature: &str,
+) -> Result<(), CliError> {
+    if has_version(context, version).await? {
+        return Ok(());
+    }
+    Err(CliError::Local(format!(
+        "{feature} requires cluster version {version}: upgrade every node, then run `bailiwick \
+         cluster upgrade`"
+    )))
+}
+
+/// The lines of `cluster status` about versions.
+pub(crate) fn status_lines(report: Result<&VersionReport, &CallError>) -> Vec<String> {
+    let version = cluster_version(report).map(|version| version.to_string());
+    let summary = format!("cluster version: {}", version.as_deref().unwrap_or("unknown"));
+    match report {
+        Ok(report) => {
+            [summary].into_iter().chain(build_lines(report)).chain(advice(report)).collect()
+        }
+        Err(error) if error.code() == ApiError::UNSUPPORTED => {
+            vec![format!("{summary} (the nodes that responded are too old to report their builds)")]
+        }
+        Err(error) => vec![format!("{summary} ({error})")],
+    }
+}
+
+/// One line for each distinct build, with the nodes that run it.
+pub fn build_lines(report: &VersionReport) -> Vec<String> {
+    let line = |(build, ids): (&Build, Vec<String>)| {
+        let nodes = if ids.len() == 1 { "node" } else { "nodes" };
+        let identity = match &build.version {
+            Some(version) => format!("build {version}, commit {}", build.commit_text()),
+            None => "older build, commit unknown".to_owned(),
+        };
+        format!("{identity}, supports {}: {nodes} {}", versions(build.supports), ids.join(", "))
+    };
+    builds(report).into_iter().map(line).collect()
+}
+
+/// What the operator should do next, if anything.
+pub fn advice(report: &VersionReport) -> Option<String> {
+    if is_mixed(report) {
+        return Some("mixed builds: install the same build on every node".to_owned());
+    }
+    let newer = report.common_max().filter(|max| Some(*max) > report.cluster_version())?;
+    report.cluster_version()?;
+    Some(match report.available_upgrade() {
+        Some(_) => {
+            format!("upgrade due: run `bailiwick cluster upgrade` to raise the version to {newer}")
+        }
+        None => format!("upgrade pending: version {newer} needs every node to be reachable"),
+    })
+}
+
+/// Whether the responding members run different builds.
+pub fn is_mixed(report: &VersionReport) -> bool {
+    builds(report).len() > 1
+}
+
+/// `version 1` or `versions 1 to 2`.
+pub fn versions(range: VersionRange) -> String {
+    format!("{} {range}", if range.min == range.max { "version" } else { "versions" })
+}
+
+/// The distinct builds, each with the IDs of its nodes.
+fn builds(report: &VersionReport) -> Vec<(&Build, Vec<String>)> {
+    let mut builds: Vec<(&Build, Vec<String>)> = Vec::new();
+    for node in &report.nodes {
+        let Some(build) = &node.build else { continue };
+        match builds.iter_mut().find(|(known, _)| *known == build) {
+            Some((_, ids)) => ids.push(node.id.to_string()),
+            None => builds.push((build, vec![node.id.to_string()])),
+        }
+    }
+    builds
+}
+
+/// Raises the cluster version, or previews that. The prompt is written to `out`.
+pub(crate) async fn upgrade<A: Api>(
+    context: &Context<'_, A>,
+    sure: Sure,
+    out: &mut Out<'_>,
+) -> Result<UpgradeOutcome, CliError> {
+    let mut request = dry_run(context);
+    if sure.dry_run {
+        return send(context, request).await;
+    }
+    if let Some(confirmation) = TypedConfirmation::required(context, "an upgrade")? {
+        let preview = match send(context, request.clone()).await? {
+            UpgradeOutcome::DryRun(preview) => preview,
+            nothing_to_confirm => return Ok(nothing_to_confirm),
+        };
+        let version = preview.to.to_string();
+        confirmation.ask(&preview_lines(&preview), &version, &version, out)?;
+        request.up_to = Some(preview.to);
+    }
+    send(context, UpgradeRequest { dry_run: false, ..request }).await
+}
+
+/// The request for a preview.
+pub(crate) fn dry_run<A>(context: &Context<'_, A>) -> UpgradeRequest {
+    UpgradeRequest { up_to: None, dry_run: true, reason: context.common.reason.clone() }
+}
+
+pub(crate) async fn send<A: Api>(
+    context: &Context<'_, A>,
+    request: UpgradeRequest,
+) -> Result<UpgradeOutcome, CliError> {
+    let is_dry_run = request.dry_run;
+    match context.api.upgrade(request).await {
+        Ok(reply) => Ok(UpgradeOutcome::new(reply, is_dry_run)),
+        Err(CallError::Api(error)) if error.code == ApiError::OUTCOME_UNKNOWN => {
+            Ok(UpgradeOutcome::Unknown { code: error.code, message: error.message })
+        }
+        Err(error) if error.code() == ApiError::UNSUPPORTED => {
+            let message = "the nodes that responded support only cluster version 1: install the \
+                new build on every node, one at a time, then retry";
+            Err(CallError::new(ApiError::VERSION_UNSUPPORTED, message).into())
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Describes an upgrade that has not been made yet.
+pub(crate) fn preview_lines(upgrade: &Upgrade) -> Vec<String> {
+    let Upgrade { from, to, .. } = upgrade;
+    let mut lines = vec![format!("cluster version: {from} → {to}")];
+    lines.extend(upgrade.nodes.iter().map(|node| {
+        let NodeBuild { build, commit, versions: range } = &node.build;
+        let [build, commit] = [build, commit].map(|text| text.as_deref().unwrap_or("unknown"));
+        let range = range.map_or("unknown versions".to_owned(), versions);
+        format!("node {}: build {build}, commit {commit}, supports {range}", node.id)
+    }));
+    lines.extend(feature_lines(upgrade));
+    lines.extend([
+        format!("warning: returning to version {from} afterwards requires restoring a backup"),
+        "take one first: bailiwick cluster backup before-upgrade.backup".to_owned(),
+    ]);
+    lines
+}
+
+fn feature_lines(upgrade: &Upgrade) -> impl Iterator<Item = String> {
+    let heading = (!upgrade.enables.is_empty()).then(|| format!("with version {}:", upgrade.to));
+    heading.into_iter().chain(upgrade.enables.iter().map(|feature| format!("  - {feature}")))
+}
+
+impl Render for UpgradeOutcome {
+    fn render(&self, text: &mut Text) {
+        match self {
+            Self::Done(upgrade) => {
+                let Upgrade { from, to, revision, .. } = upgrade;
+                let at = revision.map(|at| format!(" at revision {at}")).unwrap_or_default();
+                text.line(format!("raised the cluster version from {from} to {to}{at}"));
+                text.lines(feature_lines(upgrade));
+            }
+            Self::Unchanged(upgrade) => text.line(format!(
+                "the cluster is already at version {}: nothing to change",
+                upgrade.to
+            )),
+            Self::DryRun(upgrade) => {
+                text.lines(preview_lines(upgrade));
+                text.line("nothing was changed");
+            }
+            Self::Unknown { message, .. } => text.note(format!("outcome unknown: {message}")),
+        }
+    }
+
+    fn exit(&self) -> Exit {
+        if matches!(self, Self::Unknown { .. }) { Exit::Unknown } else { Exit::Done }
+    }
+}

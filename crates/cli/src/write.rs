@@ -1,0 +1,261 @@
+//! Previews, confirms and submits the commands of a subcommand.
+
+mod outcome;
+mod preview;
+mod rejection;
+
+use bailiwick_admin::backend::{CallError, SubmitOutcome};
+use bailiwick_admin::request_id;
+use bailiwick_admin::results::change::ImpactReport;
+use bailiwick_admin::submit::{
+    self, Precondition, Submission, SubmitError, Submitted, TOO_LARGE, can_be_previewed,
+};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{ObjectId, RequestId, Revision};
+use bailiwick_policy::schedule::ScheduleId;
+use bailiwick_rpc::api::{At, OutcomeReply, PreviewReply, SubmitRequest};
+use bailiwick_rpc::call::OutcomeRequest;
+
+pub use self::outcome::{
+    BatchProgress, ChangeResult, Refusal, Scheduled, WriteResult, exit_code, serialize_outcome,
+};
+pub use self::preview::{PreviewResult, impact_lines};
+pub use self::rejection::rejection;
+use crate::api::Api;
+use crate::backend::preview_at_least;
+use crate::context::Context;
+use crate::exit::CliError;
+use crate::out::Out;
+use crate::progress::Progress;
+use crate::{confirm, proposing};
+
+/// How [`execute`] submits a change.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct WriteOptions<'a> {
+    /// Identifies the request across retries; see [`Submission::fingerprint`].
+    pub fingerprint: Option<&'a str>,
+    /// Whether to show the impact even if no confirmation is needed, and the progress of batches.
+    pub show_impact: bool,
+    /// The digest that the change's preview must have.
+    pub expect: Option<&'a str>,
+    /// The objects that must not have changed; see [`Submission::reads`].
+    pub reads: &'a [(ObjectId, Revision)],
+    /// The preview of a change that is too large for a node to preview.
+    pub local_preview: Option<&'a PreviewReply>,
+}
+
+/// Submits or proposes the commands, after a confirmation if one is needed. Only the impact, the
+/// prompt and the progress are written to `out`.
+pub(crate) async fn execute<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+    options: WriteOptions<'_>,
+    out: &mut Out<'_>,
+) -> Result<ChangeResult, CliError> {
+    let WriteOptions { fingerprint, show_impact, expect, reads, local_preview } = options;
+    let preview = match local_preview {
+        Some(reply) => {
+            Some(confirm::with_local_preview(context, commands, reply.clone(), expect, out).await?)
+        }
+        None => confirm::before(context, commands, show_impact, expect, out).await?,
+    };
+    let is_batched = commands.len() > 1;
+    // A single invalid command is sent all the same, so that its rejection is recorded.
+    if let Some((index, body)) = preview.as_ref().and_then(|preview| preview.rejected.as_ref())
+        && (is_batched || expect.is_some())
+    {
+        note_dependent_proposal(context, *index, commands.len(), out)?;
+        return Ok(ChangeResult::Refused(Refusal(body.clone())));
+    }
+    let precondition = match (&preview, expect) {
+        (Some(preview), _) if local_preview.is_some() => {
+            Precondition::UnchangedSince(preview.revision)
+        }
+        (_, Some(digest)) if is_batched => Precondition::Digest(digest),
+        (Some(preview), _)
+            if preview.rejected.is_none()
+                && (is_batched || expect.is_some() || confirm::is_interactive(context)) =>
+        {
+            Precondition::Previewed(preview)
+        }
+        _ => Precondition::None,
+    };
+    let base_id = context.request_id().await?;
+    let commands = wrap_all(context, commands)?;
+    context.writable()?;
+    let submission = Submission {
+        commands: &commands,
+        base_id,
+        fingerprint: fingerprint.map(str::as_bytes),
+        reason: context.common.reason.as_deref(),
+        precondition,
+        reads,
+    };
+    let submitted = if show_impact && is_batched {
+        submit_showing_progress(context, submission, out).await?
+    } else {
+        submit::submit(context, submission).await?
+    };
+    if let Some(index) = submitted.invalid_batch {
+        note_dependent_proposal(context, index, commands.len(), out)?;
+    }
+    Ok(ChangeResult::Submitted(Box::new(WriteResult {
+        progress: progress(&submitted, expect.is_some()),
+        outcome: submitted.outcome,
+        request_id: submitted.request_id,
+        proposals: context.proposing.map(|_| submitted.proposals),
+        scheduled: Scheduled::new(context, submitted.schedules),
+        impact: show_impact.then(|| preview.map(|preview| ImpactReport::from(&preview.impact))),
+    })))
+}
+
+/// Looks up the outcome that the same request already has under the ID from `--request-id`.
+pub(crate) async fn find_earlier<A: Api>(
+    context: &Context<'_, A>,
+    options: WriteOptions<'_>,
+) -> Result<Option<WriteResult>, CliError> {
+    let Some((base, fingerprint)) = context.common.request_id.zip(options.fingerprint) else {
+        return Ok(None);
+    };
+    let id = request_id::derive(base, fingerprint.as_bytes());
+    let Ok(OutcomeReply::Known(reply)) = context.api.call(OutcomeRequest::new(id)).await else {
+        return Ok(None);
+    };
+    let outcome: SubmitOutcome = reply.into();
+    let proposed = match proposing::created(context, &outcome, id) {
+        Some(last) => proposing::parts(context, last).await?,
+        None => Vec::new(),
+    };
+    // Only the last batch has an ID that is known without its command.
+    let schedules = match &outcome {
+        SubmitOutcome::Committed { revision, .. } if context.proposing.is_none() => {
+            vec![ScheduleId(revision.0)]
+        }
+        _ => Vec::new(),
+    };
+    Ok(Some(WriteResult {
+        proposals: context.proposing.map(|_| proposed),
+        scheduled: Scheduled::new(context, schedules),
+        // The impact is no longer known.
+        impact: options.show_impact.then_some(None),
+        ..WriteResult::new(outcome, id)
+    }))
+}
+
+/// Submits or proposes one command under the given ID, without a preview.
+pub(crate) async fn submit<A: Api>(
+    context: &Context<'_, A>,
+    command: &Command,
+    request_id: RequestId,
+    job: Option<RequestId>,
+    reason: Option<String>,
+) -> Result<SubmitOutcome, CliError> {
+    context.writable()?;
+    let command = proposing::wrapped(context, command)?;
+    let request = submit::request(&command, request_id, reason.as_deref())?;
+    Ok(context.api.submit(SubmitRequest { job, ..request }).await)
+}
+
+/// Previews commands for the `preview` subcommand.
+pub(crate) async fn dry_run<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+) -> Result<PreviewResult, CliError> {
+    let newest = match &context.common.at {
+        None | Some(At::Linearizable) => context.newest().await,
+        Some(_) => Revision(0),
+    };
+    if !can_be_previewed(commands) {
+        return Err(CliError::Local(format!("{TOO_LARGE}: split it into smaller changes")));
+    }
+    ask_preview(context, commands, false, newest).await.map(PreviewResult)
+}
+
+/// Previews commands, or their proposals, on a state that is no older than `newest`.
+pub(crate) async fn ask_preview<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+    without_impact: bool,
+    newest: Revision,
+) -> Result<PreviewReply, CliError> {
+    Ok(preview_at_least(context, &wrap_all(context, commands)?, !without_impact, newest).await?)
+}
+
+impl From<SubmitError> for CliError {
+    fn from(error: SubmitError) -> Self {
+        match error {
+            SubmitError::Empty => Self::Usage(error.to_string()),
+            SubmitError::InvalidReason(_) => Self::Usage(format!("--reason: {error}")),
+            SubmitError::TooLargeToPreview => Self::Local(format!("--expect: {error}")),
+            SubmitError::Encode(error) => Self::Call(CallError::Api(error)),
+        }
+    }
+}
+
+async fn submit_showing_progress<A: Api>(
+    context: &Context<'_, A>,
+    submission: Submission<'_>,
+    out: &mut Out<'_>,
+) -> Result<Submitted, SubmitError> {
+    let total = submission.commands.len();
+    let bar = Progress::new(0, total as u64, "batches", out);
+    let on_commit = |number: usize| {
+        // A closed standard error must not stop the change partway.
+        let _shown = bar.batch(&format!("batch {number} of {total} committed"), 1, out);
+    };
+    let submitted = submit::submit_with_progress(context, submission, on_commit).await;
+    bar.end();
+    submitted
+}
+
+fn wrap_all<A: Api>(
+    context: &Context<'_, A>,
+    commands: &[Command],
+) -> Result<Vec<Command>, CliError> {
+    commands.iter().map(|command| proposing::wrapped(context, command)).collect()
+}
+
+fn progress(submitted: &Submitted, expects_digest: bool) -> Option<BatchProgress> {
+    let Submitted { applied, batches, request_id, .. } = *submitted;
+    if batches == 1 || applied == batches {
+        return None;
+    }
+    let advice = match submitted.outcome {
+        _ if submitted.invalid_batch.is_some() => "nothing was sent".to_owned(),
+        SubmitOutcome::Rejected(_) if !submitted.schedules.is_empty() => {
+            "cancel those schedules before you run the command again".to_owned()
+        }
+        // The remaining change has another digest.
+        _ if expects_digest => {
+            "preview the remaining changes and apply them with the new digest".to_owned()
+        }
+        // A rejection is recorded under its ID, so a retry needs a new one.
+        SubmitOutcome::Rejected(_) => "run the same command again to continue".to_owned(),
+        _ => format!("run the same command with --request-id {request_id} to continue"),
+    };
+    Some(BatchProgress { applied, batches, advice })
+}
+
+/// Explains why a later batch of a proposed or scheduled change may be invalid.
+fn note_dependent_proposal<A>(
+    context: &Context<'_, A>,
+    index: usize,
+    batches: usize,
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
+    if index == 0 || (context.proposing.is_none() && context.scheduling.is_none()) {
+        return Ok(());
+    }
+    if context.scheduling.is_some() {
+        return out.note(&format!(
+            "the change needs {batches} schedules, and part {} may depend on an earlier part \
+             having run: schedule a smaller change",
+            index + 1
+        ));
+    }
+    out.note(&format!(
+        "the change needs {batches} proposals, and part {} may depend on an earlier part being \
+         approved first: propose a smaller change",
+        index + 1
+    ))
+}
