@@ -11,7 +11,7 @@ use bailiwick_tests::harness::*;
 use crate::support::one_node;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_caller_is_told_their_own_abilities() {
+async fn each_caller_gets_their_own_abilities() {
     let cluster = Cluster::start(one_node()).await;
     let (operator, token) = (&cluster.node(1).caller, Token::generate());
     operator.change(&seed::org("acme")).await;

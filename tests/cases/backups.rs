@@ -295,7 +295,7 @@ async fn go_wrong(data: &Path, node: u64, leader: &NodeStatus) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_whose_history_differs_answers_nothing_and_says_so() {
+async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
     let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;

@@ -34,7 +34,7 @@ fn stage_a_cell(console: &Terminal) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_terminal_is_given_back_and_taken_again() {
+async fn the_terminal_is_restored_on_suspension_and_on_exit() {
     let story = Story::begin();
     story.phase("establish: a shell, and a console started in it");
     let cluster = retailer().await;

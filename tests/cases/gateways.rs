@@ -84,7 +84,7 @@ fn confused(identity: &Identity) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
+async fn nginx_admits_only_callers_that_the_org_knows() {
     let story = Story::begin();
     let cluster = Cluster::start(logging_nodes()).await;
     let operator = &cluster.node(1).caller;
@@ -315,7 +315,7 @@ async fn nginx_lets_through_whom_the_org_knows_and_nobody_else() {
 
 /// A user whose permit holds at each store that is both in a zone and of a concept.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_permit_at_more_places_than_can_be_told_is_refused() {
+async fn a_permit_with_too_many_places_for_a_reply_is_refused() {
     const STORES: usize = 600;
     let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
@@ -433,7 +433,7 @@ async fn credential(cluster: &Cluster, id: &str, kind: CredentialKind) -> Token 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_asks_and_who_calls_are_told_apart() {
+async fn the_gateway_and_the_caller_are_authenticated_separately() {
     let story = Story::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;

@@ -21,7 +21,7 @@ const STORES: usize = 4_640;
 const IMPORT_MAX: Duration = promised(Duration::from_secs(5));
 
 #[tokio::test(flavor = "multi_thread")]
-async fn examples_go_in_and_faulty_files_stay_out() {
+async fn examples_are_imported_and_faulty_files_are_refused() {
     let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(one_node()).await;

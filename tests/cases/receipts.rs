@@ -149,7 +149,7 @@ async fn a_revision_is_answered_as_it_was() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_applies_once_and_conflicts_are_told() {
+async fn a_request_applies_once_and_conflicts_are_reported() {
     let story = Story::begin();
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;

@@ -19,7 +19,7 @@ fn used(json: &Value) -> BTreeMap<String, bool> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_two_nodes_saw_the_third_tells() {
+async fn any_node_reports_the_usage_that_the_others_recorded() {
     let story = Story::begin();
     story
         .phase("establish: a till by the default group, a user by a set, an application by a role");

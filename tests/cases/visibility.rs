@@ -94,7 +94,7 @@ async fn another_org_is_unknown() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn calls_that_cross_a_revocation_are_told_of_it() {
+async fn calls_in_flight_during_a_revocation_report_it() {
     let story = Story::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
@@ -292,7 +292,7 @@ async fn point_only_checks(point: &Caller) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn reports_name_nobody_whom_the_asker_does_not_see() {
+async fn reports_name_nothing_that_the_caller_may_not_see() {
     let story = Story::begin();
     story.phase(
         "establish: mo edits stores everywhere and sees no users; carl holds something in one zone",

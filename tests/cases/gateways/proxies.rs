@@ -270,7 +270,7 @@ fn leniently(path: &str) -> String {
 }
 
 /// Starts the gateway `program`, and holds it to what is promised of all of them.
-async fn a_gateway_tells_the_truth(program: &str, arguments: &[&str]) {
+async fn check_gateway(program: &str, arguments: &[&str]) {
     let story = Story::begin();
     if Program::new(program)
         .arg("--help")
@@ -460,20 +460,17 @@ async fn a_gateway_tells_the_truth(program: &str, arguments: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn caddy_tells_the_truth() {
-    a_gateway_tells_the_truth("caddy", &["run", "--config", "Caddyfile"]).await;
+async fn caddy_forwards_only_what_was_authorized() {
+    check_gateway("caddy", &["run", "--config", "Caddyfile"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn envoy_tells_the_truth() {
-    a_gateway_tells_the_truth(
-        "envoy",
-        &["-c", "envoy.yaml", "--concurrency", "1", "--use-dynamic-base-id"],
-    )
-    .await;
+async fn envoy_forwards_only_what_was_authorized() {
+    check_gateway("envoy", &["-c", "envoy.yaml", "--concurrency", "1", "--use-dynamic-base-id"])
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn traefik_tells_the_truth() {
-    a_gateway_tells_the_truth("traefik", &["--configFile=traefik.yaml"]).await;
+async fn traefik_forwards_only_what_was_authorized() {
+    check_gateway("traefik", &["--configFile=traefik.yaml"]).await;
 }
