@@ -37,9 +37,9 @@ use publisher::{Publisher, Says};
 const ORG: &str = "acme";
 const CUSTOMER: &str = "/v2/customers/42";
 
-/// Adds an issuer whose tokens identify tills by the claims `store` and `till`.
-fn issuer(keys: KeySource) -> Command {
-    let issuer = Issuer {
+/// An issuer whose tokens identify tills by the claims `store` and `till`.
+fn till_issuer(keys: KeySource) -> Issuer {
+    Issuer {
         id: code("login"),
         issuer: "https://login.example/".into(),
         audiences: vec!["api".into()],
@@ -47,8 +47,28 @@ fn issuer(keys: KeySource) -> Command {
         algorithms: vec![Algorithm::ES256],
         subject: TokenSubject::Till { store: "store".into(), till: "till".into() },
         leeway_s: 0,
-    };
+    }
+}
+
+fn put_issuer(issuer: Issuer) -> Command {
     Command::PutIssuer { org: code(ORG), issuer }
+}
+
+/// Adds a [`till_issuer`].
+fn issuer(keys: KeySource) -> Command {
+    put_issuer(till_issuer(keys))
+}
+
+/// Sets the hosts from which keys may be fetched. `versions_ahead` must grow with each change.
+fn allow_issuer_hosts(versions_ahead: u32, hosts: &[&str]) -> Command {
+    let authored = catalogue::authored();
+    Command::SetPlatform {
+        platform: Box::new(Platform {
+            version: authored.version + versions_ahead,
+            issuer_hosts: hosts.iter().map(|host| (*host).into()).collect(),
+            ..authored
+        }),
+    }
 }
 
 fn till(till: &str) -> Value {
@@ -89,10 +109,8 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
     let cluster = Cluster::start(logging_nodes()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
-    let (first, second) = (
-        Identity::new("https://login.example/", "k1"),
-        Identity::new("https://login.example/", "k2"),
-    );
+    let first = Identity::new("https://login.example/", "k1");
+    let second = Identity::new("https://login.example/", "k2");
     changed(&cluster, &issuer(KeySource::Fixed(vec![first.public()]))).await;
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
@@ -106,7 +124,32 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
     );
     until("nginx to answer", BOUND, async || nginx.call("GET", "/", &[]).await).await;
 
-    story.phase("nginx goes on with a connection after a refusal");
+    story.phase("nginx keeps its connections to the nodes after a refusal");
+    connections_are_kept(&cluster, &key).await;
+
+    story.phase("a token of the issuer, a key that the gateway knows, and nothing at all");
+    let good = first.bearer(60, till("t1"));
+    known_callers_are_admitted(&nginx, &good).await;
+
+    story.phase("a call's IDs reach the decision log");
+    nginx.assert_ids_are_logged(&cluster, &good).await;
+
+    story.phase("tokens that prove nothing");
+    invalid_tokens_are_refused(&nginx, &first, &second, &good).await;
+
+    story.phase("headers that only the gateway may set");
+    gateway_headers_cannot_be_smuggled(&nginx, &key, &good).await;
+
+    story.phase("the issuer rotates its key");
+    let good = rotate_issuer_key(&cluster, &nginx, &second, &good).await;
+
+    story.phase("an issuer whose keys cannot be fetched affects only its own tokens");
+    unavailable_issuer_affects_no_other(&cluster, &nginx, &good).await;
+
+    nginx_fails_over_and_then_fails_closed(&story, &cluster, &nginx, &first, &good).await;
+}
+
+async fn connections_are_kept(cluster: &Cluster, key: &Token) {
     let bearer = format!("Bearer {}", key.reveal());
     let mut connections = 0.0;
     for node in cluster.nodes() {
@@ -126,11 +169,11 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
         connections > 3.0,
         "each node counts the one that asks for this, and nothing else: {connections}"
     );
+}
 
-    story.phase("a token of the issuer, a key that the gateway knows, and nothing at all");
-    let good = first.bearer(60, till("t1"));
+async fn known_callers_are_admitted(nginx: &Proxy, good: &str) {
     Proxy::seen(
-        nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+        nginx.call("GET", CUSTOMER, &[("Authorization", good)]).await,
         200,
         "GET /v2/customers/42 by till:s1/t1",
     );
@@ -151,14 +194,14 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
             .call(
                 "GET",
                 &format!("{CUSTOMER}?ids={}", "1,".repeat(3_000)),
-                &[("Authorization", &good)],
+                &[("Authorization", good)],
             )
             .await,
         200,
         "by till:s1/t1",
     );
     Proxy::seen(
-        nginx.call("DELETE", CUSTOMER, &[("Authorization", &good)]).await,
+        nginx.call("DELETE", CUSTOMER, &[("Authorization", good)]).await,
         403,
         r#"{"code":4000,"reason":"#,
     );
@@ -167,11 +210,15 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
         401,
         r#"{"code":4000,"reason":"caller_unknown"}"#,
     );
+}
 
-    story.phase("a call's IDs reach the decision log");
-    nginx.assert_ids_are_logged(&cluster, &good).await;
-
-    story.phase("tokens that prove nothing");
+/// `first` has the issuer's current key, and `second` a key that is not published yet.
+async fn invalid_tokens_are_refused(
+    nginx: &Proxy,
+    first: &Identity,
+    second: &Identity,
+    good: &str,
+) {
     let other = Identity::new("https://login.example/", "k1");
     let none = json!({"alg": "none", "kid": "k1"});
     let wrong = [
@@ -187,13 +234,14 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
         ),
         ("forged", other.bearer(60, till("t1"))),
         ("of a key that isn't in use yet", second.bearer(60, till("t1"))),
-        ("without an algorithm", reheaded(&good, &none, Some(""))),
-        ("by another algorithm", reheaded(&good, &json!({"alg": "RS256", "kid": "k1"}), None)),
-        ("by a shared secret", confused(&first)),
+        ("without an algorithm", reheaded(good, &none, Some(""))),
+        ("by another algorithm", reheaded(good, &json!({"alg": "RS256", "kid": "k1"}), None)),
+        ("by a shared secret", confused(first)),
         ("without an end", first.bearer(60, json!({"store": "s1", "till": "t1", "exp": null}))),
         ("garbled", "Bearer a.b.c".to_owned()),
         ("a key that nobody has", "Bearer bw_0123".to_owned()),
     ];
+
     for (what, token) in &wrong {
         let seen =
             nginx.call("GET", CUSTOMER, &[("Authorization", token)]).await.expect("an answer");
@@ -203,8 +251,9 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
             "{what}"
         );
     }
+}
 
-    story.phase("headers that only the gateway may set");
+async fn gateway_headers_cannot_be_smuggled(nginx: &Proxy, key: &Token, good: &str) {
     let smuggled = [
         ("X-Bailiwick-Subject", "till:s1/t1"),
         ("X-Bailiwick-Certificate", &"0".repeat(64)),
@@ -212,8 +261,9 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
         ("X-Original-URI", "/open"),
     ];
     Proxy::seen(nginx.call("GET", CUSTOMER, &smuggled).await, 401, "caller_unknown");
+
     let both = [
-        ("Authorization", good.as_str()),
+        ("Authorization", good),
         ("X-Bailiwick-Subject", "user:ada"),
         ("X-Original-URI", "/v2/customers/1"),
         ("X-Original-Method", "GET"),
@@ -221,47 +271,45 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
     Proxy::seen(nginx.call("GET", CUSTOMER, &both).await, 200, "by till:s1/t1");
     Proxy::seen(nginx.call("DELETE", CUSTOMER, &both).await, 403, "4000");
     Proxy::seen(
-        nginx.call("GET", "/v2/customers/42/../../../admin", &[("Authorization", &good)]).await,
+        nginx.call("GET", "/v2/customers/42/../../../admin", &[("Authorization", good)]).await,
         403,
         "4000",
     );
+}
 
-    story.phase("the issuer turns its key");
-    changed(&cluster, &issuer(KeySource::Fixed(vec![second.public()]))).await;
+/// Publishes only the key of `second`, and returns a token that is signed with it.
+async fn rotate_issuer_key(
+    cluster: &Cluster,
+    nginx: &Proxy,
+    second: &Identity,
+    old: &str,
+) -> String {
+    changed(cluster, &issuer(KeySource::Fixed(vec![second.public()]))).await;
     Proxy::seen(
-        nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+        nginx.call("GET", CUSTOMER, &[("Authorization", old)]).await,
         401,
         "credential_refused",
     );
+
     let good = second.bearer(600, till("t1"));
     Proxy::seen(
         nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
         200,
         "by till:s1/t1",
     );
+    good
+}
 
-    story.phase("tokens of an issuer that has never given its keys: nobody can judge them, and nobody else notices");
-    let authored = catalogue::authored();
-    let platform = Platform {
-        version: authored.version + 1,
-        issuer_hosts: ["localhost:9".into()].into(),
-        ..authored
-    };
-    changed(&cluster, &Command::SetPlatform { platform: Box::new(platform) }).await;
+async fn unavailable_issuer_affects_no_other(cluster: &Cluster, nginx: &Proxy, good: &str) {
+    changed(cluster, &allow_issuer_hosts(1, &["localhost:9"])).await;
     let down = Identity::new("https://down.example/", "k1");
-    let Command::PutIssuer { issuer, .. } =
-        issuer(KeySource::Url("https://localhost:9/keys".into()))
-    else {
-        unreachable!("an issuer")
+    let issuer = Issuer {
+        id: code("down"),
+        issuer: "https://down.example/".into(),
+        ..till_issuer(KeySource::Url("https://localhost:9/keys".into()))
     };
-    changed(
-        &cluster,
-        &Command::PutIssuer {
-            org: code(ORG),
-            issuer: Issuer { id: code("down"), issuer: "https://down.example/".into(), ..issuer },
-        },
-    )
-    .await;
+    changed(cluster, &put_issuer(issuer)).await;
+
     let unjudged = down.bearer(600, till("t1"));
     for _ in 0..10 {
         Proxy::seen(
@@ -270,44 +318,54 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
             r#"{"code":4001,"reason":"issuer_unavailable"}"#,
         );
         Proxy::seen(
-            nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+            nginx.call("GET", CUSTOMER, &[("Authorization", good)]).await,
             200,
             "by till:s1/t1",
         );
     }
+}
 
+/// `retired` signs with a key that the issuer no longer publishes.
+async fn nginx_fails_over_and_then_fails_closed(
+    story: &Story,
+    cluster: &Cluster,
+    nginx: &Proxy,
+    retired: &Identity,
+    good: &str,
+) {
     story.phase("a node is killed: the others answer");
     let leader = cluster.leader().await;
     let (killed, last) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
     cluster.node(killed).process.kill();
     for _ in 0..20 {
         Proxy::seen(
-            nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+            nginx.call("GET", CUSTOMER, &[("Authorization", good)]).await,
             200,
             "by till:s1/t1",
         );
     }
 
-    story.phase("the majority is gone: nobody can tell");
+    story.phase("the majority is gone: no call can be decided");
     cluster.node(last).process.kill();
-    // nginx tells what the last of the three that it tries has said. That may be one that is dead.
-    let untold = ["state_unavailable", "gateway_unanswered"]
+    // nginx reports the result of the last node that it tries, which may be a dead one.
+    let undecided = ["state_unavailable", "gateway_unanswered"]
         .map(|reason| format!("{{\"code\":4001,\"reason\":\"{reason}\"}}\n"));
     until("503 with 4001", BOUND, async || {
-        match nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await? {
-            (503, body) if untold.contains(&body) => Ok(()),
+        match nginx.call("GET", CUSTOMER, &[("Authorization", good)]).await? {
+            (503, body) if undecided.contains(&body) => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })
     .await;
     Proxy::seen(
-        nginx.call("GET", CUSTOMER, &[("Authorization", &first.bearer(600, till("t1")))]).await,
+        nginx.call("GET", CUSTOMER, &[("Authorization", &retired.bearer(600, till("t1")))]).await,
         503,
         r#"{"code":4001,"#,
     );
+
     cluster.node(leader).process.kill();
     Proxy::seen(
-        nginx.call("GET", CUSTOMER, &[("Authorization", &good)]).await,
+        nginx.call("GET", CUSTOMER, &[("Authorization", good)]).await,
         503,
         r#"{"code":4001,"reason":"gateway_unanswered"}"#,
     );
@@ -432,6 +490,27 @@ async fn credential(cluster: &Cluster, id: &str, kind: CredentialKind) -> Token 
     token
 }
 
+/// A call without any proof of who makes it.
+const CALL: Asked<'static> =
+    Asked { method: "GET", path: CUSTOMER, authorization: None, subject: None };
+/// A call that the gateway attributes to a till.
+const TILL_CALL: Asked<'static> = Asked { subject: Some("till:s1/t1"), ..CALL };
+
+/// The keys of a gateway, of its org's owner, and of another org's owner.
+struct Keys {
+    gateway: Token,
+    owner: Token,
+    rival: Token,
+}
+
+fn bearer(key: &Token) -> String {
+    format!("Bearer {}", key.reveal())
+}
+
+fn gateway_with(cluster: &Cluster, key: Option<&Token>) -> Gateway {
+    Gateway::new(&cluster.node(1).web_addr, &cluster.ca(), key)
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_gateway_and_the_caller_are_authenticated_separately() {
     let story = Story::begin();
@@ -453,65 +532,102 @@ async fn the_gateway_and_the_caller_are_authenticated_separately() {
         CredentialKind::User { org: code("rival"), user: code("ada") },
     )
     .await;
-    let address = &cluster.node(1).web_addr;
-    let by = |key: Option<&Token>| Gateway::new(address, &cluster.ca(), key);
-    let call = Asked { method: "GET", path: CUSTOMER, ..Asked::default() };
-    let bearer = |key: &Token| format!("Bearer {}", key.reveal());
+    let keys = Keys { gateway: key, owner, rival };
+    let gateway = gateway_with(&cluster, Some(&keys.gateway));
+    let web = Web::new(&cluster.node(1).web_addr, Some(&cluster.ca()));
 
-    story.phase("a gateway asks about those that it names, or that a key names");
-    let gateway = by(Some(&key));
-    let till = Asked { subject: Some("till:s1/t1"), ..call };
-    assert_eq!(asked(&gateway, till).await.status, 200);
+    story.phase("the subject is whom the gateway names, unless the caller shows a key");
+    subject_is_named_or_authenticated(&gateway, &keys).await;
+
+    story.phase("an open endpoint needs no credential");
+    open_endpoints_need_no_credential(&cluster, &gateway, &keys).await;
+
+    story.phase("a gateway without a key is refused, whoever calls");
+    gateway_without_a_key_is_refused(&cluster, &keys).await;
+
+    story.phase("callers check themselves on one route, and gateways check them on another");
+    callers_and_gateways_have_separate_routes(&web, &keys).await;
+
+    story.phase("a gateway that has lost its key is not treated as a caller");
+    empty_gateway_key_is_refused(&web, &keys.owner).await;
+
+    story.phase("only an enforcement point is a gateway");
+    for other in [&keys.owner, &Token::generate()] {
+        let answer = asked(&gateway_with(&cluster, Some(other)), TILL_CALL).await;
+        assert_eq!((answer.status, answer.reply.reason.as_str()), (403, "gateway_refused"));
+    }
+
+    story.phase("a certificate that Envoy has seen, and headers that callers send to it");
+    envoy_identifies_by_certificate_and_not_by_header(&cluster, &gateway, &keys.gateway).await;
+
+    story.phase("revoked credentials are refused");
+    changed(&cluster, &Command::RevokeCredential { id: code("ada-laptop") }).await;
     assert_eq!(
-        asked(&gateway, Asked { subject: Some("till:s1/t99"), ..call }).await.reply.reason,
+        asked(&gateway, Asked { authorization: Some(&bearer(&keys.owner)), ..CALL }).await.status,
+        401
+    );
+    changed(&cluster, &Command::RevokeCredential { id: code(&format!("{ORG}-gateway")) }).await;
+    assert_eq!(asked(&gateway, TILL_CALL).await.reply.reason, "gateway_refused");
+}
+
+async fn subject_is_named_or_authenticated(gateway: &Gateway, keys: &Keys) {
+    assert_eq!(asked(gateway, TILL_CALL).await.status, 200);
+    assert_eq!(
+        asked(gateway, Asked { subject: Some("till:s1/t99"), ..CALL }).await.reply.reason,
         "till_unknown"
     );
-    assert_eq!(asked(&gateway, Asked { subject: Some("nobody"), ..call }).await.status, 403);
-    let named = asked(&gateway, Asked { authorization: Some(&bearer(&owner)), ..call }).await;
+    assert_eq!(asked(gateway, Asked { subject: Some("nobody"), ..CALL }).await.status, 403);
+
+    let named = asked(gateway, Asked { authorization: Some(&bearer(&keys.owner)), ..CALL }).await;
     assert_eq!((named.status, named.subject.as_deref()), (200, Some("user:ada")));
-    let over = Asked { authorization: Some(&bearer(&owner)), ..till };
+    let both = Asked { authorization: Some(&bearer(&keys.owner)), ..TILL_CALL };
     assert_eq!(
-        asked(&gateway, over).await.subject.as_deref(),
+        asked(gateway, both).await.subject.as_deref(),
         Some("user:ada"),
-        "who proves themselves is who calls"
+        "the caller's key outranks the gateway's claim"
     );
-    for wrong in [bearer(&rival), bearer(&key), "Bearer nobody".to_owned()] {
-        let answer = asked(&gateway, Asked { authorization: Some(&wrong), ..till }).await;
+
+    for wrong in [bearer(&keys.rival), bearer(&keys.gateway), "Bearer nobody".to_owned()] {
+        let answer = asked(gateway, Asked { authorization: Some(&wrong), ..TILL_CALL }).await;
         assert_eq!(
             (answer.status, answer.reply.reason.as_str()),
             (401, "credential_refused"),
             "never passed over: {wrong}"
         );
     }
+
     assert_eq!(
-        asked(&gateway, Asked { authorization: Some("Basic YTpi"), ..till }).await.status,
+        asked(gateway, Asked { authorization: Some("Basic YTpi"), ..TILL_CALL }).await.status,
         200,
         "for others to judge"
     );
 
     let digest = "Digest username=\"ann\", realm=\"shop\"";
     assert_eq!(
-        asked(&gateway, Asked { authorization: Some(digest), ..till }).await.status,
+        asked(gateway, Asked { authorization: Some(digest), ..TILL_CALL }).await.status,
         200,
         "it has commas of its own"
     );
+}
 
-    story.phase("what is open to everybody asks for no proof");
+async fn open_endpoints_need_no_credential(cluster: &Cluster, gateway: &Gateway, keys: &Keys) {
     let open = EndpointRow { open: Some(true), ..EndpointRow::new("OPTIONS", "/v2/{rest+}") };
     changed(
-        &cluster,
+        cluster,
         &Command::PutEndpoints { org: code(ORG), mode: PutMode::Create, rows: vec![open] },
     )
     .await;
-    let answer = asked(&gateway, Asked { method: "OPTIONS", ..call }).await;
+
+    let answer = asked(gateway, Asked { method: "OPTIONS", ..CALL }).await;
     assert_eq!(
         (answer.status, answer.reply.reason.as_str(), answer.subject.as_deref()),
         (200, "permit_open", None)
     );
-    assert_eq!(asked(&gateway, call).await.status, 401);
-    for wrong in [bearer(&rival), "Bearer a.b.c".to_owned()] {
+    assert_eq!(asked(gateway, CALL).await.status, 401);
+
+    for wrong in [bearer(&keys.rival), "Bearer a.b.c".to_owned()] {
         let answer =
-            asked(&gateway, Asked { method: "OPTIONS", authorization: Some(&wrong), ..call }).await;
+            asked(gateway, Asked { method: "OPTIONS", authorization: Some(&wrong), ..CALL }).await;
         assert_eq!(
             (answer.status, answer.subject.as_deref()),
             (200, None),
@@ -520,32 +636,38 @@ async fn the_gateway_and_the_caller_are_authenticated_separately() {
     }
     for (named, known) in [("user:ada", Some("user:ada")), ("user:nobody", None)] {
         let answer =
-            asked(&gateway, Asked { method: "OPTIONS", subject: Some(named), ..call }).await;
+            asked(gateway, Asked { method: "OPTIONS", subject: Some(named), ..CALL }).await;
         assert_eq!((answer.status, answer.subject.as_deref()), (200, known), "{named}");
     }
+}
 
-    story.phase("a gateway without a key is refused, whoever calls");
-    for authorization in [None, Some(bearer(&owner)), Some(bearer(&rival))] {
-        let answer =
-            asked(&by(None), Asked { authorization: authorization.as_deref(), ..till }).await;
+async fn gateway_without_a_key_is_refused(cluster: &Cluster, keys: &Keys) {
+    for authorization in [None, Some(bearer(&keys.owner)), Some(bearer(&keys.rival))] {
+        let answer = asked(
+            &gateway_with(cluster, None),
+            Asked { authorization: authorization.as_deref(), ..TILL_CALL },
+        )
+        .await;
         assert_eq!((answer.status, answer.reply.reason.as_str()), (403, "gateway_refused"));
     }
+}
 
-    story.phase("callers ask about themselves at one address, and gateways at another");
-    let web = Web::new(&cluster.node(1).web_addr, Some(&cluster.ca()));
-    for (address, asks, calls, status, said) in [
+async fn callers_and_gateways_have_separate_routes(web: &Web, keys: &Keys) {
+    for (address, gateway_key, caller_key, status, subject) in [
         ("self", None, None, 401, None),
-        ("self", None, Some(&owner), 200, Some("user:ada")),
-        ("self", None, Some(&key), 403, None),
-        ("self", Some(&key), Some(&owner), 403, None),
-        ("request", None, Some(&owner), 403, None),
-        ("request", None, Some(&rival), 403, None),
-        ("request", Some(&key), Some(&owner), 200, Some("user:ada")),
-        ("request", Some(&key), Some(&rival), 401, None),
+        ("self", None, Some(&keys.owner), 200, Some("user:ada")),
+        ("self", None, Some(&keys.gateway), 403, None),
+        ("self", Some(&keys.gateway), Some(&keys.owner), 403, None),
+        ("request", None, Some(&keys.owner), 403, None),
+        ("request", None, Some(&keys.rival), 403, None),
+        ("request", Some(&keys.gateway), Some(&keys.owner), 200, Some("user:ada")),
+        ("request", Some(&keys.gateway), Some(&keys.rival), 401, None),
     ] {
-        let shown = calls.map(bearer);
-        let headers =
-            [("x-bailiwick-key", asks.map(Token::reveal)), ("authorization", shown.as_deref())];
+        let shown = caller_key.map(bearer);
+        let headers = [
+            ("x-bailiwick-key", gateway_key.map(Token::reveal)),
+            ("authorization", shown.as_deref()),
+        ];
         let headers: Vec<(&str, &str)> =
             headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let answer = web
@@ -554,14 +676,15 @@ async fn the_gateway_and_the_caller_are_authenticated_separately() {
             .expect("an answer");
         assert_eq!(
             (answer.status, answer.header("x-bailiwick-subject").as_deref()),
-            (status, said),
+            (status, subject),
             "{address}: {headers:?}"
         );
         assert_eq!(answer.header("cache-control").as_deref(), Some("no-store"));
     }
+}
 
-    story.phase("a gateway that has lost its key is no caller");
-    let own = bearer(&owner);
+async fn empty_gateway_key_is_refused(web: &Web, owner: &Token) {
+    let own = bearer(owner);
     let headers = [
         ("x-forwarded-method", "GET"),
         ("x-forwarded-uri", CUSTOMER),
@@ -570,14 +693,13 @@ async fn the_gateway_and_the_caller_are_authenticated_separately() {
     ];
     let answer = web.send("GET", "/authorize/forwarded", &headers, "").await.expect("an answer");
     assert!(answer.status == 403 && answer.text().contains("gateway_refused"), "{}", answer.text());
+}
 
-    story.phase("what isn't an enforcement point is no gateway");
-    for other in [&owner, &Token::generate()] {
-        let answer = asked(&by(Some(other)), till).await;
-        assert_eq!((answer.status, answer.reply.reason.as_str()), (403, "gateway_refused"));
-    }
-
-    story.phase("a certificate that Envoy has seen, and headers that callers send to it");
+async fn envoy_identifies_by_certificate_and_not_by_header(
+    cluster: &Cluster,
+    gateway: &Gateway,
+    key: &Token,
+) {
     let folder = tempfile::tempdir().expect("a folder");
     let authority = Authority::create("callers").expect("an authority");
     let (file, _) = authority
@@ -590,10 +712,11 @@ async fn the_gateway_and_the_caller_are_authenticated_separately() {
     let secret = Secret::CertificateFingerprint(bailiwick_rpc::identity::fingerprint(&der));
     let kind = CredentialKind::User { org: code(ORG), user: code("ada") };
     changed(
-        &cluster,
+        cluster,
         &Command::CreateCredential { id: code("ada-card"), label: code("ada-card"), kind, secret },
     )
     .await;
+
     let http = |headers: &[(&str, &str)]| HttpRequest {
         method: "GET".to_owned(),
         path: CUSTOMER.to_owned(),
@@ -608,6 +731,7 @@ async fn the_gateway_and_the_caller_are_authenticated_separately() {
         .await
         .expect("an answer");
     assert_eq!((shown.status, shown.subject.as_deref()), (200, Some("user:ada")));
+
     let smuggled =
         http(&[("x-bailiwick-subject", "till:s1/t1"), ("x-bailiwick-key", key.reveal())]);
     assert_eq!(
@@ -618,15 +742,6 @@ async fn the_gateway_and_the_caller_are_authenticated_separately() {
             .status,
         401
     );
-
-    story.phase("a credential that is revoked lets nobody in any more");
-    changed(&cluster, &Command::RevokeCredential { id: code("ada-laptop") }).await;
-    assert_eq!(
-        asked(&gateway, Asked { authorization: Some(&bearer(&owner)), ..call }).await.status,
-        401
-    );
-    changed(&cluster, &Command::RevokeCredential { id: code(&format!("{ORG}-gateway")) }).await;
-    assert_eq!(asked(&gateway, till).await.reply.reason, "gateway_refused");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -650,58 +765,90 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     }];
     changed(&cluster, &Command::PutUsers { org: code(ORG), mode: PutMode::Create, rows: users })
         .await;
-    let platform = |version, hosts: &[&str]| {
-        let authored = catalogue::authored();
-        Command::SetPlatform {
-            platform: Box::new(Platform {
-                version: authored.version + version,
-                issuer_hosts: hosts.iter().map(|host| (*host).into()).collect(),
-                ..authored
-            }),
-        }
-    };
     let url = format!("https://{}/keys", publisher.host);
-    changed(&cluster, &platform(1, &[&publisher.host])).await;
+    changed(&cluster, &allow_issuer_hosts(1, &[&publisher.host])).await;
     changed(&cluster, &issuer(KeySource::Url(url.as_str().into()))).await;
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
     let gateway = Gateway::new(&cluster.node(1).web_addr, &cluster.ca(), Some(&key));
-    let call = Asked { method: "GET", path: CUSTOMER, ..Asked::default() };
-    let of =
-        async |token: &str| asked(&gateway, Asked { authorization: Some(token), ..call }).await;
-    let becomes = async |what: &str, token: &str, status: u16| {
-        // Asks by HTTP only, since the answer may change between two questions.
-        until(what, BOUND, async || {
-            match gateway.nginx(Asked { authorization: Some(token), ..call }).await? {
-                answer if answer.status == status => Ok(()),
-                answer => Err(format!("{answer:?}")),
-            }
-        })
-        .await;
-        assert_eq!(of(token).await.status, status, "{what}");
-    };
 
     story.phase("the first token fetches the keys");
-    assert_eq!(of(&first.bearer(600, till("t1"))).await.status, 200);
+    assert_eq!(ask_with_token(&gateway, &first.bearer(600, till("t1"))).await.status, 200);
 
-    story.phase(
-        "the issuer turns its key: the new one is asked for, and the old one is believed no longer",
-    );
+    story.phase("the issuer rotates its key: the new one is fetched, and the old one is refused");
     let second = Identity::new("https://login.example/", "k2");
     publisher.says(Says::Keys, Some(second.jwks()));
-    becomes("the new key", &second.bearer(600, till("t1")), 200).await;
-    assert_eq!(of(&first.bearer(600, till("t1"))).await.status, 401);
+    wait_for_status(&gateway, "the new key", &second.bearer(600, till("t1")), 200).await;
+    assert_eq!(ask_with_token(&gateway, &first.bearer(600, till("t1"))).await.status, 401);
 
     story.phase("the address hangs, lies, or points elsewhere: the last good keys stay");
+    failed_fetches_keep_the_last_keys(&gateway, &publisher, &second).await;
+
+    story.phase("a node that restarts meanwhile still has them");
+    publisher.says(Says::Nothing, None);
+    cluster.stop(1);
+    cluster.start_node(1).await;
+    wait_for_status(
+        &gateway,
+        "the node to have the last good keys",
+        &second.bearer(600, till("t1")),
+        200,
+    )
+    .await;
+
+    story.phase("the host is no longer allowed");
+    changed(&cluster, &allow_issuer_hosts(2, &[])).await;
+    assert_eq!(ask_with_token(&gateway, &second.bearer(600, till("t1"))).await.status, 401);
+
+    story.phase("a user by their e-mail address, in any case, if the issuer has verified it");
+    only_verified_addresses_identify_users(&cluster, &gateway, &second).await;
+
+    story.phase("Entra ID's and Auth0's ways to say that an address is unverified");
+    vendor_claims_verify_addresses(&cluster, &gateway, &second).await;
+
+    story.phase("a name that the user chose is no address, unless the issuer has verified it");
+    chosen_names_must_match_the_verified_address(&cluster, &gateway, &second).await;
+
+    story.phase("an application, though its own key was revoked");
+    tokens_identify_applications(&cluster, &gateway, &second).await;
+}
+
+async fn ask_with_token(gateway: &Gateway, token: &str) -> Answered {
+    asked(gateway, Asked { authorization: Some(token), ..CALL }).await
+}
+
+async fn wait_for_status(gateway: &Gateway, what: &str, token: &str, status: u16) {
+    // Asks by HTTP only, since the answer may change between two questions.
+    until(what, BOUND, async || {
+        match gateway.nginx(Asked { authorization: Some(token), ..CALL }).await? {
+            answer if answer.status == status => Ok(()),
+            answer => Err(format!("{answer:?}")),
+        }
+    })
+    .await;
+    assert_eq!(ask_with_token(gateway, token).await.status, status, "{what}");
+}
+
+async fn failed_fetches_keep_the_last_keys(
+    gateway: &Gateway,
+    publisher: &Publisher,
+    identity: &Identity,
+) {
     for says in [Says::Nothing, Says::Rubbish, Says::Elsewhere] {
         publisher.says(says, None);
         let before = publisher.asked();
         let unknown = Identity::new("https://login.example/", &format!("{says:?}"));
-        becomes("a key that isn't published", &unknown.bearer(600, till("t1")), 401).await;
+        wait_for_status(
+            gateway,
+            "a key that isn't published",
+            &unknown.bearer(600, till("t1")),
+            401,
+        )
+        .await;
         until("the address to be asked again", BOUND, async || {
             // One protocol only: the status changes from 401 to 503 when the next fetch starts.
             let token = unknown.bearer(600, till("t1"));
-            gateway.nginx(Asked { authorization: Some(&token), ..call }).await?;
+            gateway.nginx(Asked { authorization: Some(&token), ..CALL }).await?;
             if publisher.asked() > before {
                 Ok(())
             } else {
@@ -709,34 +856,39 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
             }
         })
         .await;
-        assert_eq!(of(&second.bearer(600, till("t1"))).await.status, 200, "{says:?}");
+        assert_eq!(
+            ask_with_token(gateway, &identity.bearer(600, till("t1"))).await.status,
+            200,
+            "{says:?}"
+        );
     }
     assert_eq!(publisher.followed(), 0, "nobody is followed elsewhere");
+}
 
-    story.phase("a node that starts meanwhile goes on with them");
-    publisher.says(Says::Nothing, None);
-    cluster.stop(1);
-    cluster.start_node(1).await;
-    becomes("the node to have the last good keys", &second.bearer(600, till("t1")), 200).await;
+/// Makes the issuer trust only the key of `identity`, and take the subject from other claims.
+async fn set_token_subject(cluster: &Cluster, identity: &Identity, subject: TokenSubject) {
+    let issuer = Issuer { subject, ..till_issuer(KeySource::Fixed(vec![identity.public()])) };
+    changed(cluster, &put_issuer(issuer)).await;
+}
 
-    story.phase("the host is no longer allowed");
-    changed(&cluster, &platform(2, &[])).await;
-    assert_eq!(of(&second.bearer(600, till("t1"))).await.status, 401);
+async fn only_verified_addresses_identify_users(
+    cluster: &Cluster,
+    gateway: &Gateway,
+    identity: &Identity,
+) {
+    set_token_subject(cluster, identity, TokenSubject::User("email".into())).await;
+    let with_claims = async |claims| ask_with_token(gateway, &identity.bearer(600, claims)).await;
 
-    story.phase("a user by their e-mail address, in any case, if the issuer has verified it");
-    let mail = Issuer { subject: TokenSubject::User("email".into()), ..mailing(&second) };
-    changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: mail }).await;
-    let by_mail = async |claims: Value| of(&second.bearer(600, claims)).await;
-    assert_eq!(by_mail(json!({"email": "bob@acme.example"})).await.status, 401);
+    assert_eq!(with_claims(json!({"email": "bob@acme.example"})).await.status, 401);
     assert_eq!(
-        by_mail(json!({"email": "bob@ACME.example", "email_verified": true}))
+        with_claims(json!({"email": "bob@ACME.example", "email_verified": true}))
             .await
             .subject
             .as_deref(),
         Some("user:bob")
     );
     assert_eq!(
-        by_mail(json!({"email": "bob@acme.example", "email_verified": "true"}))
+        with_claims(json!({"email": "bob@acme.example", "email_verified": "true"}))
             .await
             .subject
             .as_deref(),
@@ -744,52 +896,57 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     );
     for unverified in [json!(false), json!("False"), json!(0), json!(null)] {
         assert_eq!(
-            by_mail(json!({"email": "bob@acme.example", "email_verified": unverified}))
+            with_claims(json!({"email": "bob@acme.example", "email_verified": unverified}))
                 .await
                 .status,
             401,
             "{unverified}"
         );
     }
+
     assert_eq!(
-        by_mail(json!({"email": "bob", "email_verified": true})).await.status,
+        with_claims(json!({"email": "bob", "email_verified": true})).await.status,
         401,
         "an id that was typed in as an address"
     );
     assert_eq!(
-        by_mail(json!({"email": "eve@acme.example", "email_verified": true})).await.status,
+        with_claims(json!({"email": "eve@acme.example", "email_verified": true})).await.status,
         401
     );
     assert_eq!(
-        by_mail(json!({"email": "\u{ff42}ob@acme.example", "email_verified": true})).await.status,
+        with_claims(json!({"email": "\u{ff42}ob@acme.example", "email_verified": true}))
+            .await
+            .status,
         401,
         "an address that only looks the same"
     );
-    assert_eq!(by_mail(json!({"sub": "bob"})).await.status, 401);
+    assert_eq!(with_claims(json!({"sub": "bob"})).await.status, 401);
+
     let bound = json!({"email": "bob@acme.example", "cnf": {"jkt": "k"}, "email_verified": true});
     assert_eq!(
-        by_mail(bound).await.status,
+        with_claims(bound).await.status,
         401,
         "a token that counts only together with its holder's key"
     );
+}
 
-    story.phase("Entra ID's and Auth0's ways to say that an address is unverified");
+async fn vendor_claims_verify_addresses(cluster: &Cluster, gateway: &Gateway, identity: &Identity) {
+    let with_claims = async |claims| ask_with_token(gateway, &identity.bearer(600, claims)).await;
     for verified in [json!(false), json!("0"), json!(null)] {
         assert_eq!(
-            by_mail(json!({"email": "bob@acme.example", "xms_edov": verified})).await.status,
+            with_claims(json!({"email": "bob@acme.example", "xms_edov": verified})).await.status,
             401,
             "{verified}"
         );
     }
     for verified in [json!(true), json!("1")] {
-        let answer = by_mail(json!({"email": "bob@acme.example", "xms_edov": verified})).await;
+        let answer = with_claims(json!({"email": "bob@acme.example", "xms_edov": verified})).await;
         assert_eq!(answer.subject.as_deref(), Some("user:bob"), "{verified}");
     }
-    let namespaced =
-        Issuer { subject: TokenSubject::User("https://shop/email".into()), ..mailing(&second) };
-    changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: namespaced }).await;
+
+    set_token_subject(cluster, identity, TokenSubject::User("https://shop/email".into())).await;
     let by_namespaced = async |address: &str, verified: bool| {
-        by_mail(json!({"https://shop/email": address, "https://shop/email_verified": verified}))
+        with_claims(json!({"https://shop/email": address, "https://shop/email_verified": verified}))
             .await
     };
     assert_eq!(by_namespaced("bob@acme.example", true).await.subject.as_deref(), Some("user:bob"));
@@ -799,21 +956,29 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
         401,
         "an ID that was entered as an address"
     );
+}
 
-    story.phase(
-        "a name that its user has chosen is no address, unless the issuer says that it is theirs",
-    );
-    let named =
-        Issuer { subject: TokenSubject::User("preferred_username".into()), ..mailing(&second) };
-    changed(&cluster, &Command::PutIssuer { org: code(ORG), issuer: named }).await;
+async fn chosen_names_must_match_the_verified_address(
+    cluster: &Cluster,
+    gateway: &Gateway,
+    identity: &Identity,
+) {
+    set_token_subject(cluster, identity, TokenSubject::User("preferred_username".into())).await;
     let by_name = async |email: &str| {
-        by_mail(json!({"preferred_username": "bob@acme.example", "email": email, "email_verified": true})).await
+        let claims = json!({
+            "preferred_username": "bob@acme.example",
+            "email": email,
+            "email_verified": true,
+        });
+        ask_with_token(gateway, &identity.bearer(600, claims)).await
     };
+
     assert_eq!(by_name("eve@acme.example").await.status, 401);
     assert_eq!(by_name("bob@acme.example").await.subject.as_deref(), Some("user:bob"));
+}
 
-    story.phase("an application, though its own key was revoked");
-    let client = Issuer { subject: TokenSubject::Application("azp".into()), ..mailing(&second) };
+async fn tokens_identify_applications(cluster: &Cluster, gateway: &Gateway, identity: &Identity) {
+    set_token_subject(cluster, identity, TokenSubject::Application("azp".into())).await;
     let key = NewKey { id: code("lost"), secret: Secret::TokenHash([6; 32]), lasts_ms: None };
     let register = Command::RegisterApplication {
         org: code(ORG),
@@ -827,24 +992,14 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
         external: false,
         key: Some(key),
     };
-    for command in [
-        Command::PutIssuer { org: code(ORG), issuer: client },
-        register,
-        Command::RevokeCredential { id: code("lost") },
-    ] {
-        changed(&cluster, &command).await;
-    }
-    let answer = of(&second.bearer(600, json!({"azp": "erp"}))).await;
-    assert_eq!((answer.status, answer.subject.as_deref()), (200, Some("application:erp")));
-    let person = of(&second.bearer(600, json!({"azp": "erp", "sub": "bob"}))).await;
-    assert_eq!(person.status, 401, "somebody who signed in through the application isn't it");
-}
+    changed(cluster, &register).await;
+    changed(cluster, &Command::RevokeCredential { id: code("lost") }).await;
 
-fn mailing(identity: &Identity) -> Issuer {
-    match issuer(KeySource::Fixed(vec![identity.public()])) {
-        Command::PutIssuer { issuer, .. } => issuer,
-        other => panic!("{}", other.name()),
-    }
+    let answer = ask_with_token(gateway, &identity.bearer(600, json!({"azp": "erp"}))).await;
+    assert_eq!((answer.status, answer.subject.as_deref()), (200, Some("application:erp")));
+    let person =
+        ask_with_token(gateway, &identity.bearer(600, json!({"azp": "erp", "sub": "bob"}))).await;
+    assert_eq!(person.status, 401, "somebody who signed in through the application isn't it");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -220,6 +220,8 @@ async fn api(port: u16) {
 
 /// An address that callers claim to call from.
 const ELSEWHERE: &str = "192.0.2.7";
+/// The only one of the [`forwarded_headers`] that the API may get for a call of the till.
+const GENUINE_HEADERS: [&str; 1] = ["x-bailiwick-subject: till:s1/t1"];
 
 /// What the API is told about the caller: the headers that it may take for Bailiwick's, those that
 /// change what was called, and those that have the address [`ELSEWHERE`].
@@ -269,7 +271,7 @@ fn leniently(path: &str) -> String {
     segments.join("/")
 }
 
-/// Starts the gateway `program`, and holds it to what is promised of all of them.
+/// Starts the gateway `program`, and checks what is promised of every gateway.
 async fn check_gateway(program: &str, arguments: &[&str]) {
     let story = Story::begin();
     if Program::new(program)
@@ -281,6 +283,7 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     {
         return story.skipped(&format!("{program} is not installed: run scripts/test"));
     }
+
     let cluster = Cluster::start(logging_nodes()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
@@ -288,6 +291,7 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     changed(&cluster, &issuer(KeySource::Fixed(vec![identity.public()]))).await;
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
+
     let (folder, [port, api_port]) = configured(
         &cluster,
         Path::new(program).file_name().and_then(|name| name.to_str()).expect("a name"),
@@ -298,22 +302,58 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     let gateway = Proxy::start(command, &key, folder, port);
     let good = identity.bearer(600, till("t1"));
     let token = ("Authorization", good.as_str());
-    let answers = async |status: u16| {
-        until(&format!("{program} to answer {status}"), BOUND, async || {
-            match gateway.call("GET", CUSTOMER, &[token]).await? {
-                (seen, _body) if seen == status => Ok(()),
-                other => Err(format!("{other:?}")),
-            }
-        })
-        .await;
-    };
-    answers(200).await;
+    wait_for_status(&gateway, token, 200).await;
 
     story.phase("a call's IDs reach the decision log");
     gateway.assert_ids_are_logged(&cluster, &good).await;
 
-    story.phase("callers make up what only the gateway may say");
-    let truth = ["x-bailiwick-subject: till:s1/t1"];
+    story.phase("callers forge what only the gateway may send");
+    forged_headers_do_not_reach_the_api(&gateway, token).await;
+    forged_identities_are_refused(&gateway).await;
+
+    if program != "traefik" {
+        story.phase("a caller's own key goes no further than the gateway");
+        caller_keys_are_stripped(&cluster, &gateway, &good).await;
+    }
+
+    story.phase("paths that the API may read differently from Bailiwick");
+    ambiguous_paths_reach_no_other_endpoint(&gateway, token).await;
+
+    story.phase("a node is killed: the others answer");
+    let leader = cluster.leader().await;
+    let (killed, last) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
+    cluster.node(killed).process.kill();
+    for _ in 0..20 {
+        Proxy::seen(gateway.call("GET", CUSTOMER, &[token]).await, 200, CUSTOMER);
+    }
+
+    story.phase("the majority is gone: no call is decided, and none is let through");
+    cluster.node(last).process.kill();
+    wait_for_status(&gateway, token, 503).await;
+    cluster.node(leader).process.kill();
+    wait_for_status(&gateway, token, 503).await;
+
+    story.phase("a node returns with `serve_stale_ms`: the API learns the age of the policy");
+    cluster.node(leader).process.set_env("BAILIWICK_SERVE_STALE_MS", Some("3600000"));
+    cluster.start_node(leader).await;
+    wait_for_status(&gateway, token, 200).await;
+    api_learns_the_true_staleness(&gateway, token).await;
+}
+
+/// The name and the value of an HTTP header.
+type Header<'a> = (&'a str, &'a str);
+
+async fn wait_for_status(gateway: &Proxy, token: Header<'_>, status: u16) {
+    until(&format!("the gateway to answer {status}"), BOUND, async || {
+        match gateway.call("GET", CUSTOMER, &[token]).await? {
+            (seen, _body) if seen == status => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await;
+}
+
+async fn forged_headers_do_not_reach_the_api(gateway: &Proxy, token: Header<'_>) {
     let made_up = [
         ("X-Bailiwick-Subject", "user:ada"),
         ("X-Bailiwick-Obligations", "made-up"),
@@ -342,7 +382,7 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     for header in made_up {
         let (status, body) = gateway.decided("GET", CUSTOMER, &[token, header]).await;
         assert!(
-            status == 400 || (status == 200 && forwarded_headers(&body) == truth),
+            status == 400 || (status == 200 && forwarded_headers(&body) == GENUINE_HEADERS),
             "{header:?}: {status} {body}"
         );
         let (status, body) = gateway.decided("DELETE", CUSTOMER, &[token, header]).await;
@@ -356,13 +396,17 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
             "{header:?}: {status} {body}"
         );
     }
+
     let tunnel = gateway
         .decided("GET", CUSTOMER, &[token, ("Connection", "Upgrade"), ("Upgrade", "h2c")])
         .await;
     assert!(
-        tunnel.0 == 400 || (tunnel.0 == 200 && forwarded_headers(&tunnel.1) == truth),
+        tunnel.0 == 400 || (tunnel.0 == 200 && forwarded_headers(&tunnel.1) == GENUINE_HEADERS),
         "{tunnel:?}"
     );
+}
+
+async fn forged_identities_are_refused(gateway: &Proxy) {
     let forged = Identity::new("https://login.example/", "k1").bearer(600, till("t1"));
     Proxy::seen(
         Ok(gateway.decided("GET", CUSTOMER, &[("Authorization", &forged)]).await),
@@ -376,32 +420,28 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
         401,
         "caller_unknown",
     );
+}
 
-    if program != "traefik" {
-        story.phase("a caller's own key goes no further than the gateway");
-        let owner = credential(
-            &cluster,
-            "ada-laptop",
-            CredentialKind::User { org: code(ORG), user: code("ada") },
-        )
+async fn caller_keys_are_stripped(cluster: &Cluster, gateway: &Proxy, good: &str) {
+    let owner = credential(
+        cluster,
+        "ada-laptop",
+        CredentialKind::User { org: code(ORG), user: code("ada") },
+    )
+    .await;
+    let (status, body) = gateway
+        .decided("GET", CUSTOMER, &[("Authorization", &format!("Bearer {}", owner.reveal()))])
         .await;
-        let (status, body) = gateway
-            .decided("GET", CUSTOMER, &[("Authorization", &format!("Bearer {}", owner.reveal()))])
-            .await;
-        assert!(
-            status == 200
-                && body.contains("x-bailiwick-subject: user:ada")
-                && !body.contains("bw_"),
-            "{status} {body}"
-        );
-        let (_, body) = gateway.decided("GET", CUSTOMER, &[token]).await;
-        assert!(
-            body.contains(&good),
-            "a token of an identity provider is for the API, too: {body}"
-        );
-    }
+    assert!(
+        status == 200 && body.contains("x-bailiwick-subject: user:ada") && !body.contains("bw_"),
+        "{status} {body}"
+    );
 
-    story.phase("paths that an API may take for others than were judged");
+    let (_, body) = gateway.decided("GET", CUSTOMER, &[("Authorization", good)]).await;
+    assert!(body.contains(good), "a token of an identity provider is for the API, too: {body}");
+}
+
+async fn ambiguous_paths_reach_no_other_endpoint(gateway: &Proxy, token: Header<'_>) {
     let plain =
         ["/v2/customers/4%32", "/v2/customers/42?x=/../../tasks", "/v2/customers/42?x=%2e%2e"];
     let crooked = [
@@ -420,6 +460,7 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
         "/v2//tasks/../customers/42",
         "/v2/customers/42/.",
     ];
+
     for path in plain.iter().chain(&crooked) {
         let (status, body) = gateway.decided("GET", path, &[token]).await;
         let got = body
@@ -433,25 +474,9 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
             "{path}: {status} {body}"
         );
     }
+}
 
-    story.phase("a node is killed: the others answer");
-    let leader = cluster.leader().await;
-    let (killed, last) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
-    cluster.node(killed).process.kill();
-    for _ in 0..20 {
-        Proxy::seen(gateway.call("GET", CUSTOMER, &[token]).await, 200, CUSTOMER);
-    }
-
-    story.phase("the majority is gone: nobody can tell, and nobody is let through");
-    cluster.node(last).process.kill();
-    answers(503).await;
-    cluster.node(leader).process.kill();
-    answers(503).await;
-
-    story.phase("a node returns with `serve_stale_ms`: the API learns the age of the policy");
-    cluster.node(leader).process.set_env("BAILIWICK_SERVE_STALE_MS", Some("3600000"));
-    cluster.start_node(leader).await;
-    answers(200).await;
+async fn api_learns_the_true_staleness(gateway: &Proxy, token: Header<'_>) {
     let forged = [token, ("X-Bailiwick-Stale", "0")];
     let (_, body) = gateway.call("GET", CUSTOMER, &forged).await.expect("an answer");
     let ages = body.lines().filter_map(|line| line.strip_prefix("x-bailiwick-stale: "));
