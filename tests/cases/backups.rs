@@ -38,37 +38,19 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 64).await;
-    let stores = seed::codes(64);
-    let file = |name: &str| cluster.folder().join(name);
-    let (cli, node_cli) = (cluster.cli(ORG), cluster.node_cli());
 
-    story.phase("a backup under load has all that was acknowledged before, and is whole");
-    let stream = Stream::start(ORG, stores.chunks(16), &[Route::Client(cluster.client())]);
-    stream.acknowledged(50).await;
-    let (_, before) = cluster.node(2).caller.change(&seed::org("before")).await;
-    let busy = cli.expect(0, &["cluster", "backup", &text(&file("busy")), "--json"]);
-    stream.acknowledged(20).await;
-    stream.end().await;
-    assert!(busy.field("revision").as_u64() >= Some(before.0), "{busy}");
-    node_cli.expect(0, &["backup", "verify", &text(&file("busy"))]);
+    story.phase("a backup under load is complete, and has all that was acknowledged before");
+    back_up_under_load(&cluster).await;
 
-    story.phase("a quiet one has the content of the cluster");
+    story.phase("a backup of an idle cluster has the cluster's content");
     let (revision, content, _) = cluster.equal().await;
-    let quiet = cli.expect(0, &["cluster", "backup", &text(&file("quiet"))]);
-    let verified = node_cli.expect(0, &["backup", "verify", &text(&file("quiet"))]);
-    assert!(
-        verified.stdout.contains(&format!("revision {revision}, content {content}")),
-        "{verified}"
-    );
-    assert_eq!(quiet.stdout.lines().last(), verified.stdout.lines().last(), "the same SHA-256");
+    back_up_while_idle(&cluster, revision, &content);
     let (lost, last) = cluster.node(1).caller.change(&seed::org("lost")).await;
 
     story.phase("a backup of what a killed node has on its disk has all that was acknowledged");
     cluster.reached(last).await;
     cluster.nodes().iter().for_each(|node| node.process.kill());
-    node_cli
-        .expect(0, &["backup", "create", &text(&file("left")), "--data", &text(&cluster.data(2))]);
-    let verified = node_cli.expect(0, &["backup", "verify", &text(&file("left"))]);
+    let verified = back_up_from_disk(&cluster, "left");
     assert!(verified.stdout.contains(&format!("revision {last},")), "{verified}");
 
     story.phase("every node's data is lost");
@@ -76,48 +58,11 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
         std::fs::remove_dir_all(cluster.data(node.id)).expect("removed");
     }
 
-    story.phase(
-        "what isn't a whole backup, or not for this node, is refused, and leaves an empty folder",
-    );
-    let restore = |name: &str, node: u64| {
-        node_cli.run(&[
-            "backup",
-            "restore",
-            &text(&file(name)),
-            "--config",
-            &text(&cluster.config(node)),
-        ])
-    };
-    let whole = std::fs::read(file("quiet")).expect("a backup");
-    let mut rotten = whole.clone();
-    rotten[whole.len() / 2] ^= 1;
-    std::fs::write(file("cut"), &whole[..whole.len() - 9]).expect("written");
-    std::fs::write(file("rotten"), rotten).expect("written");
-    std::fs::write(file("foreign"), "org: acme\nthis is no backup\n").expect("written");
-    for (name, node, why) in [
-        ("cut", 1, "truncated"),
-        ("rotten", 1, "checksum"),
-        ("foreign", 1, "not a snapshot file"),
-        ("quiet", 2, "restore on node 1"),
-    ] {
-        let refused = restore(name, node);
-        assert!(refused.code == 1 && refused.stderr.contains(why), "{name}: {refused}");
-        assert!(
-            !cluster.data(node).join("identity").exists()
-                && !cluster.data(node).join("raft").exists(),
-            "{name}"
-        );
-    }
+    story.phase("a damaged backup, or one for another node, is refused and leaves no data");
+    invalid_restores_are_refused(&cluster);
 
     story.phase("restored on node 1, all nodes come up as one cluster with the backup's content");
-    let restored = restore("quiet", 1);
-    assert_eq!(restored.code, 0, "{restored}");
-    let twice = restore("quiet", 1);
-    assert!(twice.code == 1 && twice.stderr.contains("already contains a node's data"), "{twice}");
-    for node in [3, 2, 1] {
-        cluster.start_node(node).await;
-    }
-    cluster.fresh().await;
+    restore_and_start(&cluster).await;
     let (now, same, _) = cluster.equal().await;
     assert_eq!(
         (now.0, same),
@@ -125,17 +70,116 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
         "its own entry in the audit is all that came"
     );
 
-    story.phase("receipts of before are refused, and a watcher of before is told to read again");
-    for node in 1..=3 {
-        let told = told_of(&cluster, node, &lost).await;
+    story.phase("older receipts are refused, and an older watcher must read again");
+    older_receipts_are_refused(&cluster, &lost).await;
+    assert_eq!(last, now, "the new cluster has as many changes as the watcher has seen");
+    older_watchers_must_read_again(&cluster, lost, now).await;
+
+    story.phase("it accepts changes, and each node's audit chain is intact");
+    let changed = change_and_verify_audit_logs(&cluster).await;
+
+    story.phase("a stopped node's data makes a backup too");
+    let verified = back_up_from_disk(&cluster, "stopped");
+    assert!(verified.stdout.contains(&format!("revision {changed}")), "{verified}");
+}
+
+/// The path of the backup file with this name.
+fn backup_path(cluster: &Cluster, name: &str) -> String {
+    text(&cluster.folder().join(name))
+}
+
+fn verify(cluster: &Cluster, name: &str) -> Ran {
+    cluster.node_cli().expect(0, &["backup", "verify", &backup_path(cluster, name)])
+}
+
+fn restore(cluster: &Cluster, name: &str, node: u64) -> Ran {
+    let config = text(&cluster.config(node));
+    cluster.node_cli().run(&["backup", "restore", &backup_path(cluster, name), "--config", &config])
+}
+
+/// Backs up the data directory of node 2, which must not run. Returns the output of `verify`.
+fn back_up_from_disk(cluster: &Cluster, name: &str) -> Ran {
+    let path = backup_path(cluster, name);
+    cluster.node_cli().expect(0, &["backup", "create", &path, "--data", &text(&cluster.data(2))]);
+    verify(cluster, name)
+}
+
+async fn back_up_under_load(cluster: &Cluster) {
+    let stores = seed::codes(64);
+    let stream = Stream::start(ORG, stores.chunks(16), &[Route::Client(cluster.client())]);
+    stream.acknowledged(50).await;
+    let (_, before) = cluster.node(2).caller.change(&seed::org("before")).await;
+    let busy =
+        cluster.cli(ORG).expect(0, &["cluster", "backup", &backup_path(cluster, "busy"), "--json"]);
+    stream.acknowledged(20).await;
+    stream.end().await;
+
+    assert!(busy.field("revision").as_u64() >= Some(before.0), "{busy}");
+    verify(cluster, "busy");
+}
+
+/// Writes the backup `quiet`, which the later steps restore.
+fn back_up_while_idle(cluster: &Cluster, revision: Revision, content: &str) {
+    let quiet = cluster.cli(ORG).expect(0, &["cluster", "backup", &backup_path(cluster, "quiet")]);
+    let verified = verify(cluster, "quiet");
+    assert!(
+        verified.stdout.contains(&format!("revision {revision}, content {content}")),
+        "{verified}"
+    );
+    assert_eq!(quiet.stdout.lines().last(), verified.stdout.lines().last(), "the same SHA-256");
+}
+
+fn invalid_restores_are_refused(cluster: &Cluster) {
+    let file = |name: &str| cluster.folder().join(name);
+    let whole = std::fs::read(file("quiet")).expect("a backup");
+    let mut rotten = whole.clone();
+    rotten[whole.len() / 2] ^= 1;
+    std::fs::write(file("cut"), &whole[..whole.len() - 9]).expect("written");
+    std::fs::write(file("rotten"), rotten).expect("written");
+    std::fs::write(file("foreign"), "org: acme\nthis is no backup\n").expect("written");
+
+    for (name, node, why) in [
+        ("cut", 1, "truncated"),
+        ("rotten", 1, "checksum"),
+        ("foreign", 1, "not a snapshot file"),
+        ("quiet", 2, "restore on node 1"),
+    ] {
+        let refused = restore(cluster, name, node);
+        assert!(refused.code == 1 && refused.stderr.contains(why), "{name}: {refused}");
         assert!(
-            told.contains(ApiError::BAD_REQUEST)
-                && told.contains("issued before the cluster was restored"),
-            "{told}"
+            !cluster.data(node).join("identity").exists()
+                && !cluster.data(node).join("raft").exists(),
+            "{name}"
         );
     }
-    assert_eq!(last, now, "the new cluster has as many changes as the watcher has seen");
-    for (from, receipt) in [(Revision(last.0 + 1), None), (last, Some(lost))] {
+}
+
+async fn restore_and_start(cluster: &Cluster) {
+    let restored = restore(cluster, "quiet", 1);
+    assert_eq!(restored.code, 0, "{restored}");
+    let twice = restore(cluster, "quiet", 1);
+    assert!(twice.code == 1 && twice.stderr.contains("already contains a node's data"), "{twice}");
+
+    for node in [3, 2, 1] {
+        cluster.start_node(node).await;
+    }
+    cluster.fresh().await;
+}
+
+async fn older_receipts_are_refused(cluster: &Cluster, lost: &Receipt) {
+    for node in 1..=3 {
+        let error = told_of(cluster, node, lost).await;
+        assert!(
+            error.contains(ApiError::BAD_REQUEST)
+                && error.contains("issued before the cluster was restored"),
+            "{error}"
+        );
+    }
+}
+
+/// The receipt `lost` is of the old cluster, and has the same revision as the restored one, `now`.
+async fn older_watchers_must_read_again(cluster: &Cluster, lost: Receipt, now: Revision) {
+    for (from, receipt) in [(Revision(now.0 + 1), None), (now, Some(lost))] {
         let watch = WatchRequest {
             from: Some(from),
             receipt,
@@ -148,26 +192,23 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
             Some(now)
         );
     }
+}
 
-    story.phase("it takes changes, and the chain of each audit is whole");
+/// Leaves every node stopped, and returns the revision of the change.
+async fn change_and_verify_audit_logs(cluster: &Cluster) -> Revision {
     let (receipt, changed) =
         cluster.node(3).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     cluster.reached(changed).await;
-    assert_eq!(told_of(&cluster, 2, &receipt).await, "permit_group");
+    assert_eq!(told_of(cluster, 2, &receipt).await, "permit_group");
+
     for node in 1..=3 {
         cluster.stop(node);
-        let verified =
-            node_cli.expect(0, &["audit", "verify", "--data", &text(&cluster.data(node))]);
+        let verified = cluster
+            .node_cli()
+            .expect(0, &["audit", "verify", "--data", &text(&cluster.data(node))]);
         assert!(verified.stdout.contains(&format!("revisions 1 to {changed}")), "{verified}");
     }
-
-    story.phase("a stopped node's data makes a backup too");
-    node_cli.expect(
-        0,
-        &["backup", "create", &text(&file("stopped")), "--data", &text(&cluster.data(2))],
-    );
-    let verified = node_cli.expect(0, &["backup", "verify", &text(&file("stopped"))]);
-    assert!(verified.stdout.contains(&format!("revision {changed}")), "{verified}");
+    changed
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -314,6 +355,20 @@ async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
 
     story.phase("it finds out, answers nothing, and everybody can see why");
     cluster.start_node(wrong).await;
+    wait_for_divergence_alarm(&cluster, leader, wrong).await;
+    diverged_node_answers_nothing(&cluster, leader, wrong, status.revision).await;
+
+    story.phase("it still knows when it starts again, and only one other is there");
+    divergence_survives_a_restart(&cluster, leader, wrong).await;
+
+    story.phase("it doesn't lead, whoever else goes");
+    diverged_node_does_not_lead(&cluster, leader, wrong).await;
+
+    story.phase("its state can become neither a backup nor a new cluster");
+    diverged_state_cannot_be_reused(&cluster, wrong);
+}
+
+async fn wait_for_divergence_alarm(cluster: &Cluster, leader: u64, wrong: u64) {
     until("an alarm", Duration::from_secs(70), async || {
         let seen = cluster
             .node(leader)
@@ -327,27 +382,36 @@ async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
             .filter(|node| node.id == wrong)
             .flat_map(|node| node.alarms)
             .collect();
-        let told = alarms.iter().any(|alarm| {
+        let has_alarm = alarms.iter().any(|alarm| {
             alarm.starts_with("state diverged: ")
                 && alarm.contains(&format!("cluster remove {wrong}"))
         });
-        if told { Ok(()) } else { Err(format!("{alarms:?}")) }
+        if has_alarm { Ok(()) } else { Err(format!("{alarms:?}")) }
     })
     .await;
-    let ask = async |node: u64, at: At| {
-        cluster
-            .node(node)
-            .caller
-            .check(check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", at))
-            .await
-            .expect("an answer")
-            .reason
-    };
-    let revision = status.revision;
+}
+
+async fn reason_at(cluster: &Cluster, node: u64, at: At) -> String {
+    cluster
+        .node(node)
+        .caller
+        .check(check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", at))
+        .await
+        .expect("an answer")
+        .reason
+}
+
+async fn diverged_node_answers_nothing(
+    cluster: &Cluster,
+    leader: u64,
+    wrong: u64,
+    revision: Revision,
+) {
     for at in [At::Local, At::Linearizable, At::AtExactly(revision), At::MaxStaleness(5_000)] {
-        assert_eq!(ask(wrong, at.clone()).await, "state_unavailable", "{at:?}");
-        assert_eq!(ask(leader, at).await, "permit_group");
+        assert_eq!(reason_at(cluster, wrong, at.clone()).await, "state_unavailable", "{at:?}");
+        assert_eq!(reason_at(cluster, leader, at).await, "permit_group");
     }
+
     let refused = cluster
         .node(wrong)
         .caller
@@ -355,8 +419,9 @@ async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
         .await
         .expect_err("no answer");
     assert_eq!(refused.code(), Some(ApiError::UNAVAILABLE), "{refused}");
+}
 
-    story.phase("it still knows when it starts again, and only one other is there");
+async fn divergence_survives_a_restart(cluster: &Cluster, leader: u64, wrong: u64) {
     let third = cluster
         .others(leader)
         .iter()
@@ -366,10 +431,11 @@ async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
     cluster.stop(third);
     cluster.stop(wrong);
     cluster.start_node(wrong).await;
+
     until("it hears the leader", BOUND, async || {
         let status =
             cluster.node(wrong).caller.status(false).await.map_err(|why| why.to_string())?;
-        assert_eq!(ask(wrong, At::Local).await, "state_unavailable");
+        assert_eq!(reason_at(cluster, wrong, At::Local).await, "state_unavailable");
         if status.staleness_ms.is_some_and(|ms| ms < 1_000) {
             Ok(())
         } else {
@@ -377,10 +443,12 @@ async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
         }
     })
     .await;
-    assert_eq!(ask(wrong, At::Local).await, "state_unavailable");
-    cluster.start_node(third).await;
+    assert_eq!(reason_at(cluster, wrong, At::Local).await, "state_unavailable");
 
-    story.phase("it doesn't lead, whoever else goes");
+    cluster.start_node(third).await;
+}
+
+async fn diverged_node_does_not_lead(cluster: &Cluster, leader: u64, wrong: u64) {
     cluster.stop(leader);
     until("another leads", BOUND, async || {
         let others = cluster.others(leader);
@@ -395,21 +463,23 @@ async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
         }
     })
     .await;
+}
 
-    story.phase("nothing goes on from its state");
+fn diverged_state_cannot_be_reused(cluster: &Cluster, wrong: u64) {
     cluster.stop(wrong);
-    let (data, config) = (text(&cluster.data(wrong)), text(&cluster.config(wrong)));
+    let data = text(&cluster.data(wrong));
+    let config = text(&cluster.config(wrong));
     for command in [
         ["backup", "create", "wrong.backup", "--data", &data].as_slice(),
         &["force-new-cluster", "--config", &config, "--confirm", "tests"],
     ] {
-        let told = cluster.node_cli().run(command);
+        let ran = cluster.node_cli().run(command);
         assert!(
-            told.code == 1
-                && told
+            ran.code == 1
+                && ran
                     .stderr
                     .contains("has diverged from the cluster's: use another surviving node"),
-            "{told:?}"
+            "{ran:?}"
         );
     }
 }

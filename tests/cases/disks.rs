@@ -28,24 +28,40 @@ async fn full_disks_end_no_node() {
 
     story.phase("it is full, and a snapshot is due");
     (1..=3).for_each(|node| cluster.disk(node).fill(15));
-    until("each node tells that it has no room for a snapshot", BOUND, async || {
+    full_disks_raise_an_alarm_and_refuse_growth(&cluster).await;
+    let before: Vec<u64> =
+        cluster.status(false).await.iter().map(|status| status.snapshot).collect();
+
+    story.phase("the fuller the disks are, the less is accepted, and no node exits");
+    smaller_and_more_urgent_changes_are_accepted_longer(&story, &cluster).await;
+    assert!(cluster.nodes().iter().all(|node| node.process.ended().is_none()));
+
+    story.phase("there is room again");
+    cluster.disk(3).empty();
+    snapshots_and_growth_resume(&cluster, &before).await;
+    cluster.equal().await;
+}
+
+async fn full_disks_raise_an_alarm_and_refuse_growth(cluster: &Cluster) {
+    until("each node reports that it has no room for a snapshot", BOUND, async || {
         for group in ["Admin", "Instore"] {
             cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some(group))).await;
         }
         let all = cluster.status(false).await;
-        let told = |status: &NodeStatus| {
+        let has_alarm = |status: &NodeStatus| {
             status
                 .alarms
                 .iter()
                 .any(|alarm| alarm.contains("snapshot failed") && alarm.contains("MiB free"))
         };
-        if all.iter().all(told) {
+        if all.iter().all(has_alarm) {
             Ok(())
         } else {
             Err(format!("{:?}", all.iter().map(|status| &status.alarms).collect::<Vec<_>>()))
         }
     })
     .await;
+
     let refused = cluster
         .node(2)
         .caller
@@ -53,27 +69,24 @@ async fn full_disks_end_no_node() {
         .await
         .expect_err("a refusal");
     assert_eq!(refused.code(), Some(ApiError::DISK_FULL), "{refused}");
-    let before: Vec<u64> =
-        cluster.status(false).await.iter().map(|status| status.snapshot).collect();
+}
 
-    story.phase("the fuller it is, the less is taken, and no node ends");
-    let edits = StoreRow { name: Some(code("Again")), ..StoreRow::new(code("s1")) };
-    let large =
-        Command::PutStores { org: code(ORG), mode: PutMode::Edit, rows: vec![edits; 10_000] };
-    let (small, urgent) = (
-        seed::allocate(ORG, &["s1"], Some("Instore")),
-        Command::Suspend { target: seed::store_id(ORG, "s2") },
-    );
-    let taken = async |command: &Command| match cluster
-        .node(2)
-        .caller
-        .submit(request(new_id(), command))
-        .await
-    {
+/// Returns whether node 2 accepts a command, or refuses it because a disk is full.
+async fn is_accepted(cluster: &Cluster, command: &Command) -> Result<bool, String> {
+    match cluster.node(2).caller.submit(request(new_id(), command)).await {
         Err(why) if why.code() == Some(ApiError::DISK_FULL) => Ok(false),
         Err(why) => Err(why.to_string()),
         Ok(_) => Ok(true),
-    };
+    }
+}
+
+async fn smaller_and_more_urgent_changes_are_accepted_longer(story: &Story, cluster: &Cluster) {
+    let edits = StoreRow { name: Some(code("Again")), ..StoreRow::new(code("s1")) };
+    let large =
+        Command::PutStores { org: code(ORG), mode: PutMode::Edit, rows: vec![edits; 10_000] };
+    let small = seed::allocate(ORG, &["s1"], Some("Instore"));
+    let urgent = Command::Suspend { target: seed::store_id(ORG, "s2") };
+
     // 50, 12 and 6 MiB are the limits on this disk.
     for (free, expected) in
         [(15, [false, true, true]), (9, [false, false, true]), (4, [false, false, false])]
@@ -83,7 +96,11 @@ async fn full_disks_end_no_node() {
             cluster.disk(node).fill(free);
         });
         until(&format!("what is taken with {free} MiB free"), BOUND, async || {
-            let seen = [taken(&large).await?, taken(&small).await?, taken(&urgent).await?];
+            let seen = [
+                is_accepted(cluster, &large).await?,
+                is_accepted(cluster, &small).await?,
+                is_accepted(cluster, &urgent).await?,
+            ];
             if seen == expected { Ok(()) } else { Err(format!("large, small, urgent: {seen:?}")) }
         })
         .await;
@@ -92,30 +109,29 @@ async fn full_disks_end_no_node() {
     story.phase("a revocation needs only a quorum with space");
     (1..=2).for_each(|node| cluster.disk(node).empty());
     until("only the urgent change is taken", BOUND, async || {
-        let seen = [taken(&small).await?, taken(&urgent).await?];
+        let seen = [is_accepted(cluster, &small).await?, is_accepted(cluster, &urgent).await?];
         if seen == [false, true] { Ok(()) } else { Err(format!("small, urgent: {seen:?}")) }
     })
     .await;
-    assert!(cluster.nodes().iter().all(|node| node.process.ended().is_none()));
+}
 
-    story.phase("there is room again");
-    cluster.disk(3).empty();
+async fn snapshots_and_growth_resume(cluster: &Cluster, before: &[u64]) {
     until("each node has a new snapshot", BOUND, async || {
         let all = cluster.status(false).await;
-        let done = all.iter().zip(&before).all(|(status, before)| {
+        let done = all.iter().zip(before).all(|(status, before)| {
             status.snapshot > *before
                 && !status.alarms.iter().any(|alarm| alarm.contains("snapshot"))
         });
         if done { Ok(()) } else { Err(format!("{all:#?}")) }
     })
     .await;
+
     until("stores are taken again", BOUND, async || {
         let taken =
             cluster.node(2).caller.submit(request(new_id(), &seed::stores(ORG, ["new"]))).await;
         taken.map(drop).map_err(|why| why.to_string())
     })
     .await;
-    cluster.equal().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

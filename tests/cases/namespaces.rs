@@ -47,28 +47,13 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
         Settings { staleness_bound_ms: STALENESS_BOUND_MS, ..settings() },
     )
     .await;
-    let mut gone: Vec<Node> = Vec::new();
     let stores = seed::codes(WRITERS * STORES_EACH + 1);
     let base = seed::retailer(&cluster.node(1).caller, ORG, stores.len()).await;
     cluster.reached(base).await;
     let fourth = cluster.add_node();
-    let (peer, client) =
-        (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
-    let command = format!("bailiwick cluster add {fourth} --peer {peer} --client {client}");
-    until("the fourth says what adds it", BOUND, async || {
-        let log = cluster.node(fourth).process.log_text();
-        if log.contains(&command) { Ok(()) } else { Err(log) }
-    })
-    .await;
-    let unready = cluster
-        .node(fourth)
-        .caller
-        .status(false)
-        .await
-        .expect_err("a node that is no member lets nobody in");
-    story.note(&format!("node {fourth}, before it is added: {unready}"));
+    new_node_waits_to_be_added(&story, cluster.node(fourth)).await;
 
-    // Stores but the first, whose till is asked about.
+    // The stream writes to every store but the first, whose till the checks ask about.
     let stream =
         Stream::start(ORG, stores[1..].chunks(STORES_EACH), &[Route::Client(cluster.client())]);
     let mut checks: Vec<CheckLoop> =
@@ -79,79 +64,32 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     refusals(&cluster).await;
 
     story.phase("a fourth comes as a learner, by way of a follower");
-    let leader = cluster.leader().await;
-    let follower = cluster.others(leader)[0].client_addr.clone();
-    let added = cluster.cli(ORG).at(&[follower]).expect(
-        0,
-        &["cluster", "add", "4", "--peer", &peer, "--client", &client, "--yes", "--json"],
-    );
-    assert_eq!(sets(&added, "after"), (vec![1, 2, 3], vec![4]), "{added}");
-    cluster.fresh_node(fourth).await;
-    assert_eq!(status(&cluster, fourth).await.role, "learner");
+    add_learner(&cluster, fourth).await;
     checks.push(CheckLoop::start(&cluster, fourth, ORG, CHECKS_EACH));
     goes_on(&stream).await;
 
     story.phase("it gets a vote");
-    let promoted = cluster.cli(ORG).expect(0, &["cluster", "promote", "4", "--yes", "--json"]);
-    assert_eq!(sets(&promoted, "after"), (vec![1, 2, 3, 4], vec![]), "{promoted}");
-    let again = cluster.cli(ORG).expect(0, &["cluster", "promote", "4", "--yes", "--json"]);
-    assert_eq!(again.field("outcome"), "unchanged", "{again}");
-    until("its vote", BOUND, async || match status(&cluster, fourth).await.role {
-        role if role == "voter" => Ok(()),
-        role => Err(role),
-    })
-    .await;
+    promote(&cluster, fourth).await;
     goes_on(&stream).await;
 
-    story.phase("another goes, not the leader");
+    story.phase("a follower is removed");
     let leader = cluster.leader().await;
     let goes = (1..=3).find(|id| *id != leader).expect("three nodes");
     checked += end_of(&mut checks, goes).await;
-    let ran = cluster.cli(ORG).expect(
-        0,
-        &["cluster", "remove", &goes.to_string(), "--yes", "--json", "--reason", "replaced"],
-    );
-    let removed = Instant::now();
-    assert_eq!(sets(&ran, "after").0.len(), 3, "{ran}");
-    gone.push(cluster.remove_node(goes));
-    stops_answering(&story, &gone[0], removed).await;
+    let _removed_follower =
+        remove_member(&story, &mut cluster, goes, &["--reason", "replaced"], 3).await;
     goes_on(&stream).await;
 
     story.phase("leadership moves");
-    let old = cluster.leader().await;
-    let ran = cluster.cli(ORG).expect(0, &["cluster", "transfer", "--yes", "--json"]);
-    let new = cluster.leader().await;
-    story.note(&format!("leadership went from node {old} to node {new} within {:?}", ran.took));
-    assert_ne!(old, new, "{ran}");
+    transfer_leadership(&story, &cluster).await;
     goes_on(&stream).await;
 
-    story.phase("the leader goes");
+    story.phase("the leader is removed");
     let leader = cluster.leader().await;
     checked += end_of(&mut checks, leader).await;
-    let ran =
-        cluster.cli(ORG).expect(0, &["cluster", "remove", &leader.to_string(), "--yes", "--json"]);
-    let removed = Instant::now();
-    story.note(&format!("the leader, node {leader}, was removed within {:?}", ran.took));
-    assert_eq!(sets(&ran, "after").0.len(), 2, "{ran}");
-    gone.push(cluster.remove_node(leader));
-    stops_answering(&story, &gone[1], removed).await;
+    let removed_leader = remove_member(&story, &mut cluster, leader, &[], 2).await;
     goes_on(&stream).await;
-    let node = gone[1].id;
-    let again = request(MemberChange::Add {
-        id: node,
-        peer: gone[1].peer_addr.clone(),
-        client: gone[1].client_addr.clone(),
-    });
-    assert_eq!(
-        refused(cluster.nodes()[0].caller.change_members(again).await),
-        ApiError::NODE_RETIRED
-    );
-    let again = cluster.nodes()[0]
-        .caller
-        .change_members(request(MemberChange::Remove { id: node }))
-        .await
-        .expect("it is as asked");
-    assert!(again.done && !again.changed, "{again:?}");
+    removed_id_is_retired(&cluster, &removed_leader).await;
 
     story.phase("judge");
     for check in &checks {
@@ -167,6 +105,103 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     log.assert_revisions_unique();
     log.every_store_is_as_last_acknowledged(&cluster).await;
     log.every_write_is_in_the_audit(&cluster.nodes()[0].caller, base).await;
+    status_lists_the_two_remaining_voters(&cluster).await;
+    assert!(checked >= CHECKS_MIN, "only {checked} checks");
+    println!(
+        "namespaces: writes={} unknown_resolved={} checks={checked} without_decision=0",
+        log.len(),
+        log.unknown()
+    );
+}
+
+async fn new_node_waits_to_be_added(story: &Story, node: &Node) {
+    let Node { id, peer_addr, client_addr, .. } = node;
+    let command = format!("bailiwick cluster add {id} --peer {peer_addr} --client {client_addr}");
+    until("the fourth says what adds it", BOUND, async || {
+        let log = node.process.log_text();
+        if log.contains(&command) { Ok(()) } else { Err(log) }
+    })
+    .await;
+
+    let unready =
+        node.caller.status(false).await.expect_err("a node that is no member lets nobody in");
+    story.note(&format!("node {id}, before it is added: {unready}"));
+}
+
+async fn add_learner(cluster: &Cluster, fourth: u64) {
+    let Node { peer_addr, client_addr, .. } = cluster.node(fourth);
+    let leader = cluster.leader().await;
+    let follower = cluster.others(leader)[0].client_addr.clone();
+    let added = cluster.cli(ORG).at(&[follower]).expect(
+        0,
+        &["cluster", "add", "4", "--peer", peer_addr, "--client", client_addr, "--yes", "--json"],
+    );
+    assert_eq!(sets(&added, "after"), (vec![1, 2, 3], vec![4]), "{added}");
+
+    cluster.fresh_node(fourth).await;
+    assert_eq!(status(cluster, fourth).await.role, "learner");
+}
+
+async fn promote(cluster: &Cluster, fourth: u64) {
+    let promoted = cluster.cli(ORG).expect(0, &["cluster", "promote", "4", "--yes", "--json"]);
+    assert_eq!(sets(&promoted, "after"), (vec![1, 2, 3, 4], vec![]), "{promoted}");
+    let again = cluster.cli(ORG).expect(0, &["cluster", "promote", "4", "--yes", "--json"]);
+    assert_eq!(again.field("outcome"), "unchanged", "{again}");
+
+    until("its vote", BOUND, async || match status(cluster, fourth).await.role {
+        role if role == "voter" => Ok(()),
+        role => Err(role),
+    })
+    .await;
+}
+
+async fn transfer_leadership(story: &Story, cluster: &Cluster) {
+    let old = cluster.leader().await;
+    let ran = cluster.cli(ORG).expect(0, &["cluster", "transfer", "--yes", "--json"]);
+    let new = cluster.leader().await;
+    story.note(&format!("leadership went from node {old} to node {new} within {:?}", ran.took));
+    assert_ne!(old, new, "{ran}");
+}
+
+/// Removes a voter, and returns it. Its process runs until it is dropped.
+async fn remove_member(
+    story: &Story,
+    cluster: &mut Cluster,
+    id: u64,
+    options: &[&str],
+    voters_left: usize,
+) -> Node {
+    let remove = ["cluster", "remove", &id.to_string(), "--yes", "--json"];
+    let ran = cluster.cli(ORG).expect(0, &[&remove[..], options].concat());
+    let removed = Instant::now();
+    story.note(&format!("node {id} was removed within {:?}", ran.took));
+    assert_eq!(sets(&ran, "after").0.len(), voters_left, "{ran}");
+
+    let node = cluster.remove_node(id);
+    stops_answering(story, &node, removed).await;
+    node
+}
+
+async fn removed_id_is_retired(cluster: &Cluster, removed: &Node) {
+    let again = request(MemberChange::Add {
+        id: removed.id,
+        peer: removed.peer_addr.clone(),
+        client: removed.client_addr.clone(),
+    });
+    assert_eq!(
+        refused(cluster.nodes()[0].caller.change_members(again).await),
+        ApiError::NODE_RETIRED
+    );
+
+    let again = cluster.nodes()[0]
+        .caller
+        .change_members(request(MemberChange::Remove { id: removed.id }))
+        .await
+        .expect("it is as asked");
+    assert!(again.done && !again.changed, "{again:?}");
+}
+
+async fn status_lists_the_two_remaining_voters(cluster: &Cluster) {
     let status = until("a status of each node", BOUND, async || {
         let seen =
             cluster.nodes()[0].caller.cluster_status(false).await.map_err(|why| why.to_string())?;
@@ -177,16 +212,11 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
         }
     })
     .await;
+
     assert_eq!(status.quorum, "2 voters, quorum 2; tolerates no failures");
     let mut members: Vec<u64> = status.nodes.iter().map(|node| node.id).collect();
     members.sort_unstable();
     assert_eq!(members, cluster.nodes().iter().map(|node| node.id).collect::<Vec<_>>());
-    assert!(checked >= CHECKS_MIN, "only {checked} checks");
-    println!(
-        "namespaces: writes={} unknown_resolved={} checks={checked} without_decision=0",
-        log.len(),
-        log.unknown()
-    );
 }
 
 /// Asserts that writes go on at once, whichever of the remaining or removed nodes the client asks
