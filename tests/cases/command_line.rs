@@ -10,6 +10,10 @@ fn question<'a>(subject: &'a str, action: &'a str, resource: &'a str) -> [&'a st
     ["--subject", subject, "--action", action, "--resource", resource]
 }
 
+fn check<'a>(question: [&'a str; 6], options: &[&'a str]) -> Vec<&'a str> {
+    [&["check"], &question[..], options].concat()
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn every_exit_code_and_what_is_printed() {
     let story = Story::begin();
@@ -18,13 +22,43 @@ async fn every_exit_code_and_what_is_printed() {
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;
     cluster.equal().await;
     let cli = cluster.cli(ORG);
-    let check = |question: [&'static str; 6], more: &[&'static str]| {
-        [&["check"], &question[..], more].concat()
-    };
 
     story.phase("0: yes, and the JSON of a check");
+    permit_exits_with_0(&cli);
+
+    story.phase("0: done");
+    commit_exits_with_0(&cluster, &cli);
+
+    story.phase("3: no (AG-34), and the nearest miss");
+    denial_exits_with_3(&cli);
+
+    story.phase("paths that could be read in two ways never permit");
+    ambiguous_paths_are_denied(&cli);
+
+    story.phase("1: rejected");
+    let ran = cli.expect(1, &["allocate", "--group", "Instore", "s99", "--json"]);
+    assert_eq!(
+        (ran.field("outcome"), ran.field("code")),
+        ("rejected".into(), "store_unknown".into()),
+        "{ran}"
+    );
+
+    story.phase("2: usage");
+    cli.expect(2, &["check", "--subject", "till:s1/t1"]);
+    cli.expect(2, &["allocate", "s1"]);
+    cli.expect(2, &check(question("nobody", "GET", "/"), &[]));
+    cli.expect(2, &["check", "--at", "yesterday"]);
+
+    story.phase("4: indeterminate (AG-35)");
+    indeterminate_exits_with_4(&cli);
+
+    unknown_outcome_exits_with_5_until_retried(&story, &cluster, &cli).await;
+}
+
+fn permit_exits_with_0(cli: &Cli) {
     let ran =
         cli.expect(0, &check(question("till:s1/t1", "POST", "/v2/customers/42"), &["--json"]));
+
     let json = ran.json();
     let names: Vec<&str> =
         json.as_object().expect("an object").keys().map(String::as_str).collect();
@@ -40,14 +74,16 @@ async fn every_exit_code_and_what_is_printed() {
             && json["staleness_ms"].as_u64().is_some_and(|ms| ms <= 5_000),
         "{ran}"
     );
+}
 
-    story.phase("0: done");
+fn commit_exits_with_0(cluster: &Cluster, cli: &Cli) {
     let ran = cli.expect(0, &["allocate", "--group", "Instore", "s2", "--json"]);
     assert_eq!(
         (ran.field("outcome"), ran.field("changed")),
         ("committed".into(), true.into()),
         "{ran}"
     );
+
     let receipt = ran.field("receipt").as_str().expect("a receipt").to_owned();
     for address in cluster.addresses() {
         let at = format!("at_least={receipt}");
@@ -57,14 +93,16 @@ async fn every_exit_code_and_what_is_printed() {
             .expect(0, &[&["check"], &asked[..], &["--at", &at, "--json"]].concat());
         assert_eq!(ran.field("reason"), "permit_group", "{ran}");
     }
+}
 
-    story.phase("3: no (AG-34), and the nearest miss");
+fn denial_exits_with_3(cli: &Cli) {
     let ran = cli.expect(3, &check(question("till:s1/t1", "GET", "/v2/tasks"), &["--json"]));
     assert_eq!(
         (ran.field("decision"), ran.field("code"), ran.field("reason")),
         ("deny".into(), 4000.into(), "resource_none".into()),
         "{ran}"
     );
+
     let ran = cli.expect(
         3,
         &[&["explain"], &question("till:s1/t1", "GET", "/v2/tasks")[..], &["--json"]].concat(),
@@ -75,11 +113,13 @@ async fn every_exit_code_and_what_is_printed() {
         chain.as_array().is_some_and(|steps| steps.iter().any(|step| step["group"] == "POS")),
         "the group in force: {ran}"
     );
+
     let ran =
         cli.expect(3, &[&["explain"], &question("till:s1/t1", "GET", "/v2/tasks")[..]].concat());
     assert!(ran.stdout.contains("POS") && ran.stdout.contains("Task"), "for people, too: {ran}");
+}
 
-    story.phase("paths that could be read in two ways never permit");
+fn ambiguous_paths_are_denied(cli: &Cli) {
     cli.expect(0, &["allocate", "--group", "Admin", "s3"]);
     for path in [
         "/v2/customers/%2e%2e/customers/42",
@@ -97,27 +137,15 @@ async fn every_exit_code_and_what_is_printed() {
         let ran = cli.expect(3, &[&["check"], &asked[..], &["--json"]].concat());
         assert_eq!(ran.field("reason"), "path_malformed", "{path}: {ran}");
     }
+
     // These paths are valid: one slash at the end is dropped, and an escaped letter is decoded.
     for path in ["/v2/customers/42/", "/v2/custom%65rs/42"] {
         let asked = question("till:s3/t1", "GET", path);
         cli.expect(0, &[&["check"], &asked[..]].concat());
     }
+}
 
-    story.phase("1: rejected");
-    let ran = cli.expect(1, &["allocate", "--group", "Instore", "s99", "--json"]);
-    assert_eq!(
-        (ran.field("outcome"), ran.field("code")),
-        ("rejected".into(), "store_unknown".into()),
-        "{ran}"
-    );
-
-    story.phase("2: usage");
-    cli.expect(2, &["check", "--subject", "till:s1/t1"]);
-    cli.expect(2, &["allocate", "s1"]);
-    cli.expect(2, &check(question("nobody", "GET", "/"), &[]));
-    cli.expect(2, &["check", "--at", "yesterday"]);
-
-    story.phase("4: can't tell (AG-35)");
+fn indeterminate_exits_with_4(cli: &Cli) {
     let ran = cli.expect(
         4,
         &check(
@@ -130,6 +158,7 @@ async fn every_exit_code_and_what_is_printed() {
         ("indeterminate".into(), 4001.into(), "behind".into()),
         "{ran}"
     );
+
     let nowhere = ports::free(1)[0];
     let ran = cli.at(&[format!("127.0.0.1:{nowhere}")]).expect(
         4,
@@ -140,7 +169,9 @@ async fn every_exit_code_and_what_is_printed() {
         (4001.into(), "unavailable".into()),
         "{ran}"
     );
+}
 
+async fn unknown_outcome_exits_with_5_until_retried(story: &Story, cluster: &Cluster, cli: &Cli) {
     story.phase("5: unknown, when the majority is gone while the leader takes the write");
     let leader = cluster.leader().await;
     let followers = cluster.others(leader);
@@ -153,7 +184,7 @@ async fn every_exit_code_and_what_is_printed() {
     assert_eq!(ran.field("outcome"), "unknown", "{ran}");
     let id = ran.field("request_id").as_str().expect("an id").to_owned();
 
-    story.phase("and the same command with the id that was told tells, once the majority is back");
+    story.phase("a retry with the printed request ID commits, once the majority is back");
     followers.iter().for_each(|node| node.process.resume());
     cluster.fresh().await;
     let ran = cli.expect(0, &[&allocate[..], &[id.as_str()]].concat());

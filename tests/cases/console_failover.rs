@@ -32,21 +32,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     let mut console = on_the_leader(&cluster);
 
     story.phase("an edit is staged, and another is being typed");
-    console.press("4 /");
-    console.type_text("kiosk");
-    console.press("enter");
-    console.expect("Kiosk active first operator");
-    console.press("enter");
-    console.expect("Kiosk (custom)");
-    console.press("/");
-    console.type_text("customer");
-    console.press("enter");
-    console.expect("Customer │ [ Read ]");
-    console.press("b");
-    console.expect("±Read+Write");
-    console.press("4 n");
-    console.type_text("Night shift");
-    console.expect("Night shift");
+    stage_one_edit_and_type_another(&console);
 
     story.phase("break: the leader is killed");
     let leader = cluster.leader().await;
@@ -68,37 +54,14 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.expect("± 2 pending");
 
     story.phase("both are previewed and committed");
-    console.press("p up");
-    console.expect("Set Customer (Data) to Read+Write in Kiosk");
-    console.expect("2 tills gain Write on Customer (Data)");
-    console.press("enter y");
-    console.expect("± 1 pending");
-    console.expect_gone("in flight");
-    console.expect("previewed Create access group Night shift tills");
-    console.press("enter y");
-    console.expect_gone("1 pending");
-    console.expect_gone("in flight");
-    answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;
-    console.press("4 esc");
-    console.expect("Night shift tills active first operator");
+    commit_both_edits(&cluster, &console).await;
 
     story.phase("heal");
     cluster.start_node(leader).await;
     cluster.fresh_node(leader).await;
 
     story.phase("once more, while a filter is typed");
-    console.press("2 /");
-    console.type_text("s12");
-    console.press("enter");
-    console.expect("s12 Store s12");
-    console.press("a");
-    console.expect("Select a group to allocate");
-    console.type_text("instore");
-    console.press("enter");
-    console.expect("± 1 pending");
-    console.press("/ ctrl-u");
-    console.type_text("s");
-    console.expect("s13 Store s13");
+    stage_an_allocation_and_type_a_filter(&console);
     let leader = cluster.leader().await;
     cluster.node(leader).process.kill();
     let slowest = typed(&console, "/s", "14");
@@ -110,13 +73,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
         "node {leader} killed; read from node {} after; slowest key {slowest:?}",
         now.0
     ));
-    console.press("enter p");
-    console.expect("Allocate Instore to 1 store");
-    console.expect("1 till gains");
-    console.press("enter y");
-    console.expect_gone("1 pending");
-    console.expect_gone("in flight");
-    answers(&cluster, ORG, "till:s12/t1", "GET", "/v2/tasks", "permit_group").await;
+    commit_the_allocation(&cluster, &console).await;
 
     story.phase("judge: it ends in order, and all nodes are the same");
     console.press("q");
@@ -124,6 +81,69 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     cluster.start_node(leader).await;
     cluster.fresh_node(leader).await;
     cluster.equal().await;
+}
+
+fn stage_one_edit_and_type_another(console: &Terminal) {
+    console.press("4 /");
+    console.type_text("kiosk");
+    console.press("enter");
+    console.expect("Kiosk active first operator");
+    console.press("enter");
+    console.expect("Kiosk (custom)");
+    console.press("/");
+    console.type_text("customer");
+    console.press("enter");
+    console.expect("Customer │ [ Read ]");
+    console.press("b");
+    console.expect("±Read+Write");
+
+    console.press("4 n");
+    console.type_text("Night shift");
+    console.expect("Night shift");
+}
+
+async fn commit_both_edits(cluster: &Cluster, console: &Terminal) {
+    console.press("p up");
+    console.expect("Set Customer (Data) to Read+Write in Kiosk");
+    console.expect("2 tills gain Write on Customer (Data)");
+    console.press("enter y");
+    console.expect("± 1 pending");
+    console.expect_gone("in flight");
+
+    console.expect("previewed Create access group Night shift tills");
+    console.press("enter y");
+    console.expect_gone("1 pending");
+    console.expect_gone("in flight");
+
+    answers(cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;
+    console.press("4 esc");
+    console.expect("Night shift tills active first operator");
+}
+
+fn stage_an_allocation_and_type_a_filter(console: &Terminal) {
+    console.press("2 /");
+    console.type_text("s12");
+    console.press("enter");
+    console.expect("s12 Store s12");
+    console.press("a");
+    console.expect("Select a group to allocate");
+    console.type_text("instore");
+    console.press("enter");
+    console.expect("± 1 pending");
+
+    console.press("/ ctrl-u");
+    console.type_text("s");
+    console.expect("s13 Store s13");
+}
+
+async fn commit_the_allocation(cluster: &Cluster, console: &Terminal) {
+    console.press("enter p");
+    console.expect("Allocate Instore to 1 store");
+    console.expect("1 till gains");
+    console.press("enter y");
+    console.expect_gone("1 pending");
+    console.expect_gone("in flight");
+    answers(cluster, ORG, "till:s12/t1", "GET", "/v2/tasks", "permit_group").await;
 }
 
 /// The node that the console reads from, and the leader, as the header shows them. `None` if it

@@ -41,16 +41,7 @@ async fn the_terminal_is_restored_on_suspension_and_on_exit() {
     let shell = cluster.cli(ORG).shell(SIZE);
     shell.expect("shell>");
     let modes = shell.modes();
-    let start = "$CONSOLE\r";
-    // The output differs from the typed text, so that the test can't mistake one for the other.
-    let ended_well = || {
-        shell.type_text("echo ended-with-$?\r");
-        shell.expect("ended-with-0");
-    };
-    // The shell may get the keys before the console's last output has been read.
-    let given_back = |how: &str| shell.is_given_back(how, &modes);
-    shell.type_text(start);
-    shell.expect(HOME);
+    start_console(&shell);
     assert_ne!(shell.modes(), modes, "a console takes keys as they are typed");
     assert_eq!(
         shell.left_behind(),
@@ -61,13 +52,81 @@ async fn the_terminal_is_restored_on_suspension_and_on_exit() {
     story.phase(
         "Ctrl-Z: back in the shell, which works; `fg`: back in the console, with what was staged",
     );
+    suspend_and_resume(&shell, &modes);
+
+    story.phase("helix #3522: Ctrl-Z in a console that a script has started stops the script too");
+    quit(&shell, "an end after `fg`", &modes);
+    suspend_in_a_script(&shell, &modes);
+
+    story.phase("Ctrl-L redraws the screen");
+    start_console(&shell);
     stage_a_cell(&shell);
+    shell.press("1");
+    shell.expect(HOME);
+    shell.press("ctrl-l ?");
+    shell.expect("Show this help");
+    shell.press("esc");
+    shell.expect_gone("Show this help");
+
+    story.phase("an end by the operator");
+    quit(&shell, "an end", &modes);
+
+    story.phase("an end by a signal");
+    clear_and_start_console(&shell);
+    signal(shell.foreground(), libc::SIGTERM);
+    shell.has_the_keys();
+    shell.is_given_back("SIGTERM", &modes);
+    expect_exit_code_0(&shell);
+
+    story.phase("and a console whose shell is killed, with its terminal, ends too");
+    clear_and_start_console(&shell);
+    let console = shell.foreground();
+    assert_ne!(console, shell.pid(), "the console is a process of its own");
+    signal(shell.pid(), libc::SIGKILL);
+    until("the end of the console", BOUND, async || {
+        if is_alive(console) { Err("it lives".to_owned()) } else { Ok(()) }
+    })
+    .await;
+}
+
+fn start_console(shell: &Terminal) {
+    shell.type_text("$CONSOLE\r");
+    shell.expect(HOME);
+}
+
+fn clear_and_start_console(shell: &Terminal) {
+    shell.type_text("clear\r");
+    shell.expect_gone("ended-with");
+    start_console(shell);
+}
+
+fn expect_exit_code_0(shell: &Terminal) {
+    // The output differs from the typed text, so that the test can't mistake one for the other.
+    shell.type_text("echo ended-with-$?\r");
+    shell.expect("ended-with-0");
+}
+
+/// Quits a console that has staged changes, and asserts that the terminal has its `modes` again.
+fn quit(shell: &Terminal, how: &str, modes: &str) {
+    shell.press("q");
+    shell.expect("Quit?");
+    shell.press("tab enter");
+    shell.has_the_keys();
+
+    // The shell may get the keys before the console's last output has been read.
+    shell.is_given_back(how, modes);
+    expect_exit_code_0(shell);
+}
+
+fn suspend_and_resume(shell: &Terminal, modes: &str) {
+    stage_a_cell(shell);
     shell.press("ctrl-z");
     shell.has_the_keys();
     shell.expect("Stopped");
-    given_back("Ctrl-Z");
+    shell.is_given_back("Ctrl-Z", modes);
     shell.type_text("echo still-$((40 + 2))\r");
     shell.expect("still-42");
+
     shell.resize(100, 30);
     shell.type_text("fg\r");
     shell.expect("Kiosk (custom)");
@@ -76,66 +135,20 @@ async fn the_terminal_is_restored_on_suspension_and_on_exit() {
     shell.press("1");
     shell.expect(HOME);
     shell.resize(SIZE.0, SIZE.1);
+}
 
-    story.phase("helix #3522: Ctrl-Z in a console that a script has started stops the script too");
-    shell.press("q");
-    shell.expect("Quit?");
-    shell.press("tab enter");
-    shell.has_the_keys();
-    given_back("an end after `fg`");
-    ended_well();
+fn suspend_in_a_script(shell: &Terminal, modes: &str) {
     shell.type_text("clear; sh -c '$CONSOLE; echo script-$((40 + 3))'\r");
     shell.expect(HOME);
     shell.press("ctrl-z");
     shell.has_the_keys();
-    given_back("Ctrl-Z in a script");
+    shell.is_given_back("Ctrl-Z in a script", modes);
+
     shell.type_text("fg\r");
     shell.expect(HOME);
     shell.press("q");
     shell.expect("script-43");
     shell.has_the_keys();
-    shell.type_text(start);
-    shell.expect(HOME);
-    stage_a_cell(&shell);
-    shell.press("1");
-    shell.expect(HOME);
-
-    story.phase("Ctrl-L draws anew");
-    shell.press("ctrl-l ?");
-    shell.expect("Show this help");
-    shell.press("esc");
-    shell.expect_gone("Show this help");
-
-    story.phase("an end by the operator");
-    shell.press("q");
-    shell.expect("Quit?");
-    shell.press("tab enter");
-    shell.has_the_keys();
-    given_back("an end");
-    ended_well();
-
-    story.phase("an end by a signal");
-    shell.type_text("clear\r");
-    shell.expect_gone("ended-with");
-    shell.type_text(start);
-    shell.expect(HOME);
-    signal(shell.foreground(), libc::SIGTERM);
-    shell.has_the_keys();
-    given_back("SIGTERM");
-    ended_well();
-
-    story.phase("and a console whose shell is killed, with its terminal, ends too");
-    shell.type_text("clear\r");
-    shell.expect_gone("ended-with");
-    shell.type_text(start);
-    shell.expect(HOME);
-    let console = shell.foreground();
-    assert_ne!(console, shell.pid(), "the console is a process of its own");
-    signal(shell.pid(), libc::SIGKILL);
-    until("the end of the console", BOUND, async || {
-        if is_alive(console) { Err("it lives".to_owned()) } else { Ok(()) }
-    })
-    .await;
 }
 
 /// Returns whether a process runs. A zombie doesn't.

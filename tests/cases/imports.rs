@@ -36,6 +36,15 @@ async fn examples_are_imported_and_faulty_files_are_refused() {
     let cli = cluster.cli(ORG);
 
     story.phase("endpoints with all the oddities of such lists");
+    import_endpoints_twice(&cluster, &cli).await;
+
+    import_stores(&story, &cluster, &cli).await;
+
+    story.phase("five faults, each named by line, column and cause; nothing is applied");
+    faulty_file_is_refused(&cluster, &cli).await;
+}
+
+async fn import_endpoints_twice(cluster: &Cluster, cli: &Cli) {
     let file = example("endpoints.tsv");
     let ran = cli.expect(
         0,
@@ -59,6 +68,7 @@ async fn examples_are_imported_and_faulty_files_are_refused() {
         "{ran}"
     );
     let revision = Revision(ran.field("revision").as_u64().expect("a revision"));
+
     let again = cli.expect(
         0,
         &[
@@ -74,7 +84,9 @@ async fn examples_are_imported_and_faulty_files_are_refused() {
     );
     assert_eq!(again.field("changed"), false, "an equal row changes nothing: {again}");
     cluster.reached(revision).await;
+}
 
+async fn import_stores(story: &Story, cluster: &Cluster, cli: &Cli) {
     story.phase("AG-26: several new stores need a default group first");
     let file = example("stores.csv");
     let stores = [
@@ -97,12 +109,14 @@ async fn examples_are_imported_and_faulty_files_are_refused() {
     assert_eq!(cluster.equal().await.0, before, "{ran}");
     let ran = cli.expect(0, &stores);
     assert_eq!(ran.field("outcome"), "committed", "{ran}");
-    assert_eq!(count_stores(&cluster).await, 50);
+    assert_eq!(count_stores(cluster).await, 50);
+}
 
-    story.phase("five faults, each named by line, column and cause; nothing is applied");
+async fn faulty_file_is_refused(cluster: &Cluster, cli: &Cli) {
     let (before, _, _) = cluster.equal().await;
     let file = example("stores-faulty.csv");
     let ran = cli.expect(1, &["import", "stores", &file, "--json"]);
+
     let faults = ran.field("faults");
     let found: Vec<(u64, String, String)> = faults
         .as_array()
@@ -130,6 +144,7 @@ async fn examples_are_imported_and_faulty_files_are_refused() {
         "no other line is faulty: {found:#?}"
     );
     assert_eq!(cluster.equal().await.0, before, "nothing is applied");
+
     // Without `--json`, the same positions are printed with the file's name.
     let ran = cli.expect(1, &["import", "stores", &file]);
     for (line, column, _) in wanted {

@@ -10,12 +10,40 @@ use crate::support::settings;
 
 const ORG: &str = "acme";
 
+/// The grants that the permitted calls of [`send_checks`] use, apart from the application's key.
+const USED_GRANTS: [&str; 8] = [
+    "group `POS` as the default",
+    "Read on Customer (Data) in group `POS`",
+    "permission set `lookers` of user `bob` at store:s1",
+    "`Member Care/Customer PII:view` in permission set `lookers`",
+    "role `exporter` of application `erp`",
+    "privilege `endpoint.ccadmin.executeExport` in role `exporter`",
+    "user `bob`",
+    "application `erp`",
+];
+
 /// Whether each grant was used.
 fn used(json: &Value) -> BTreeMap<String, bool> {
     let rows = json["rows"].as_array().expect("rows");
     rows.iter()
         .map(|row| (row["grant"].as_str().expect("a grant").to_owned(), row["last"].is_u64()))
         .collect()
+}
+
+/// The command line, connected to one node only.
+fn cli_at(cluster: &Cluster, node: u64) -> Cli {
+    cluster.cli(ORG).at(&[cluster.node(node).client_addr.clone()])
+}
+
+/// Runs `usage` with these options, and returns whether each grant was used.
+fn usage(cli: &Cli, options: &[&str]) -> BTreeMap<String, bool> {
+    used(&cli.expect(0, &[&["usage", "--json"], options].concat()).json())
+}
+
+/// The number of denials on the module `Campaign/Workflow` that a node lists.
+fn workflow_denials(cli: &Cli) -> Option<usize> {
+    let ran = cli.expect(0, &["denies", "--text", "Campaign/Workflow", "--json"]);
+    ran.json()["rows"].as_array().map(Vec::len)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -25,7 +53,38 @@ async fn any_node_reports_the_usage_that_the_others_recorded() {
         .phase("establish: a till by the default group, a user by a set, an application by a role");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;
-    let cli = cluster.cli(ORG);
+    create_grants(&cluster.cli(ORG));
+    cluster.equal().await;
+    let [first, second, third] = [1, 2, 3].map(|node| cli_at(&cluster, node));
+
+    story.phase("a file of tests counts neither as usage nor as a denial");
+    policy_tests_are_not_recorded(&first, &third);
+
+    story.phase("checks: the till on node 1, on two paths of one endpoint; the user and the application on node 2");
+    send_checks(&first, &second);
+
+    story.phase("the third node reports what was used, which nodes answered, and since when");
+    let (grants, since) = usage_is_merged(&third);
+
+    story.phase("the filters for unused grants and for one object");
+    usage_is_filtered(&third);
+
+    story.phase("a paused node is named, and what it alone saw is missing");
+    silent_node_is_named(&cluster, &third).await;
+
+    story.phase("usage and its windows survive a clean restart, and a kill after a report");
+    cluster.stop(2);
+    cluster.node(1).process.kill();
+    for node in [1, 2] {
+        cluster.start_node(node).await;
+    }
+    cluster.fresh().await;
+    let ran = third.expect(0, &["usage", "--json"]);
+    assert_eq!(used(&ran.json()), grants, "{ran}");
+    assert_eq!(ran.json()["since"].as_u64(), Some(since), "no window began anew: {ran}");
+}
+
+fn create_grants(cli: &Cli) {
     for line in [
         &["allocate", "--group", "Instore", "s2"][..],
         &[
@@ -72,13 +131,9 @@ async fn any_node_reports_the_usage_that_the_others_recorded() {
     ] {
         cli.expect(0, line);
     }
-    cluster.equal().await;
-    let only = |node: u64| cli.at(&[cluster.node(node).client_addr.clone()]);
-    let ask = |through: &Cli, more: &[&str]| {
-        used(&through.expect(0, &[&["usage", "--json"], more].concat()).json())
-    };
+}
 
-    story.phase("a file of tests is no call, whatever it asks");
+fn policy_tests_are_not_recorded(first: &Cli, third: &Cli) {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("access.yaml");
     let cases = "\
@@ -86,27 +141,21 @@ tests:\n\
   - {subject: till:s1/t1, action: GET, resource: /v2/customers/42, expect: permit}\n\
   - {subject: user:bob, module: Campaign/Workflow, do: view, place: store:s3, expect: deny}\n";
     std::fs::write(&file, cases).expect("written");
-    only(1).expect(0, &["test", &file.display().to_string()]);
-    let denied = |node: u64| {
-        only(node).expect(0, &["denies", "--text", "Campaign/Workflow", "--json"]).json()["rows"]
-            .as_array()
-            .map(Vec::len)
-    };
-    assert_eq!(denied(1), Some(0));
-    let before = ask(&only(3), &[]);
-    let unused = |all: &BTreeMap<String, bool>, kind: &str| {
-        all.iter().filter(|(grant, used)| grant.contains(kind) && !**used).count()
-    };
-    assert!(before.values().all(|used| !used), "nothing was asked yet: {before:#?}");
+    first.expect(0, &["test", &file.display().to_string()]);
 
-    story.phase("checks: the till on node 1, on two paths of one endpoint; the user and the application on node 2");
+    assert_eq!(workflow_denials(first), Some(0));
+    let before = usage(third, &[]);
+    assert!(before.values().all(|used| !used), "nothing was asked yet: {before:#?}");
+}
+
+fn send_checks(first: &Cli, second: &Cli) {
     for path in ["/v2/customers/42", "/v2/customers/43"] {
-        only(1).expect(
+        first.expect(
             0,
             &["check", "--subject", "till:s1/t1", "--action", "GET", "--resource", path],
         );
     }
-    only(2).expect(
+    second.expect(
         0,
         &[
             "check",
@@ -120,7 +169,7 @@ tests:\n\
             "store:s1",
         ],
     );
-    only(2).expect(
+    second.expect(
         0,
         &[
             "check",
@@ -132,7 +181,8 @@ tests:\n\
             "/ccadmin/v1/exportProcess",
         ],
     );
-    only(2).expect(
+
+    second.expect(
         3,
         &[
             "check",
@@ -146,20 +196,12 @@ tests:\n\
             "store:s3",
         ],
     );
-    assert_eq!(denied(2), Some(1));
+    assert_eq!(workflow_denials(second), Some(1));
+}
 
-    story.phase("the third node tells what was used, by whom it was told, and since when");
-    let expected = [
-        "group `POS` as the default",
-        "Read on Customer (Data) in group `POS`",
-        "permission set `lookers` of user `bob` at store:s1",
-        "`Member Care/Customer PII:view` in permission set `lookers`",
-        "role `exporter` of application `erp`",
-        "privilege `endpoint.ccadmin.executeExport` in role `exporter`",
-        "user `bob`",
-        "application `erp`",
-    ];
-    let ran = only(3).expect(0, &["usage", "--json"]);
+/// Returns whether each grant was used, and since when usage is known.
+fn usage_is_merged(third: &Cli) -> (BTreeMap<String, bool>, u64) {
+    let ran = third.expect(0, &["usage", "--json"]);
     let after = used(&ran.json());
     let (keys, seen): (Vec<&str>, Vec<&str>) = after
         .iter()
@@ -167,7 +209,7 @@ tests:\n\
         .map(|(grant, _)| grant.as_str())
         .partition(|grant| grant.starts_with("credential"));
     assert_eq!(keys.len(), 1, "without its only key, the application would be denied: {ran}");
-    let mut wanted = expected.to_vec();
+    let mut wanted = USED_GRANTS.to_vec();
     wanted.sort_unstable();
     assert_eq!(seen, wanted, "{ran}");
     for never in [
@@ -177,6 +219,7 @@ tests:\n\
     ] {
         assert_eq!(after.get(never), Some(&false), "{never}");
     }
+
     let json = ran.json();
     let nodes: Vec<u64> = json["windows"]
         .as_array()
@@ -193,40 +236,37 @@ tests:\n\
                 .is_some_and(|all| all.iter().all(|window| window["missed"] == 0)),
         "{ran}"
     );
+    (after, since)
+}
 
-    story.phase("what was used today isn't unused, and one object's grants are few");
-    let idle = ask(&only(3), &["--unused"]);
+fn usage_is_filtered(third: &Cli) {
+    let idle = usage(third, &["--unused"]);
     assert!(
         idle.contains_key("group `Instore` of store `s2`")
-            && expected.iter().all(|grant| !idle.contains_key(*grant)),
+            && USED_GRANTS.iter().all(|grant| !idle.contains_key(*grant)),
         "{idle:#?}"
     );
-    let of_bob = ask(&only(3), &["--of", "user:bob"]);
-    assert_eq!((of_bob.len(), unused(&of_bob, "store:s2")), (3, 1), "{of_bob:#?}");
-    only(3).expect(1, &["usage", "--of", "planet:mars"]);
 
-    story.phase("a paused node is named, and what it alone saw is missing");
+    let of_bob = usage(third, &["--of", "user:bob"]);
+    let unused_at_s2 =
+        of_bob.iter().filter(|(grant, used)| grant.contains("store:s2") && !**used).count();
+    assert_eq!((of_bob.len(), unused_at_s2), (3, 1), "{of_bob:#?}");
+    third.expect(1, &["usage", "--of", "planet:mars"]);
+}
+
+async fn silent_node_is_named(cluster: &Cluster, third: &Cli) {
     cluster.node(2).process.pause();
-    let ran = only(3).expect(0, &["usage", "--json"]);
+
+    let ran = third.expect(0, &["usage", "--json"]);
     assert_eq!(ran.json()["silent"], serde_json::json!([2]), "{ran}");
     let partly = used(&ran.json());
     assert_eq!(
         (partly.get("group `POS` as the default"), partly.get("user `bob`")),
         (Some(&true), Some(&false))
     );
-    let text = only(3).expect(0, &["usage"]);
+    let text = third.expect(0, &["usage"]);
     assert!(text.stderr.contains("no response from node 2"), "{text}");
+
     cluster.node(2).process.resume();
     cluster.fresh().await;
-
-    story.phase("restarts: one in order, one killed after it was asked; their marks and their windows are as they were");
-    cluster.stop(2);
-    cluster.node(1).process.kill();
-    for node in [1, 2] {
-        cluster.start_node(node).await;
-    }
-    cluster.fresh().await;
-    let ran = only(3).expect(0, &["usage", "--json"]);
-    assert_eq!(used(&ran.json()), after, "{ran}");
-    assert_eq!(ran.json()["since"].as_u64(), Some(since), "no window began anew: {ran}");
 }
