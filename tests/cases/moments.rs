@@ -43,6 +43,10 @@ async fn reason_of(caller: &Caller, subject: &str, resource: &str) -> String {
         .reason
 }
 
+fn key(id: &str, token: &Token) -> NewKey {
+    NewKey { id: code(id), secret: hash(token), lasts_ms: None }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
     let story = Story::begin();
@@ -51,9 +55,29 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
     seed::retailer(operator, ORG, 3).await;
 
     story.phase("an application's key asks about the application, and nothing else");
-    let (first, second) = (Token::generate(), Token::generate());
-    let key =
-        |id: &str, token: &Token| NewKey { id: code(id), secret: hash(token), lasts_ms: None };
+    let token = Token::generate();
+    application_sees_only_itself(&cluster, &token).await;
+
+    story.phase("APP-19: a rotated key is accepted for its overlap, and no longer, on any node");
+    rotated_key_expires(&cluster, &token).await;
+
+    story.phase("break-glass is in force at once, and expires by itself");
+    break_glass_expires(&cluster).await;
+
+    story.phase("an invitation is turned into a credential, once, and does nothing else");
+    let own = redeem_invitation(&cluster).await;
+
+    story.phase("UM-2: a standard user asks about themselves");
+    for node in 1..=3 {
+        a_standard_user_asks(&cluster.caller(node, &Credential::Token(own.clone()))).await;
+    }
+
+    story.phase("UM-10: a new catalogue is among what differs in an org");
+    new_catalogue_is_in_the_diff(&cluster).await;
+}
+
+async fn application_sees_only_itself(cluster: &Cluster, first: &Token) {
+    let operator = &cluster.node(1).caller;
     let register = Command::RegisterApplication {
         org: code(ORG),
         id: code("erp"),
@@ -64,15 +88,16 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
         group: None,
         source: None,
         external: false,
-        key: Some(key("erp-1", &first)),
+        key: Some(key("erp-1", first)),
     };
     let (_, revision) = operator.change(&register).await;
     cluster.reached(revision).await;
+
     for node in 1..=3 {
         an_application_asks(&cluster.caller(node, &Credential::Token(first.clone()))).await;
     }
 
-    // The lint that a node is asked has the whole model, applications included.
+    // A node's lint covers the whole model, including applications.
     let linted = operator.lint(Some(code(ORG))).await.expect("findings");
     let inert = linted
         .findings
@@ -80,8 +105,11 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
         .filter(|finding| &*finding.code == "role_inert")
         .map(|finding| finding.place.as_str());
     assert_eq!(inert.collect::<Vec<_>>(), ["application:erp"], "{linted:?}");
+}
 
-    story.phase("APP-19: a rotated key lets in for its overlap, and no longer, on any node");
+async fn rotated_key_expires(cluster: &Cluster, first: &Token) {
+    let operator = &cluster.node(1).caller;
+    let second = Token::generate();
     let rotate = Command::RotateKey {
         org: code(ORG),
         application: code("erp"),
@@ -93,6 +121,7 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
     cluster.reached(rotated).await;
     let within = cluster.caller(2, &Credential::Token(first.clone())).whoami().await;
     assert!(within.is_ok() || may_have_expired(since), "within the overlap: {within:?}");
+
     for node in 1..=3 {
         let refused = until("the old key is refused", BOUND, async || {
             match cluster.caller(node, &Credential::Token(first.clone())).whoami().await {
@@ -109,10 +138,13 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
             .expect("the new key");
         assert_eq!((who.kind.as_str(), who.application.as_deref()), ("application", Some("erp")));
     }
+
     let (ended, ..) = cluster.equal().await;
     assert_eq!(ended, Revision(rotated.0 + 1), "one tick, and nothing but it");
+}
 
-    story.phase("break-glass is in force at once, and goes back by itself");
+async fn break_glass_expires(cluster: &Cluster) {
+    let operator = &cluster.node(1).caller;
     let glass = Command::BreakGlass {
         org: code(ORG),
         stores: vec![code("s1")],
@@ -128,11 +160,12 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
     cluster.reached(revision).await;
     let reason = reason_of(&cluster.node(3).caller, "till:s1/t1", "/v2/reports").await;
     assert!(reason == "permit_group" || may_have_expired(since), "{reason}");
+
     for node in 1..=3 {
         let caller = &cluster.node(node).caller;
         until("the store inherits again", BOUND, async || {
             match reason_of(caller, "till:s1/t1", "/v2/customers/42").await {
-                over if over == "permit_default_group" => Ok(()),
+                reason if reason == "permit_default_group" => Ok(()),
                 other => Err(other),
             }
         })
@@ -143,7 +176,8 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
     assert_eq!(back, Revision(revision.0 + 1));
     let entry = operator.audit_entry(back).await.expect("the tick's entry");
     assert_eq!((entry.command.as_str(), entry.actor), ("tick", None));
-    // What a tick changed is part of what differs.
+
+    // A diff includes what a tick changed.
     let differs = async |from: u64, to: Revision| {
         let reply = operator.diff(Some(code(ORG)), Revision(from), to).await.expect("a difference");
         (reply.changes_total, reply.impact.stores + reply.impact.tills)
@@ -151,9 +185,13 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
     assert_eq!(differs(revision.0 - 1, back).await, (0, 0), "break-glass came and went");
     let (changed, hit) = differs(revision.0, back).await;
     assert!(changed > 0 && hit > 0, "{changed} objects, {hit} stores and tills");
+}
 
-    story.phase("an invitation is turned into a credential, once, and does nothing else");
-    let (invited, own) = (Token::generate(), Token::generate());
+/// Invites the standard user Bob, and returns the key that he gets for the invitation.
+async fn redeem_invitation(cluster: &Cluster) -> Token {
+    let operator = &cluster.node(1).caller;
+    let invited = Token::generate();
+    let own = Token::generate();
     let row = UserRow {
         name: Some(code("Bob")),
         places: Field::To(vec![Place::Org]),
@@ -171,6 +209,7 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
     };
     let (_, revision) = operator.change(&invite).await;
     cluster.reached(revision).await;
+
     let guest = cluster.caller(3, &Credential::Token(invited.clone()));
     let who = guest.whoami().await.expect("who they are");
     assert_eq!((who.kind.as_str(), who.user.as_deref()), ("invitation", Some("bob")));
@@ -186,6 +225,7 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
         "{forbidden:?}"
     );
     assert_eq!(guest.refused(&seed::allocate(ORG, &["s1"], Some("Admin"))).await.code, "forbidden");
+
     let redeem =
         Command::RedeemInvitation { id: code("bob-1"), label: code("Bob's"), secret: hash(&own) };
     let (_, revision) = guest.change(&redeem).await;
@@ -195,16 +235,15 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
         .whoami()
         .await
         .expect_err("a code that was used");
+    own
+}
 
-    story.phase("UM-2: a standard user asks about themselves");
-    for node in 1..=3 {
-        a_standard_user_asks(&cluster.caller(node, &Credential::Token(own.clone()))).await;
-    }
-
-    story.phase("UM-10: a new catalogue is among what differs in an org");
+async fn new_catalogue_is_in_the_diff(cluster: &Cluster) {
+    let operator = &cluster.node(1).caller;
     let authored = catalogue::authored();
     let platform = Platform { version: authored.version + 1, endpoints: Vec::new(), ..authored };
     let command = Command::SetPlatform { platform: Box::new(platform) };
+
     let older = cluster
         .caller(1, &Credential::Certificate(cluster.operator().clone()))
         .with_rules(RULES - 1);
@@ -213,6 +252,7 @@ async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
         .await
         .expect_err("it would leave out what it doesn't know");
     assert!(refused.to_string().contains("older than the node"), "{refused}");
+
     let (_, revision) = operator.change(&command).await;
     let reply = operator
         .diff(Some(code(ORG)), Revision(revision.0 - 1), revision)

@@ -61,25 +61,61 @@ async fn waiting(caller: &Caller) -> Vec<RequestId> {
         .collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn one_proposes_and_another_approves_through_any_node() {
-    let story = Story::begin();
-    story.phase("establish: two owners, and somebody who allocates; approval is required");
-    let cluster = Cluster::start(settings()).await;
-    let operator = &cluster.node(1).caller;
-    seed::retailer(operator, ORG, 3).await;
-    let (ada, bob, sam) = (Token::generate(), Token::generate(), Token::generate());
-    let desk = vec![bailiwick_policy::permission::ModuleGrant {
-        module: code("Administration/Access groups"),
-        actions: code("VE"),
-    }];
-    let holds = |verb| Command::AssignSets {
+/// The keys of the owners Ada and Bob, and of the standard user Sam.
+struct Keys {
+    ada: Token,
+    bob: Token,
+    sam: Token,
+}
+
+fn connect(cluster: &Cluster, node: u64, key: &Token) -> Caller {
+    cluster.caller(node, &Credential::Token(key.clone()))
+}
+
+/// Gives or takes the permission set that lets Sam allocate.
+fn assign_desk_to_sam(verb: Verb) -> Command {
+    Command::AssignSets {
         org: code(ORG),
         user: code("sam"),
         verb,
         sets: vec![Assign::new("desk").at(vec![Place::Org])],
         permissions: Vec::new(),
-    };
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_proposes_and_another_approves_through_any_node() {
+    let story = Story::begin();
+    story.phase("establish: two owners, and somebody who allocates; approval is required");
+    let cluster = Cluster::start(settings()).await;
+    let keys = require_approval(&cluster).await;
+
+    story.phase("nothing changes without a second person, whoever asks, through any node");
+    let proposal = changes_wait_for_approval(&cluster, &keys).await;
+
+    story.phase("another approves through another node, with the impact that was previewed");
+    let revision = approve_as_previewed(&connect(&cluster, 2, &keys.bob), proposal).await;
+    cluster.reached(revision).await;
+    approval_is_applied_on_every_node(&cluster, proposal, revision).await;
+
+    story.phase("a proposal is refused on every node if its proposer has since lost the right");
+    let late = proposer_must_still_have_the_right(&cluster, &keys).await;
+
+    story.phase("a proposal that nobody approves expires on every node at one revision");
+    proposal_expires(&cluster, &keys).await;
+    assert_eq!(waiting(&cluster.node(1).caller).await, [late]);
+}
+
+/// Creates the org and its users, and turns approval on.
+async fn require_approval(cluster: &Cluster) -> Keys {
+    let operator = &cluster.node(1).caller;
+    seed::retailer(operator, ORG, 3).await;
+
+    let keys = Keys { ada: Token::generate(), bob: Token::generate(), sam: Token::generate() };
+    let desk = vec![bailiwick_policy::permission::ModuleGrant {
+        module: code("Administration/Access groups"),
+        actions: code("VE"),
+    }];
     for command in [
         user(ORG, "bob", UserType::Owner),
         user(ORG, "sam", UserType::Standard),
@@ -90,32 +126,44 @@ async fn one_proposes_and_another_approves_through_any_node() {
             grants: desk,
             clone_of: None,
         },
-        holds(Verb::Add),
-        credential(ORG, "ada", &ada),
-        credential(ORG, "bob", &bob),
-        credential(ORG, "sam", &sam),
+        assign_desk_to_sam(Verb::Add),
+        credential(ORG, "ada", &keys.ada),
+        credential(ORG, "bob", &keys.bob),
+        credential(ORG, "sam", &keys.sam),
         approval(ORG, true),
     ] {
         let (_, revision) = operator.change(&command).await;
         cluster.reached(revision).await;
     }
-    let as_ = |node: u64, token: &Token| cluster.caller(node, &Credential::Token(token.clone()));
-    let allocation = seed::allocate(ORG, &["s1"], Some("Admin"));
+    keys
+}
 
-    story.phase("without a second nothing changes, whoever asks, through any node");
+/// Returns the ID of Ada's proposal.
+async fn changes_wait_for_approval(cluster: &Cluster, keys: &Keys) -> RequestId {
+    let allocation = seed::allocate(ORG, &["s1"], Some("Admin"));
     for node in 1..=3 {
-        for caller in [&as_(node, &ada), &as_(node, &sam), &cluster.node(node).caller] {
+        for caller in [
+            &connect(cluster, node, &keys.ada),
+            &connect(cluster, node, &keys.sam),
+            &cluster.node(node).caller,
+        ] {
             assert_eq!(caller.refused(&allocation).await.code, "approval_required");
         }
     }
-    let proposal = proposed(&cluster, &as_(1, &ada), allocation.clone(), None).await;
-    for node in 1..=3 {
-        assert_eq!(waiting(&as_(node, &bob)).await, [proposal]);
-        assert_eq!(as_(node, &ada).refused(&approve(proposal)).await.code, "self_approval");
-    }
 
-    story.phase("another approves through another node, held to the impact that was shown");
-    let checker = as_(2, &bob);
+    let proposal =
+        proposed(cluster, &connect(cluster, 1, &keys.ada), allocation.clone(), None).await;
+    for node in 1..=3 {
+        assert_eq!(waiting(&connect(cluster, node, &keys.bob)).await, [proposal]);
+        assert_eq!(
+            connect(cluster, node, &keys.ada).refused(&approve(proposal)).await.code,
+            "self_approval"
+        );
+    }
+    proposal
+}
+
+async fn approve_as_previewed(checker: &Caller, proposal: RequestId) -> Revision {
     let command = encode_command(&approve(proposal)).expect("it encodes");
     let shown = checker
         .preview(PreviewRequest { commands: vec![command], without_impact: false, at_least: None })
@@ -125,6 +173,7 @@ async fn one_proposes_and_another_approves_through_any_node() {
         shown.rejected.is_none() && shown.impact.lines().iter().any(|line| line.contains("Admin")),
         "{shown:?}"
     );
+
     let stale = SubmitRequest {
         expect: Some("of something else".to_owned()),
         ..request(new_id(), &approve(proposal))
@@ -134,12 +183,20 @@ async fn one_proposes_and_another_approves_through_any_node() {
         matches!(&refused, SubmitReply::Rejected(body) if body.code == "conflict"),
         "{refused:?}"
     );
+
     let held =
         SubmitRequest { expect: Some(shown.digest), ..request(new_id(), &approve(proposal)) };
     let Ok(SubmitReply::Committed { revision, .. }) = checker.submit(held).await else {
         panic!("the approval was refused")
     };
-    cluster.reached(revision).await;
+    revision
+}
+
+async fn approval_is_applied_on_every_node(
+    cluster: &Cluster,
+    proposal: RequestId,
+    revision: Revision,
+) {
     for node in 1..=3 {
         let caller = &cluster.node(node).caller;
         let reason = caller
@@ -149,38 +206,60 @@ async fn one_proposes_and_another_approves_through_any_node() {
             .reason;
         assert_eq!(reason, "permit_group", "node {node}");
         assert_eq!(waiting(caller).await, []);
+
         let entry = caller.audit_entry(revision).await.expect("the entry");
-        let by = entry.proposed.map(|proposed| (proposed.id, proposed.by, proposed.command));
+        let proposed = entry.proposed.map(|proposed| (proposed.id, proposed.by, proposed.command));
         assert_eq!(
-            (entry.actor_label.as_str(), by),
+            (entry.actor_label.as_str(), proposed),
             ("bob", Some((proposal, "Ada".to_owned(), "allocate".to_owned())))
         );
     }
+}
 
-    story
-        .phase("who loses the right between proposing and approval is refused, on all nodes alike");
-    let late =
-        proposed(&cluster, &as_(3, &sam), seed::allocate(ORG, &["s2"], Some("Admin")), None).await;
-    let less = proposed(&cluster, &as_(1, &ada), holds(Verb::Remove), None).await;
-    let (_, revision) = as_(3, &bob).change(&approve(less)).await;
+/// Returns the ID of Sam's proposal, which keeps waiting.
+async fn proposer_must_still_have_the_right(cluster: &Cluster, keys: &Keys) -> RequestId {
+    let late = proposed(
+        cluster,
+        &connect(cluster, 3, &keys.sam),
+        seed::allocate(ORG, &["s2"], Some("Admin")),
+        None,
+    )
+    .await;
+    let less =
+        proposed(cluster, &connect(cluster, 1, &keys.ada), assign_desk_to_sam(Verb::Remove), None)
+            .await;
+    let (_, revision) = connect(cluster, 3, &keys.bob).change(&approve(less)).await;
     cluster.reached(revision).await;
+
     for node in 1..=3 {
-        let refused = as_(node, &bob).refused(&approve(late)).await;
+        let refused = connect(cluster, node, &keys.bob).refused(&approve(late)).await;
         assert_eq!(refused.code, "forbidden");
         assert!(refused.message.contains("the proposer `user:sam`"), "{refused}");
     }
+    late
+}
 
-    story.phase("what nobody approves in time goes by itself, everywhere at one revision");
-    let short = proposed(&cluster, &as_(2, &ada), seed::default(ORG, None), Some(SHORT_MS)).await;
+async fn proposal_expires(cluster: &Cluster, keys: &Keys) {
+    let short = proposed(
+        cluster,
+        &connect(cluster, 2, &keys.ada),
+        seed::default(ORG, None),
+        Some(SHORT_MS),
+    )
+    .await;
     for node in 1..=3 {
         until("the proposal is gone", BOUND, async || {
-            let left = waiting(&as_(node, &bob)).await;
+            let left = waiting(&connect(cluster, node, &keys.bob)).await;
             if left.contains(&short) { Err(format!("{left:?}")) } else { Ok(()) }
         })
         .await;
     }
-    assert_eq!(as_(1, &bob).refused(&approve(short)).await.code, "proposal_unknown");
+    assert_eq!(
+        connect(cluster, 1, &keys.bob).refused(&approve(short)).await.code,
+        "proposal_unknown"
+    );
+
+    let operator = &cluster.node(1).caller;
     let (revision, ..) = cluster.equal().await;
     assert_eq!(operator.audit_entry(revision).await.expect("the tick's entry").command, "tick");
-    assert_eq!(waiting(operator).await, [late]);
 }

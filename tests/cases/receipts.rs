@@ -157,6 +157,22 @@ async fn a_request_applies_once_and_conflicts_are_reported() {
     cluster.equal().await;
 
     story.phase("one id through every node, one after the other and all at once");
+    one_request_id_applies_once(&cluster).await;
+
+    story.phase("what was read has changed");
+    stale_reads_conflict(&cluster).await;
+
+    story.phase("the impact is no longer what was previewed");
+    unexpected_impact_conflicts(&cluster).await;
+
+    story.phase("a retry gets the first outcome, although the change has no impact any more");
+    retry_ignores_the_expected_impact(&cluster).await;
+
+    story.phase("a command that changes nothing has the present receipt");
+    empty_change_has_the_current_revision(&cluster).await;
+}
+
+async fn one_request_id_applies_once(cluster: &Cluster) {
     let id = new_id();
     let command = seed::allocate(ORG, &["s1"], Some("Instore"));
     let first = cluster.node(1).caller.submit(request(id, &command)).await.expect("an answer");
@@ -173,7 +189,9 @@ async fn a_request_applies_once_and_conflicts_are_reported() {
             OutcomeReply::Known(first.clone())
         );
     }
-    let (id, command) = (new_id(), seed::allocate(ORG, &["s2"], Some("Instore")));
+
+    let id = new_id();
+    let command = seed::allocate(ORG, &["s2"], Some("Instore"));
     let answers =
         join_all(cluster.nodes().iter().map(|node| node.caller.submit(request(id, &command))))
             .await;
@@ -184,8 +202,9 @@ async fn a_request_applies_once_and_conflicts_are_reported() {
         cluster.node(2).caller.outcome(new_id()).await.expect("an answer"),
         OutcomeReply::NotApplied
     );
+}
 
-    story.phase("what was read has changed");
+async fn stale_reads_conflict(cluster: &Cluster) {
     let (_, now) =
         cluster.node(1).caller.change(&seed::allocate(ORG, &["s3"], Some("Instore"))).await;
     let mut stale = request(new_id(), &seed::allocate(ORG, &["s3"], None));
@@ -199,6 +218,7 @@ async fn a_request_applies_once_and_conflicts_are_reported() {
         (conflict.code.as_str(), conflict.examples.as_slice()),
         ("conflict", ["store:s3".to_owned()].as_slice())
     );
+
     // After the store is read again, the change passes. A change of another object doesn't matter.
     cluster.node(1).caller.change(&seed::allocate(ORG, &["s4"], Some("Instore"))).await;
     let fresh = cluster
@@ -215,8 +235,9 @@ async fn a_request_applies_once_and_conflicts_are_reported() {
         vec![(ObjectId::Store(store.org.clone(), store.code.clone()), store.meta.revision)];
     let passed = cluster.node(2).caller.submit(stale).await.expect("an answer");
     assert!(matches!(passed, SubmitReply::Committed { changed: true, .. }), "{passed:?}");
+}
 
-    story.phase("the impact is no longer what was previewed");
+async fn unexpected_impact_conflicts(cluster: &Cluster) {
     let mut unexpected = request(new_id(), &seed::allocate(ORG, &["s5"], Some("Admin")));
     unexpected.expect = Some("0".repeat(64));
     let SubmitReply::Rejected(conflict) =
@@ -225,8 +246,9 @@ async fn a_request_applies_once_and_conflicts_are_reported() {
         panic!("a conflict")
     };
     assert_eq!(conflict.code, "conflict");
+}
 
-    story.phase("a retry of what was applied is told so, though its impact is none by now");
+async fn retry_ignores_the_expected_impact(cluster: &Cluster) {
     let command = seed::allocate(ORG, &["s5"], Some("Instore"));
     let encoded = encode_command(&command).expect("a command");
     let shown = cluster
@@ -235,12 +257,14 @@ async fn a_request_applies_once_and_conflicts_are_reported() {
         .preview(PreviewRequest { commands: vec![encoded], without_impact: false, at_least: None })
         .await
         .expect("a preview");
+
     let expecting = SubmitRequest { expect: Some(shown.digest), ..request(new_id(), &command) };
     let first = cluster.node(1).caller.submit(expecting.clone()).await.expect("an answer");
     assert!(matches!(first, SubmitReply::Committed { changed: true, .. }), "{first:?}");
     assert_eq!(cluster.node(2).caller.submit(expecting).await.expect("an answer"), first);
+}
 
-    story.phase("a command that changes nothing has the present receipt");
+async fn empty_change_has_the_current_revision(cluster: &Cluster) {
     let (revision, _, _) = cluster.equal().await;
     let same = cluster
         .node(3)

@@ -319,42 +319,9 @@ async fn each_has_a_command_and_none_changes_anything() {
     story.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let caller = &cluster.node(1).caller;
-    seed::retailer(caller, ORG, 5).await;
-    let (token, admin_token) = (Token::generate(), Token::generate());
-    let in_places = |store: &str| {
-        let row = StoreRow {
-            zone: Field::To(code("z5")),
-            concept: Field::To(code("c1")),
-            ..StoreRow::new(code(store))
-        };
-        Command::PutStores { org: code(ORG), mode: PutMode::Edit, rows: vec![row] }
-    };
-    let zones = (1..=5)
-        .map(|n| zone(&format!("z{n}"), (n > 1).then(|| format!("z{}", n - 1)).as_deref()))
-        .collect();
-    for command in [
-        seed::org("bare"),
-        put_zones(PutMode::Create, zones),
-        put_concepts(PutMode::Create, vec![concept("c1", None)]),
-        in_places("s2"),
-        seed::group(ORG, "Kiosk", &[("Customer", Levels::R)]),
-        owner_credential("ada-1", "ada", &token),
-        seed::group(ORG, "Busy", &[]),
-        seed::allocate(ORG, &["s5"], Some("Busy")),
-        seed::group(ORG, "Idle", &[]),
-        deactivate(ORG, "Idle"),
-        seed::org("owned"),
-        seed::group("owned", "Own", &[]),
-        seed::default("owned", Some("Own")),
-        with_mode(seed::stores(ORG, ["gone"]), PutMode::Create),
-        remove(seed::store_id(ORG, "gone")),
-    ]
-    .into_iter()
-    .chain(people::setup(&admin_token))
-    {
-        caller.change(&command).await;
-    }
-
+    let owner_token = Token::generate();
+    let admin_token = Token::generate();
+    create_objects(caller, &owner_token, &admin_token).await;
     let waiting = proposals::setup(caller).await;
 
     story.phase("a credential that is revoked while its writes are under way");
@@ -373,22 +340,85 @@ async fn each_has_a_command_and_none_changes_anything() {
     }
 
     story.phase("those of an admin");
+    seen.extend(rejections_of_an_admin(&cluster, admin_token).await);
+
+    story.phase("those that depend on the request, and not only on its command");
+    seen.extend(rejections_of_requests(&cluster, owner_token).await);
+
+    story.phase("judge: all are covered, and nothing has changed");
+    let missing: Vec<&RejectionCode> =
+        RejectionCode::ALL.iter().filter(|code| !seen.contains(code)).collect();
+    assert!(missing.is_empty(), "no command is refused with {missing:?}");
+    assert_eq!(cluster.equal().await, before);
+    println!(
+        "rejections: {} of {} by commands; the rest: {UNREACHABLE:?}",
+        seen.len() - UNREACHABLE.len(),
+        RejectionCode::ALL.len()
+    );
+}
+
+/// Creates the objects that the cases refer to.
+async fn create_objects(caller: &Caller, owner_token: &Token, admin_token: &Token) {
+    seed::retailer(caller, ORG, 5).await;
+    let in_places = |store: &str| {
+        let row = StoreRow {
+            zone: Field::To(code("z5")),
+            concept: Field::To(code("c1")),
+            ..StoreRow::new(code(store))
+        };
+        Command::PutStores { org: code(ORG), mode: PutMode::Edit, rows: vec![row] }
+    };
+    let zones = (1..=5)
+        .map(|n| zone(&format!("z{n}"), (n > 1).then(|| format!("z{}", n - 1)).as_deref()))
+        .collect();
+
+    for command in [
+        seed::org("bare"),
+        put_zones(PutMode::Create, zones),
+        put_concepts(PutMode::Create, vec![concept("c1", None)]),
+        in_places("s2"),
+        seed::group(ORG, "Kiosk", &[("Customer", Levels::R)]),
+        owner_credential("ada-1", "ada", owner_token),
+        seed::group(ORG, "Busy", &[]),
+        seed::allocate(ORG, &["s5"], Some("Busy")),
+        seed::group(ORG, "Idle", &[]),
+        deactivate(ORG, "Idle"),
+        seed::org("owned"),
+        seed::group("owned", "Own", &[]),
+        seed::default("owned", Some("Own")),
+        with_mode(seed::stores(ORG, ["gone"]), PutMode::Create),
+        remove(seed::store_id(ORG, "gone")),
+    ]
+    .into_iter()
+    .chain(people::setup(admin_token))
+    {
+        caller.change(&command).await;
+    }
+}
+
+/// Returns the codes that it has seen. The leader must log each rejection once.
+async fn rejections_of_an_admin(cluster: &Cluster, admin_token: Token) -> Vec<RejectionCode> {
     let admin = cluster.caller(1, &Credential::Token(admin_token));
+    let mut seen = Vec::new();
     for (code, command) in people::of_admin() {
         assert_eq!(admin.refused(&command).await.code, code.as_str(), "`{}`", command.name());
-        let told = format!("command=\"{}\" code={code}", command.name());
-        until(&format!("the leader alone to log `{told}`"), BOUND, async || {
+        let log_line = format!("command=\"{}\" code={code}", command.name());
+        until(&format!("the leader alone to log `{log_line}`"), BOUND, async || {
             let logged: usize = (1..=3)
-                .map(|node| cluster.node(node).process.log_text().matches(&told).count())
+                .map(|node| cluster.node(node).process.log_text().matches(&log_line).count())
                 .sum();
             if logged == 1 { Ok(()) } else { Err(format!("{logged} lines")) }
         })
         .await;
-        seen.insert(code);
+        seen.push(code);
     }
+    seen
+}
 
-    story.phase("those that need more than a command");
-    let owner = cluster.caller(2, &Credential::Token(token));
+/// Returns the codes that it has seen.
+async fn rejections_of_requests(cluster: &Cluster, owner_token: Token) -> Vec<RejectionCode> {
+    let caller = &cluster.node(1).caller;
+    let owner = cluster.caller(2, &Credential::Token(owner_token));
     let ours = seed::allocate(ORG, &["s1"], Some("Kiosk"));
     let stale = SubmitRequest {
         reads: vec![(seed::store_id(ORG, "s1"), Revision(1))],
@@ -402,7 +432,8 @@ async fn each_has_a_command_and_none_changes_anything() {
         .await
         .expect("an answer");
     assert!(matches!(first, SubmitReply::Rejected(_)), "{first:?}");
-    let by: [(RejectionCode, &Caller, SubmitRequest); 5] = [
+
+    let requests: [(RejectionCode, &Caller, SubmitRequest); 5] = [
         (RejectionCode::Conflict, caller, stale),
         (RejectionCode::RequestExpired, caller, request(RequestId(now - hours(25)), &ours)),
         (RejectionCode::RequestAhead, caller, request(RequestId(now + hours(1)), &ours)),
@@ -413,24 +444,16 @@ async fn each_has_a_command_and_none_changes_anything() {
             request(new_id(), &Command::RevokeCredential { id: code("ada-1") }),
         ),
     ];
-    for (code, caller, request) in by {
+
+    let mut seen = Vec::new();
+    for (code, caller, request) in requests {
         match caller.submit(request).await {
             Ok(SubmitReply::Rejected(rejection)) => {
                 assert_eq!(rejection.code, code.as_str(), "{rejection}")
             }
             other => panic!("{code}: {other:?}"),
         }
-        seen.insert(code);
+        seen.push(code);
     }
-
-    story.phase("judge: all are covered, and nothing has changed");
-    let missing: Vec<&RejectionCode> =
-        RejectionCode::ALL.iter().filter(|code| !seen.contains(code)).collect();
-    assert!(missing.is_empty(), "no command is refused with {missing:?}");
-    assert_eq!(cluster.equal().await, before);
-    println!(
-        "rejections: {} of {} by commands; the rest: {UNREACHABLE:?}",
-        seen.len() - UNREACHABLE.len(),
-        RejectionCode::ALL.len()
-    );
+    seen
 }
