@@ -104,8 +104,8 @@ fn cases() -> Vec<Case> {
     ]
 }
 
-/// Users and applications that the cases ask about.
-fn people() -> Vec<Command> {
+/// The endpoints that the cases about users call.
+fn endpoints_for_users() -> Vec<Command> {
     let org = || code::<OrgCode>(ORG);
     let endpoint =
         |method: &str, path: &str, edit: fn(EndpointRow) -> EndpointRow| Command::PutEndpoints {
@@ -113,44 +113,7 @@ fn people() -> Vec<Command> {
             mode: PutMode::Import,
             rows: vec![edit(EndpointRow::new(method, path))],
         };
-    let user = |id: &str| {
-        let row = UserRow {
-            name: Some(code(id)),
-            places: Field::To(vec![Place::Org]),
-            ..UserRow::new(code(id))
-        };
-        Command::PutUsers { org: org(), mode: PutMode::Create, rows: vec![row] }
-    };
-    let application =
-        |id: &str, roles: Option<Vec<Assign>>, key: Option<NewKey>| Command::RegisterApplication {
-            org: org(),
-            id: code(id),
-            name: code(id),
-            kind: ApplicationType::Application,
-            roles,
-            scopes: Vec::new(),
-            group: None,
-            source: None,
-            external: false,
-            key,
-        };
-    let grant =
-        |module: &str, actions: &str| ModuleGrant { module: code(module), actions: code(actions) };
-    let set = |name: &str, grants| Command::CreateSet {
-        org: org(),
-        name: code(name),
-        description: "".into(),
-        grants,
-        clone_of: None,
-    };
-    let scopes = vec![code("order.order_read"), code("notes.mine")];
-    let members = vec![code("ann")];
-    let (basics, programs) = (
-        Assign::new("basics").at(vec![Place::Org]),
-        Assign::new("programs").at(vec![Place::Store(code("s1"))]),
-    );
-    let key = NewKey { id: code("lost"), secret: Secret::TokenHash([6; 32]), lasts_ms: None };
-    let rights = vec![code("endpoint.ccadmin.getSites")];
+
     vec![
         Command::CreateScope {
             org: org(),
@@ -179,6 +142,35 @@ fn people() -> Vec<Command> {
             ..row
         }),
         endpoint("GET", "/v2/status", |row| EndpointRow { open: Some(true), ..row }),
+    ]
+}
+
+/// The users that the cases ask about, with their grants.
+fn users() -> Vec<Command> {
+    let org = || code::<OrgCode>(ORG);
+    let user = |id: &str| {
+        let row = UserRow {
+            name: Some(code(id)),
+            places: Field::To(vec![Place::Org]),
+            ..UserRow::new(code(id))
+        };
+        Command::PutUsers { org: org(), mode: PutMode::Create, rows: vec![row] }
+    };
+    let grant =
+        |module: &str, actions: &str| ModuleGrant { module: code(module), actions: code(actions) };
+    let set = |name: &str, grants| Command::CreateSet {
+        org: org(),
+        name: code(name),
+        description: "".into(),
+        grants,
+        clone_of: None,
+    };
+    let scopes = vec![code("order.order_read"), code("notes.mine")];
+    let members = vec![code("ann")];
+    let basics = Assign::new("basics").at(vec![Place::Org]);
+    let programs = Assign::new("programs").at(vec![Place::Store(code("s1"))]);
+
+    vec![
         user("ann"),
         user("bob"),
         Command::CreateControl {
@@ -218,6 +210,29 @@ fn people() -> Vec<Command> {
             sets: vec![basics, programs],
             permissions: Vec::new(),
         },
+    ]
+}
+
+/// The applications that the cases ask about.
+fn applications() -> Vec<Command> {
+    let org = || code::<OrgCode>(ORG);
+    let application =
+        |id: &str, roles: Option<Vec<Assign>>, key: Option<NewKey>| Command::RegisterApplication {
+            org: org(),
+            id: code(id),
+            name: code(id),
+            kind: ApplicationType::Application,
+            roles,
+            scopes: Vec::new(),
+            group: None,
+            source: None,
+            external: false,
+            key,
+        };
+    let key = NewKey { id: code("lost"), secret: Secret::TokenHash([6; 32]), lasts_ms: None };
+    let rights = vec![code("endpoint.ccadmin.getSites")];
+
+    vec![
         Command::CreateRole {
             org: org(),
             id: code("sites"),
@@ -247,7 +262,40 @@ async fn each_has_a_question() {
     let mut short = settings();
     short.staleness_bound_ms = STALENESS_BOUND_MS;
     let cluster = Cluster::start(short).await;
-    let caller = &cluster.node(1).caller;
+    create_objects(&cluster.node(1).caller).await;
+    // A restarted node has no older views in memory, and rebuilds them.
+    cluster.equal().await;
+    cluster.stop(3);
+    cluster.start_node(3).await;
+    cluster.fresh().await;
+
+    story.phase("the nodes' answers");
+    let mut seen: BTreeSet<Reason> = ELSEWHERE.into_iter().map(|(reason, _)| reason).collect();
+    for case in cases() {
+        every_node_gives_the_reason(&cluster, &case).await;
+        seen.insert(case.reason);
+    }
+
+    story.phase("the same through the command line, its exit code and an explanation that agrees");
+    for case in cases().into_iter().filter(|case| case.at == At::Local) {
+        command_line_gives_the_reason(&cluster, &case);
+    }
+
+    story.phase("AG-35: with two nodes stopped, the third cannot decide, and says why");
+    seen.extend(reasons_of_an_isolated_node(&cluster).await);
+
+    let missing: Vec<&Reason> =
+        Reason::ALL.iter().filter(|reason| !seen.contains(reason)).collect();
+    assert!(missing.is_empty(), "no question has the answer {missing:?}");
+    println!(
+        "reasons: {} of {} by questions here, the rest: {ELSEWHERE:?}",
+        seen.len() - ELSEWHERE.len(),
+        Reason::ALL.len()
+    );
+}
+
+/// Creates the objects that the cases ask about.
+async fn create_objects(caller: &Caller) {
     seed::retailer(caller, ORG, 6).await;
     seed::retailer(caller, "closed", 1).await;
     let commands = [
@@ -265,6 +313,7 @@ async fn each_has_a_question() {
     for command in &commands {
         caller.change(command).await;
     }
+
     let narrow = Some(Narrow::Except(vec![code("GET /v2/customers/{}")]));
     let cell =
         Grant { resource: code("Customer"), class: Class::Data, levels: Levels::all(), narrow };
@@ -277,79 +326,69 @@ async fn each_has_a_question() {
         })
         .await;
     caller.change(&seed::allocate(ORG, &["s6"], Some("Narrowed"))).await;
-    for command in people() {
+
+    for command in [endpoints_for_users(), users(), applications()].concat() {
         caller.change(&command).await;
     }
-    // A restarted node has no older views in memory, and rebuilds them.
-    cluster.equal().await;
-    cluster.stop(3);
-    cluster.start_node(3).await;
-    cluster.fresh().await;
+}
 
-    story.phase("the nodes' answers");
-    let mut seen: BTreeSet<Reason> = ELSEWHERE.into_iter().map(|(reason, _)| reason).collect();
-    for case in cases() {
-        // Some answers come only at the deadline, so the nodes are asked at the same time.
-        join_all(cluster.nodes().iter().map(async |node| {
-            let context =
-                CheckContext { place: case.place.map(str::to_owned), ..CheckContext::default() };
-            let request = CheckRequest {
-                context,
-                ..check_of(case.org, case.subject, case.action, case.path, case.at.clone())
-            };
-            let reply = match node.caller.check(request.clone()).await {
-                // A node waits for a revision until just before the deadline. On a busy machine its
-                // answer can miss that.
-                Err(CallFailed::Lost(_)) if case.reason == Reason::Behind => {
-                    node.caller.check(request).await
-                }
-                reply => reply,
-            };
-            let reply = reply.unwrap_or_else(|why| {
-                panic!("{} {} {} of {}: {why}", case.action, case.path, case.subject, case.org)
-            });
-            let verdict = case.reason.verdict();
-            assert_eq!(
-                (reply.reason.as_str(), reply.decision.as_str(), reply.code),
-                (case.reason.as_str(), verdict.as_str(), verdict.code()),
-                "{} {} by {} of {} at {:?} on node {}",
-                case.action,
-                case.path,
-                case.subject,
-                case.org,
-                case.at,
-                node.id
-            );
-        }))
-        .await;
-        seen.insert(case.reason);
-    }
-    story.phase("the same through the command line, its exit code and an explanation that agrees");
-    for case in cases().into_iter().filter(|case| case.at == At::Local) {
-        let cli = cluster.cli(case.org);
-        let mut args = vec![
-            "--subject",
-            case.subject,
-            "--action",
-            case.action,
-            "--resource",
-            case.path,
-            "--json",
-        ];
-        args.extend(case.place.iter().flat_map(|place| ["--place", *place]));
-        // The command line exits with 1 if the question names something that doesn't exist.
-        let wanted = match case.reason {
-            Reason::PlaceUnknown | Reason::ModuleUnknown => 1,
-            reason if reason.verdict().code() == 0 => 0,
-            _denied => 3,
+async fn every_node_gives_the_reason(cluster: &Cluster, case: &Case) {
+    // Some answers come only at the deadline, so the nodes are asked at the same time.
+    join_all(cluster.nodes().iter().map(async |node| {
+        let context =
+            CheckContext { place: case.place.map(str::to_owned), ..CheckContext::default() };
+        let request = CheckRequest {
+            context,
+            ..check_of(case.org, case.subject, case.action, case.path, case.at.clone())
         };
-        for verb in ["check", "explain"] {
-            let ran = cli.expect(wanted, &[&[verb], &args[..]].concat());
-            assert_eq!(ran.field("reason"), case.reason.as_str(), "{ran}");
-        }
-    }
+        let reply = match node.caller.check(request.clone()).await {
+            // A node waits for a revision until just before the deadline. On a busy machine its
+            // answer can miss that.
+            Err(CallFailed::Lost(_)) if case.reason == Reason::Behind => {
+                node.caller.check(request).await
+            }
+            reply => reply,
+        };
+        let reply = reply.unwrap_or_else(|why| {
+            panic!("{} {} {} of {}: {why}", case.action, case.path, case.subject, case.org)
+        });
 
-    story.phase("AG-35: two nodes stopped, the third can't tell, and knows why");
+        let verdict = case.reason.verdict();
+        assert_eq!(
+            (reply.reason.as_str(), reply.decision.as_str(), reply.code),
+            (case.reason.as_str(), verdict.as_str(), verdict.code()),
+            "{} {} by {} of {} at {:?} on node {}",
+            case.action,
+            case.path,
+            case.subject,
+            case.org,
+            case.at,
+            node.id
+        );
+    }))
+    .await;
+}
+
+fn command_line_gives_the_reason(cluster: &Cluster, case: &Case) {
+    let cli = cluster.cli(case.org);
+    let mut args =
+        vec!["--subject", case.subject, "--action", case.action, "--resource", case.path, "--json"];
+    args.extend(case.place.iter().flat_map(|place| ["--place", *place]));
+    // The command line exits with 1 if the question names something that doesn't exist.
+    let wanted = match case.reason {
+        Reason::PlaceUnknown | Reason::ModuleUnknown => 1,
+        reason if reason.verdict().code() == 0 => 0,
+        _denied => 3,
+    };
+
+    for verb in ["check", "explain"] {
+        let ran = cli.expect(wanted, &[&[verb], &args[..]].concat());
+        assert_eq!(ran.field("reason"), case.reason.as_str(), "{ran}");
+    }
+}
+
+/// Returns the reasons that it has seen.
+async fn reasons_of_an_isolated_node(cluster: &Cluster) -> Vec<Reason> {
     let alone = cluster.node(1);
     cluster.others(1).iter().for_each(|node| node.process.pause());
     let asked = |at| check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", at);
@@ -365,6 +404,8 @@ async fn each_has_a_question() {
         "--json",
         "--at",
     ];
+
+    let mut seen = Vec::new();
     for (at, flag, reason) in [
         (At::Linearizable, "linearizable", Reason::Unavailable),
         (At::Local, "local", Reason::StateUnavailable),
@@ -381,16 +422,9 @@ async fn each_has_a_question() {
             (4001.into(), reason.as_str().into()),
             "{ran}"
         );
-        seen.insert(reason);
+        seen.push(reason);
     }
-    cluster.others(1).iter().for_each(|node| node.process.resume());
 
-    let missing: Vec<&Reason> =
-        Reason::ALL.iter().filter(|reason| !seen.contains(reason)).collect();
-    assert!(missing.is_empty(), "no question has the answer {missing:?}");
-    println!(
-        "reasons: {} of {} by questions here, the rest: {ELSEWHERE:?}",
-        seen.len() - ELSEWHERE.len(),
-        Reason::ALL.len()
-    );
+    cluster.others(1).iter().for_each(|node| node.process.resume());
+    seen
 }

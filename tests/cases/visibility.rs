@@ -140,6 +140,14 @@ async fn calls_in_flight_during_a_revocation_report_it() {
 }
 
 async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {
+    owner_checks_only_their_org(owner).await;
+    owner_reads_only_their_org(owner).await;
+    owner_changes_only_their_org(owner).await;
+    owner_watches_only_their_org(owner, acme_since).await;
+    owner_sees_no_counters_of_the_nodes(owner).await;
+}
+
+async fn owner_checks_only_their_org(owner: &Caller) {
     let reason = async |org: &str| {
         owner
             .check(check_of(org, "till:s1/t1", "GET", "/v2/customers/42", At::Local))
@@ -156,17 +164,18 @@ async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {
         .await
         .expect("an answer");
     assert_eq!(explained.explanation, None, "no chain of another org's facts");
+}
 
+async fn owner_reads_only_their_org(owner: &Caller) {
     let orgs = owner.rows("", List::Orgs, At::Local).await.expect("a list").window;
     let codes: Vec<String> = orgs.items.iter().map(Item::key).collect();
     assert_eq!(codes, ["acme"]);
+
     for list in
         every_list().into_iter().filter(|list| *list != List::Orgs && *list != List::Credentials)
     {
-        let (seen, absent) = (
-            owner.rows("rival", list.clone(), At::Local).await,
-            owner.rows("nobodys", list.clone(), At::Local).await,
-        );
+        let seen = owner.rows("rival", list.clone(), At::Local).await;
+        let absent = owner.rows("nobodys", list.clone(), At::Local).await;
         match (seen, absent) {
             (Ok(seen), Ok(absent)) => {
                 assert!(seen.window.items.is_empty(), "{list:?}: {seen:?}");
@@ -181,6 +190,7 @@ async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {
             }
         }
     }
+
     for id in [
         seed::store_id("rival", "s1"),
         ObjectId::Org(code("rival")),
@@ -192,11 +202,14 @@ async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {
             "{id}"
         );
     }
+
     let credentials =
         owner.rows("acme", List::Credentials, At::Local).await.expect("a list").window;
     let ids: Vec<String> = credentials.items.iter().map(Item::key).collect();
     assert_eq!(ids, ["ada-1"]);
+}
 
+async fn owner_changes_only_their_org(owner: &Caller) {
     for command in [
         seed::allocate("rival", &["s1"], Some("Admin")),
         seed::default("rival", None),
@@ -206,7 +219,9 @@ async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {
         assert_eq!(owner.refused(&command).await.code, "org_unknown", "{}", command.name());
     }
     assert_eq!(owner.refused(&seed::org("third")).await.code, "forbidden");
+}
 
+async fn owner_watches_only_their_org(owner: &Caller, acme_since: Revision) {
     let watched = owner
         .watch(WatchRequest {
             from: Some(Revision(0)),
@@ -223,16 +238,17 @@ async fn owner_sees_their_org_only(owner: &Caller, acme_since: Revision) {
         watched.events
     );
     assert!(watched.events.iter().any(|event| event.revision == acme_since));
+
     let others = owner
         .watch(WatchRequest { org: Some(code("rival")), wait_ms: 0, ..WatchRequest::default() })
         .await;
     assert_eq!(others.expect_err("an org that isn't there").code(), Some("not_found"));
+}
 
-    // This node has answered checks of both orgs.
-    let (node, cluster) = (
-        owner.status(false).await.expect("its status"),
-        owner.cluster_status(false).await.expect("their status"),
-    );
+/// The counters would reveal the other org's traffic, since this node has answered checks of both.
+async fn owner_sees_no_counters_of_the_nodes(owner: &Caller) {
+    let node = owner.status(false).await.expect("its status");
+    let cluster = owner.cluster_status(false).await.expect("their status");
     assert!(
         cluster
             .nodes
@@ -314,18 +330,35 @@ async fn reports_name_nothing_that_the_caller_may_not_see() {
     ] {
         cli.expect(0, line);
     }
-    let token = Token::generate();
-    let (_, revision) = operator
-        .change(&credential(
-            "mo-1",
-            CredentialKind::User { org: code("acme"), user: code("mo") },
-            &token,
-        ))
-        .await;
+    let (token, revision) = create_key(operator, "mo").await;
     cluster.reached(revision).await;
     let mo = cluster.caller(2, &Credential::Token(token));
 
     story.phase("a preview counts carl, and doesn't name him");
+    preview_hides_users(operator, &mo).await;
+
+    story.phase("a refusal names no store that its reader doesn't see");
+    refusal_hides_stores(&cluster).await;
+
+    story.phase("an explanation offers only what its reader could do");
+    explanation_hides_remedies(operator, &mo).await;
+
+    story.phase("an auditor of a zone sees what an entry changed there, and undoes no part of it");
+    let ida = auditor_sees_part_of_an_entry(&cluster).await;
+
+    story.phase("a place that she may not see looks the same, whether open, suspended or absent");
+    hidden_places_look_alike(&cluster, &ida).await;
+}
+
+/// Creates the credential `USER-1` for a user of acme.
+async fn create_key(operator: &Caller, user: &str) -> (Token, Revision) {
+    let token = Token::generate();
+    let kind = CredentialKind::User { org: code("acme"), user: code(user) };
+    let (_, revision) = operator.change(&credential(&format!("{user}-1"), kind, &token)).await;
+    (token, revision)
+}
+
+async fn preview_hides_users(operator: &Caller, mo: &Caller) {
     let row = StoreRow { zone: Field::To(code("there")), ..StoreRow::new(code("s1")) };
     let command = encode_command(&Command::PutStores {
         org: code("acme"),
@@ -342,7 +375,9 @@ async fn reports_name_nothing_that_the_caller_may_not_see() {
         .await
         .expect("a preview")
     };
-    let (seen, all) = (ask(&mo).await, ask(operator).await);
+
+    let seen = ask(mo).await;
+    let all = ask(operator).await;
     assert!(
         format!("{:?}", all.impact).contains("user:carl") && seen.rejected.is_none(),
         "{seen:?}"
@@ -353,8 +388,11 @@ async fn reports_name_nothing_that_the_caller_may_not_see() {
         seen.impact
     );
     assert_eq!(seen.digest, all.digest, "what is confirmed is the same");
+}
 
-    story.phase("a refusal names no store that its reader doesn't see");
+async fn refusal_hides_stores(cluster: &Cluster) {
+    let operator = &cluster.node(1).caller;
+    let cli = cluster.cli("acme");
     for line in [
         &["access-group", "create", "Kiosk"][..],
         &["allocate", "--group", "Kiosk", "--store", "s2"],
@@ -364,21 +402,16 @@ async fn reports_name_nothing_that_the_caller_may_not_see() {
     ] {
         cli.expect(0, line);
     }
-    let token = Token::generate();
-    let (_, revision) = operator
-        .change(&credential(
-            "gil-1",
-            CredentialKind::User { org: code("acme"), user: code("gil") },
-            &token,
-        ))
-        .await;
+    let (token, revision) = create_key(operator, "gil").await;
     cluster.reached(revision).await;
+
     let deactivate = Command::DeactivateGroup { org: code("acme"), group: "Kiosk".into() };
     let refusal = cluster.caller(2, &Credential::Token(token)).refused(&deactivate).await;
     assert!(refusal.code == "group_allocated" && refusal.examples.is_empty(), "{refusal:?}");
     assert_eq!(operator.refused(&deactivate).await.examples, ["s2"]);
+}
 
-    story.phase("an explanation offers only what its reader could do");
+async fn explanation_hides_remedies(operator: &Caller, mo: &Caller) {
     let request =
         check_of("acme", "user:mo", "view", "module:Member Care/Customer Profile", At::Local);
     let remedies = async |who: &Caller| {
@@ -390,15 +423,20 @@ async fn reports_name_nothing_that_the_caller_may_not_see() {
             .remedies
     };
     assert!(!remedies(operator).await.is_empty());
-    assert!(remedies(&mo).await.is_empty());
+    assert!(remedies(mo).await.is_empty());
+
     let till = check_of("acme", "till:s2/t1", "GET", "/v2/customers/42", At::Linearizable);
-    for (who, sees_access_groups) in [(operator, true), (&mo, false)] {
+    for (who, sees_access_groups) in [(operator, true), (mo, false)] {
         let reply = who.explain(till.clone()).await.expect("an answer");
         let remedies = reply.explanation.expect("the chain").remedies;
         assert_eq!(!remedies.is_empty(), sees_access_groups, "{remedies:?}");
     }
+}
 
-    story.phase("an auditor of a zone sees what an entry changed there, and undoes no part of it");
+/// Returns a connection of Ida, who audits one zone.
+async fn auditor_sees_part_of_an_entry(cluster: &Cluster) -> Caller {
+    let operator = &cluster.node(1).caller;
+    let cli = cluster.cli("acme");
     for line in [
         &["user", "create", "ida", "--name", "Ida", "--type", "admin", "--place", "zone:here"][..],
         &["permission-set", "create", "Auditors", "--grant", "Administration/Audit=V"],
@@ -406,47 +444,47 @@ async fn reports_name_nothing_that_the_caller_may_not_see() {
     ] {
         cli.expect(0, line);
     }
-    let token = Token::generate();
-    operator
-        .change(&credential(
-            "ida-1",
-            CredentialKind::User { org: code("acme"), user: code("ida") },
-            &token,
-        ))
-        .await;
+    let (token, _) = create_key(operator, "ida").await;
     let (_, revision) =
         operator.change(&seed::allocate("acme", &["s1", "s3"], Some("Kiosk"))).await;
     cluster.reached(revision).await;
+
     let ida = cluster.caller(2, &Credential::Token(token));
     assert_eq!(ida.audit_entry(revision).await.expect("her part").changes_total, 1);
     assert_eq!(ida.inverse(revision).await.expect_err("a part").code(), Some("forbidden"));
     operator.inverse(revision).await.expect("all of it");
+    ida
+}
 
-    story.phase("a place that she neither acts at nor sees looks the same, whether it is open, suspended or not there");
+async fn hidden_places_look_alike(cluster: &Cluster, ida: &Caller) {
+    let operator = &cluster.node(1).caller;
     let (_, revision) =
         operator.change(&Command::Suspend { target: seed::store_id("acme", "s2") }).await;
     cluster.reached(revision).await;
+
     for place in ["zone:there", "store:s2", "store:s99"] {
         let context = CheckContext { place: Some(place.to_owned()), ..CheckContext::default() };
-        let (action, resource) =
-            ("view".to_owned(), "module:Member Care/Customer Profile".to_owned());
+        let action = "view".to_owned();
+        let resource = "module:Member Care/Customer Profile".to_owned();
         let request = CheckRequest {
             context: context.clone(),
             ..check_of("acme", "user:ida", &action, &resource, At::Local)
         };
-        let told = ida.explain(request.clone()).await.expect("an answer");
+        let explained = ida.explain(request.clone()).await.expect("an answer");
         assert_eq!(
-            (told.reply.reason.as_str(), told.explanation),
+            (explained.reply.reason.as_str(), explained.explanation),
             ("out_of_scope", None),
             "{place}"
         );
         assert_eq!(ida.check(request).await.expect("an answer").reason, "out_of_scope", "{place}");
+
         let can = ida
             .what_can(WhatCanRequest { context: context.clone(), ..WhatCanRequest::default() })
             .await
             .expect("an answer")
             .can;
         assert_eq!(can.closed, Some(Reason::OutOfScope), "{place}");
+
         let who = ida
             .who_can(WhoCanRequest { action, resource, context, ..WhoCanRequest::default() })
             .await
