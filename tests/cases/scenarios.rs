@@ -282,57 +282,17 @@ impl goldenscript::Runner for Scenario<'_> {
 
     fn run(&mut self, command: &goldenscript::Command, _: &Context) -> Answer {
         let org = ORG;
-        let words: Vec<&str> = command
-            .args
-            .iter()
-            .filter_map(|arg| {
-                if let Argument::Positional(word) = arg { Some(word.as_str()) } else { None }
-            })
-            .collect();
-        let value = |key: &str| {
-            command.args.iter().find_map(|arg| match arg {
-                Argument::KeyValue(name, value) if name == key => Some(value.as_str()),
-                Argument::KeyValue(..) | Argument::Positional(_) => None,
-                _other => None,
-            })
-        };
-        let target = || -> Result<ObjectId, Box<dyn Error>> {
-            if let Some(user) = value("user") {
-                return Ok(ObjectId::User(org.parse()?, user.parse()?));
-            }
-            if let Some(application) = value("application") {
-                return Ok(ObjectId::Application(org.parse()?, application.parse()?));
-            }
-            Ok(match (value("store"), value("till").and_then(|till| till.split_once('/'))) {
-                (Some(store), None) => seed::store_id(org, store),
-                (None, Some((store, till))) => seed::till_id(org, store, till),
-                (None, None) if words == ["org"] => ObjectId::Org(org.parse()?),
-                (None, None) | (Some(_), Some(_)) => {
-                    return Err(
-                        "name `store=`, `till=STORE/TILL`, `user=`, `application=` or `org`".into(),
-                    );
-                }
-            })
-        };
-        // Cells are written `Customer=RW`, `Store/config=R`,
-        // `Customer="RW only GET /v2/customers/{}"`.
-        let grants = || -> Result<Vec<Grant>, Box<dyn Error>> {
-            let cells = command.args.iter().filter_map(|arg| match arg {
-                Argument::KeyValue(cell, levels) if cell != "name" && cell != "widen" => {
-                    Some((cell, levels))
-                }
-                Argument::KeyValue(..) | Argument::Positional(_) => None,
-                _other => None,
-            });
-            cells.map(|(cell, levels)| grant(cell, levels)).collect()
-        };
+        let args = command.args.as_slice();
+        let words = positional_words(args);
+        let value = |key: &str| value_of(args, key);
         let is_true = |key: &str| value(key) == Some("true");
+
         match (command.name.as_str(), words.as_slice()) {
-            ("check", _) => self.question(&command.args, false),
+            ("check", _) => self.question(args, false),
             ("coverage", []) => {
                 Ok(format!("gateways: {}, AuthZEN: {}", self.gateways, self.evaluations))
             }
-            ("explain", _) => self.question(&command.args, true),
+            ("explain", _) => self.question(args, true),
             ("org", []) => {
                 let answer = self.command(seed::org(org))?;
                 let (key, _) = Handle::current().block_on(Gateway::credential(self.leader, org));
@@ -360,7 +320,7 @@ impl goldenscript::Runner for Scenario<'_> {
                     class,
                     value("level").map(str::parse).transpose()?,
                 );
-                let row = people::routes(row, &command.args, org)?;
+                let row = people::routes(row, args, org)?;
                 self.command(Command::PutEndpoints {
                     org: org.parse()?,
                     mode: PutMode::Import,
@@ -372,7 +332,7 @@ impl goldenscript::Runner for Scenario<'_> {
                     org: org.parse()?,
                     name: name.parse()?,
                     description: "".into(),
-                    grants: grants()?,
+                    grants: grants(args)?,
                 };
                 self.command(command)
             }
@@ -384,7 +344,7 @@ impl goldenscript::Runner for Scenario<'_> {
                     group: (*group).into(),
                     name,
                     description: None,
-                    cells: grants()?,
+                    cells: grants(args)?,
                     widen,
                 };
                 self.command(command)
@@ -446,13 +406,13 @@ impl goldenscript::Runner for Scenario<'_> {
                     (Some(zone), ..) => ObjectId::Zone(org.parse()?, zone.parse()?),
                     (None, Some(control), _) => ObjectId::Control(org.parse()?, control.parse()?),
                     (None, None, Some(set)) => ObjectId::Set(org.parse()?, set.parse()?),
-                    (None, None, None) => target()?,
+                    (None, None, None) => target(args)?,
                 };
                 self.command(Command::Remove { target, force: is_true("force") })
             }
-            ("suspend", _) => self.command(Command::Suspend { target: target()? }),
-            ("resume", _) => self.command(Command::Resume { target: target()? }),
-            (other, words) => match people::command(org, other, words, &command.args)? {
+            ("suspend", _) => self.command(Command::Suspend { target: target(args)? }),
+            ("resume", _) => self.command(Command::Resume { target: target(args)? }),
+            (other, words) => match people::command(org, other, words, args)? {
                 Some(command) => self.command(command),
                 None => {
                     Err(format!("`{other}` with {words:?} is no command of these scripts").into())
@@ -460,6 +420,59 @@ impl goldenscript::Runner for Scenario<'_> {
             },
         }
     }
+}
+
+fn positional_words(args: &[Argument]) -> Vec<&str> {
+    args.iter()
+        .filter_map(
+            |arg| {
+                if let Argument::Positional(word) = arg { Some(word.as_str()) } else { None }
+            },
+        )
+        .collect();
+}
+
+/// The value of the argument `key=VALUE`.
+fn value_of<'a>(args: &'a [Argument], key: &str) -> Option<&'a str> {
+    args.iter().find_map(|arg| match arg {
+        Argument::KeyValue(name, value) if name == key => Some(value.as_str()),
+        Argument::KeyValue(..) | Argument::Positional(_) => None,
+        _other => None,
+    })
+}
+
+/// The object that a line names.
+fn target(args: &[Argument]) -> Result<ObjectId, Box<dyn Error>> {
+    let org = ORG;
+    let value = |key: &str| value_of(args, key);
+
+    if let Some(user) = value("user") {
+        return Ok(ObjectId::User(org.parse()?, user.parse()?));
+    }
+    if let Some(application) = value("application") {
+        return Ok(ObjectId::Application(org.parse()?, application.parse()?));
+    }
+    Ok(match (value("store"), value("till").and_then(|till| till.split_once('/'))) {
+        (Some(store), None) => seed::store_id(org, store),
+        (None, Some((store, till))) => seed::till_id(org, store, till),
+        (None, None) if positional_words(args) == ["org"] => ObjectId::Org(org.parse()?),
+        (None, None) | (Some(_), Some(_)) => {
+            return Err("name `store=`, `till=STORE/TILL`, `user=`, `application=` or `org`".into());
+        }
+    })
+}
+
+/// Parses cells, which are written `Customer=RW`, `Store/config=R` or
+/// `Customer="RW only GET /v2/customers/{}"`.
+fn grants(args: &[Argument]) -> Result<Vec<Grant>, Box<dyn Error>> {
+    let cells = args.iter().filter_map(|arg| match arg {
+        Argument::KeyValue(cell, levels) if cell != "name" && cell != "widen" => {
+            Some((cell, levels))
+        }
+        Argument::KeyValue(..) | Argument::Positional(_) => None,
+        _other => None,
+    });
+    cells.map(|(cell, levels)| grant(cell, levels)).collect()
 }
 
 /// Parses a resource, with its class if that isn't Data.
