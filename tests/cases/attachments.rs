@@ -17,7 +17,7 @@ const POLICY: &str = r#"
 
 #[tokio::test(flavor = "multi_thread")]
 async fn attachments_are_exported_completely_and_audited_under_their_target() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let settings = one_node();
     let cluster = Cluster::start(settings.clone()).await;
     let shell = Shell::new(&cluster, &settings);
@@ -27,13 +27,13 @@ async fn attachments_are_exported_completely_and_audited_under_their_target() {
         serde_json::from_str(&output).expect("JSON")
     };
 
-    story.phase("an export has every page");
+    progress.phase("an export has every page");
     let export = shell.output("operator --org acme export org | tee all.yaml");
     let count = |field: &str| export.matches(field).count();
     assert_eq!((count("external-id: id-"), count("service-account: true")), (501, 501));
     assert_eq!(json("apply all.yaml --prune")["changed"], false);
 
-    story.phase("a change of an attachment alone belongs to its user");
+    progress.phase("a change of an attachment alone belongs to its user");
     let revision = json("user edit u7 --external-id other")["revision"].as_u64().expect("a number");
     let latest = &json("audit list --object user:u7")["entries"][0];
     assert_eq!(latest["revision"], revision);

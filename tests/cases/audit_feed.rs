@@ -80,13 +80,13 @@ fn events(lines: &[Value]) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let (mut cluster, shell) = start().await;
     let reader = follow(&cluster, &shell);
     let start = reached(&cluster, &create_zone(&shell, "a")).await.len();
     shell.output("operator cluster backup monday");
 
-    story.phase("membership changes are entries, with their reason");
+    progress.phase("membership changes are entries, with their reason");
     let fourth = cluster.add_node();
     let Node { peer_addr, client_addr, .. } = cluster.node(fourth);
     let flags = "--yes --reason 'ticket 42'";
@@ -104,7 +104,7 @@ async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores()
     }
     drop(cluster.remove_node(fourth));
 
-    story.phase("a running reader gets the restore, and the revisions that repeat");
+    progress.phase("a running reader gets the restore, and the revisions that repeat");
     restore(&cluster, &shell, "monday").await;
     let after_first_restore = create_zone(&shell, "c");
     let lines = reached(&cluster, &after_first_restore).await;
@@ -112,7 +112,7 @@ async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores()
     assert_eq!(lines[start]["revision"], lines[start + 3]["revision"]);
     shell.output("operator cluster backup tuesday");
 
-    story.phase("a stopped reader resumes, although the cluster has passed its revision");
+    progress.phase("a stopped reader resumes, although the cluster has passed its revision");
     drop(reader);
     restore(&cluster, &shell, "tuesday").await;
     let last = ["d", "e"].map(|code| create_zone(&shell, code));
@@ -121,12 +121,12 @@ async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores()
     let since_backup = ["cluster restore", "c", "cluster restore", "d", "e"];
     assert_eq!(events(&lines[start + 3..]), since_backup);
 
-    story.phase("a reader that missed both restores gets the same lines");
+    progress.phase("a reader that missed both restores gets the same lines");
     cluster.equal().await;
     assert_eq!(read_from(&shell, &before_restores), lines[start + 3..]);
     assert_eq!(read_from(&shell, "oldest"), [&lines[..start], &lines[start + 3..]].concat());
 
-    story.phase("a restore of the first backup discards both later incarnations");
+    progress.phase("a restore of the first backup discards both later incarnations");
     restore(&cluster, &shell, "monday").await;
     let lines = reached(&cluster, &create_zone(&shell, "f")).await;
     assert_eq!(events(&lines[start + 8..]), ["cluster restore", "f"]);
@@ -138,7 +138,7 @@ async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores()
         lines.iter().map(|line| text(line, "receipt")).collect();
     assert_eq!(receipts.len(), lines.len());
 
-    story.phase("an export has the same lines, and the last hash is the head of the chain");
+    progress.phase("an export has the same lines, and the last hash is the head of the chain");
     let export = shell.expect(0, "bailiwick --token-file siem.token audit export -");
     assert_eq!(parse(&export.stdout), [&lines[..start], &lines[start + 8..]].concat());
     cluster.stop(1);
@@ -149,12 +149,12 @@ async fn a_reader_gets_every_entry_once_across_membership_changes_and_restores()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reader_outlives_restarts_and_a_partial_feed_is_announced() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let (cluster, shell) = start().await;
     let mut reader = follow(&cluster, &shell);
     reached(&cluster, &create_zone(&shell, "a")).await;
 
-    story.phase("the reader fails over during a rolling restart");
+    progress.phase("the reader fails over during a rolling restart");
     for node in cluster.nodes() {
         node.process.set_env("BAILIWICK_LOG", Some("info,openraft=warn,bailiwick_rpc=debug"));
         cluster.stop(node.id);
@@ -163,7 +163,7 @@ async fn a_reader_outlives_restarts_and_a_partial_feed_is_announced() {
         cluster.fresh().await;
     }
 
-    story.phase("all nodes stop, and none waits out its grace period for the reader");
+    progress.phase("all nodes stop, and none waits out its grace period for the reader");
     reached(&cluster, &create_zone(&shell, "waiting")).await;
     cluster.nodes().iter().for_each(|node| cluster.stop(node.id));
     for node in cluster.nodes() {
@@ -178,7 +178,7 @@ async fn a_reader_outlives_restarts_and_a_partial_feed_is_announced() {
     assert_eq!(revisions, Vec::from_iter(1..=lines.len() as u64));
     cluster.equal().await;
 
-    story.phase("a profile's organisation does not filter, and --org warns");
+    progress.phase("a profile's organisation does not filter, and --org warns");
     let all = shell.expect(
         0,
         r#"mkdir -p config/bailiwick
@@ -202,7 +202,7 @@ END
     assert!(owner.stderr.contains("sees only entries of organisation `acme`"), "{owner}");
     assert!(owner.stdout.starts_with(&part.stdout), "{owner}");
 
-    story.phase("a position that this cluster has never had is an error");
+    progress.phase("a position that this cluster has never had is an error");
     for (flags, code) in [
         ("--from other.1.1", "bad_request"),
         ("--from tests.1.999", "bad_request"),

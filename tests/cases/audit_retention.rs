@@ -27,7 +27,7 @@ mod slow {
 
 /// Renames `users` users `changes` times, which must give a backup of more than `bytes_min`.
 async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64) {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let mut few = Settings { clocks: true, ..settings() };
     (few.raft.snapshot_log_bytes, few.raft.log_keep_entries) = (1 << 32, 1);
     let mut cluster = Cluster::start(few).await;
@@ -44,9 +44,9 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
             cluster.node(id).web_addr
         )
     };
-    note_memory(&story, &cluster);
+    note_memory(&progress, &cluster);
 
-    story.phase("each node replaces its Raft log with a snapshot");
+    progress.phase("each node replaces its Raft log with a snapshot");
     let threshold = (bytes_min / 64 + 4_096).to_string();
     for node in cluster.nodes() {
         cluster.stop(node.id);
@@ -58,7 +58,7 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
     }
     cluster.equal().await;
 
-    story.phase("a new node fetches every entry");
+    progress.phase("a new node fetches every entry");
     let id = cluster.add_node();
     let new = cluster.node(id);
     shell.output(&format!(
@@ -72,12 +72,12 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
     until_printed(&shell, &metric(&cluster, id, "oldest_revision"), "1").await;
     shell.output("operator audit verify --deadline 5m");
 
-    story.phase("so does a cluster that is restored from that node's backup");
+    progress.phase("so does a cluster that is restored from that node's backup");
     shell.output(&format!("operator --nodes {} cluster backup whole.backup", new.client_addr));
     let bytes: u64 = shell.output("stat -c %s whole.backup").parse().expect("a size");
     assert!(bytes > bytes_min, "{bytes}");
-    story.note(&format!("the backup has {} MiB", bytes >> 20));
-    note_memory(&story, &cluster);
+    progress.note(&format!("the backup has {} MiB", bytes >> 20));
+    note_memory(&progress, &cluster);
     let restored = shell.output(
         "sed 's|^data = .*|data = \"restored\"|' n1.toml >restored.toml
         bailiwick-node backup restore whole.backup --config restored.toml >/dev/null
@@ -85,7 +85,7 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
     );
     assert!(restored.contains("revisions 1 to"), "{restored}");
 
-    story.phase("expired entries are pruned on every node");
+    progress.phase("expired entries are pruned on every node");
     let kept = shell.output("operator audit retention 1d --yes --json | jq .revision");
     cluster.nodes().iter().for_each(|node| node.process.clock().set("+3d"));
     let floor = format!("{}", kept.parse::<u64>().expect("a revision") + 1);
@@ -143,11 +143,11 @@ fn rename(users: usize, change: usize) -> Command {
     }
 }
 
-fn note_memory(story: &Story, cluster: &Cluster) {
+fn note_memory(progress: &Progress, cluster: &Cluster) {
     for node in cluster.nodes() {
         let path = format!("/proc/{}/status", node.process.pid().expect("a process"));
         let status = std::fs::read_to_string(path).expect("the status");
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("a peak");
-        story.note(&format!("peak memory of node {}: {}", node.id, peak.trim()));
+        progress.note(&format!("peak memory of node {}: {}", node.id, peak.trim()));
     }
 }

@@ -35,8 +35,8 @@ const POLICY: [&str; 10] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn typed_checks_agree_with_the_client() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
@@ -55,7 +55,7 @@ async fn typed_checks_agree_with_the_client() {
     let by_certificate =
         builder.certificate(&files.certificate, &files.key).org(ORG).build().unwrap();
 
-    story.phase("single checks and batches agree with the untyped client");
+    progress.phase("single checks and batches agree with the untyped client");
     let (client, cases) = (cluster.client(), cases());
     let requests: Vec<Request> = cases.iter().map(|(request, ..)| request.clone()).collect();
     for authorizer in [&by_key, &by_certificate] {
@@ -76,7 +76,7 @@ async fn typed_checks_agree_with_the_client() {
     }
     assert!(by_key.check_batch(&[], Consistency::Local).await.unwrap().is_empty());
 
-    story.phase("the example");
+    progress.phase("the example");
     let key_file = cluster.folder().join("service.key");
     std::fs::write(&key_file, key.reveal()).unwrap();
     let (nodes, ca) = (cluster.addresses().join(","), cluster.ca());
@@ -91,7 +91,7 @@ async fn typed_checks_agree_with_the_client() {
          edit at s2: denied: out_of_scope\n"
     );
 
-    story.phase("a change is visible at its receipt, and not at an earlier revision");
+    progress.phase("a change is visible at its receipt, and not at an earlier revision");
     let tasks = Request::endpoint(Subject::store("s1"), "GET", "/v2/tasks");
     let (receipt, changed) = operator.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     let summary = |decision: Decision| (decision.is_permitted(), decision.revision());

@@ -45,11 +45,11 @@ fn data(name: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_interop_cases_pass_unmodified() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let deployment = Deployment::start(&data("interop.sh")).await;
     let client = deployment.client("todo-app");
     for (suite, count) in [("gateway", 25), ("todo", 43)] {
-        story.phase(suite);
+        progress.phase(suite);
         let file: Value =
             serde_json::from_str(&data(&format!("{suite}/decisions.json"))).expect("JSON");
         let mut passed = 0;

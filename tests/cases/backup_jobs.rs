@@ -39,9 +39,9 @@ async fn last_successes(cluster: &Cluster) -> Vec<f64> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     if std::process::Command::new("age").arg("--version").output().is_err() {
-        return story.skipped("age is not installed");
+        return progress.skipped("age is not installed");
     }
     let (cluster, shell) = start().await;
     let (_, content, _) = cluster.equal().await;
@@ -53,7 +53,7 @@ async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
         for key in first second; do age-keygen -y $key.key; done >etc/bailiwick-backup/recipients"#,
     );
 
-    story.phase("the unit's command keeps the newest two files");
+    progress.phase("the unit's command keeps the newest two files");
     let script = format!(
         "unset BAILIWICK_NODES BAILIWICK_CA\n{} --json",
         unit_script("bailiwick-backup.service")
@@ -64,7 +64,7 @@ async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
     assert_eq!(shell.output("ls var/bailiwick-backup/*"), format!("{older}\n{newest}"));
     assert_eq!(shell.output(&format!("stat -c %a {newest}")), "600");
 
-    story.phase("age decrypts it with either key, and we decrypt what age encrypts");
+    progress.phase("age decrypts it with either key, and we decrypt what age encrypts");
     let sha256 = runs[2]["sha256"].as_str().expect("a hash");
     for script in [
         format!("age -d -i first.key {newest} | tee plain | sha256sum"),
@@ -78,7 +78,7 @@ async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
         assert!(shell.output(&script).contains(sha256), "{script}");
     }
 
-    story.phase("a stream from a running cluster, and one from a stopped node");
+    progress.phase("a stream from a running cluster, and one from a stopped node");
     let encrypt = r#"- --encrypt-to "$(age-keygen -y first.key)""#;
     let verify = "age -d -i first.key | bailiwick-node backup verify -";
     assert!(shell.output(&format!("{BACKUP} {encrypt} --json | {verify}")).contains(&content));
@@ -86,7 +86,7 @@ async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
     let create = format!("bailiwick-node backup create {encrypt} --data data-2 | {verify}");
     assert!(shell.output(&create).contains(&content));
 
-    story.phase("a missing or wrong key, or a truncated stream, restores nothing");
+    progress.phase("a missing or wrong key, or a truncated stream, restores nothing");
     shell.output("rm -r data-*; mkdir data-1");
     let restore = "bailiwick-node backup restore - --config n1.toml";
     for (script, message) in [
@@ -106,17 +106,17 @@ async fn encrypted_backups_rotate_restore_and_interoperate_with_age() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_metric_counts_only_a_stored_backup_and_survives_a_restart() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let (cluster, shell) = start().await;
 
-    story.phase("a full disk or a closed pipe fails, and prints nothing to standard output");
+    progress.phase("a full disk or a closed pipe fails, and prints nothing to standard output");
     for script in [format!("{BACKUP} - >/dev/full"), format!("{BACKUP} - --json | head -c 0")] {
         let failed = shell.expect(1, &script);
         assert!(failed.stderr.contains("cannot write the backup"), "{failed}");
     }
     assert_eq!(shell.expect(2, "bailiwick cluster backup - --json").stdout, "");
 
-    story.phase("another credential can neither read nor confirm a download");
+    progress.phase("another credential can neither read nor confirm a download");
     let first = cluster.client().backup(BackupRequest::default()).await.expect("a chunk");
     assert_eq!(first.data.len() as u64, first.bytes);
     shell.output("operator credential create backup other --token-out other");
@@ -134,7 +134,7 @@ async fn the_metric_counts_only_a_stored_backup_and_survives_a_restart() {
     }
     assert_eq!(last_successes(&cluster).await, [0.0; 3]);
 
-    story.phase("every node reports a stored backup, also after it was killed");
+    progress.phase("every node reports a stored backup, also after it was killed");
     let before: f64 = shell.output("date +%s").parse().expect("a time");
     shell.output(&format!("{BACKUP} stored"));
     let stored = until("the metric on every node", BOUND, async || {

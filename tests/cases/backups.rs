@@ -34,34 +34,35 @@ async fn told_of(cluster: &Cluster, node: u64, receipt: &Receipt) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 64).await;
 
-    story.phase("a backup under load is complete, and has all that was acknowledged before");
+    progress.phase("a backup under load is complete, and has all that was acknowledged before");
     back_up_under_load(&cluster).await;
 
-    story.phase("a backup of an idle cluster has the cluster's content");
+    progress.phase("a backup of an idle cluster has the cluster's content");
     let (revision, content, _) = cluster.equal().await;
     back_up_while_idle(&cluster, revision, &content);
     let (lost, last) = cluster.node(1).caller.change(&seed::org("lost")).await;
 
-    story.phase("a backup of what a killed node has on its disk has all that was acknowledged");
+    progress.phase("a backup of what a killed node has on its disk has all that was acknowledged");
     cluster.reached(last).await;
     cluster.nodes().iter().for_each(|node| node.process.kill());
     let verified = back_up_from_disk(&cluster, "left");
     assert!(verified.stdout.contains(&format!("revision {last},")), "{verified}");
 
-    story.phase("every node's data is lost");
+    progress.phase("every node's data is lost");
     for node in cluster.nodes() {
         std::fs::remove_dir_all(cluster.data(node.id)).expect("removed");
     }
 
-    story.phase("a damaged backup, or one for another node, is refused and leaves no data");
+    progress.phase("a damaged backup, or one for another node, is refused and leaves no data");
     invalid_restores_are_refused(&cluster);
 
-    story.phase("restored on node 1, all nodes come up as one cluster with the backup's content");
+    progress
+        .phase("restored on node 1, all nodes come up as one cluster with the backup's content");
     restore_and_start(&cluster).await;
     let (now, same, _) = cluster.equal().await;
     assert_eq!(
@@ -70,15 +71,15 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
         "its own entry in the audit is all that came"
     );
 
-    story.phase("older receipts are refused, and an older watcher must read again");
+    progress.phase("older receipts are refused, and an older watcher must read again");
     older_receipts_are_refused(&cluster, &lost).await;
     assert_eq!(last, now, "the new cluster has as many changes as the watcher has seen");
     older_watchers_must_read_again(&cluster, lost, now).await;
 
-    story.phase("it accepts changes, and each node's audit chain is intact");
+    progress.phase("it accepts changes, and each node's audit chain is intact");
     let changed = change_and_verify_audit_logs(&cluster).await;
 
-    story.phase("a stopped node's data makes a backup too");
+    progress.phase("a stopped node's data makes a backup too");
     let verified = back_up_from_disk(&cluster, "stopped");
     assert!(verified.stdout.contains(&format!("revision {changed}")), "{verified}");
 }
@@ -213,15 +214,15 @@ async fn change_and_verify_audit_logs(cluster: &Cluster) -> Revision {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_node_that_is_left_is_made_a_cluster_again() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     let (receipt, revision) =
         cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     let (_, content, _) = cluster.equal().await;
 
-    story.phase("nodes 1 and 2 are lost; without the explicit word nothing is changed");
+    progress.phase("nodes 1 and 2 are lost; without the explicit word nothing is changed");
     cluster.node(1).process.kill();
     cluster.node(2).process.kill();
     let config = text(&cluster.config(3));
@@ -240,7 +241,7 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
         );
     }
 
-    story.phase("with it, node 3 is a cluster that takes changes, also from a copy of its disk");
+    progress.phase("with it, node 3 is a cluster that takes changes, also from a copy of its disk");
     let (data, original) = (cluster.data(3), cluster.folder().join("original"));
     std::fs::rename(&data, &original).expect("renamed");
     let copied = std::process::Command::new("cp")
@@ -260,7 +261,7 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     let (_, changed) =
         cluster.node(3).caller.change(&seed::allocate(ORG, &["s2"], Some("Instore"))).await;
 
-    story.phase("nodes that were left over are refused, and mix nothing in");
+    progress.phase("nodes that were left over are refused, and mix nothing in");
     cluster.start_node(1).await;
     cluster.start_node(2).await;
     until("node 1 is told", BOUND, async || {
@@ -283,7 +284,7 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     );
     left.iter().for_each(|node| node.process.kill());
 
-    story.phase("a new node is added, and gets all of it");
+    progress.phase("a new node is added, and gets all of it");
     let id = cluster.add_node();
     let (peer, client) = (cluster.node(id).peer_addr.clone(), cluster.node(id).client_addr.clone());
     for change in [MemberChange::Add { id, peer, client }, MemberChange::Promote { id }] {
@@ -337,15 +338,15 @@ async fn go_wrong(data: &Path, node: u64, leader: &NodeStatus) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     cluster.equal().await;
     let leader = cluster.leader().await;
     let wrong = cluster.others(leader)[0].id;
 
-    story.phase(&format!(
+    progress.phase(&format!(
         "while node {wrong} is down, a change is made; it applies another under the same entry"
     ));
     cluster.stop(wrong);
@@ -353,18 +354,18 @@ async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
     let status = cluster.node(leader).caller.status(false).await.expect("the leader's status");
     go_wrong(&cluster.data(wrong), wrong, &status).await;
 
-    story.phase("it finds out, answers nothing, and everybody can see why");
+    progress.phase("it finds out, answers nothing, and everybody can see why");
     cluster.start_node(wrong).await;
     wait_for_divergence_alarm(&cluster, leader, wrong).await;
     diverged_node_answers_nothing(&cluster, leader, wrong, status.revision).await;
 
-    story.phase("it still knows when it starts again, and only one other is there");
+    progress.phase("it still knows when it starts again, and only one other is there");
     divergence_survives_a_restart(&cluster, leader, wrong).await;
 
-    story.phase("it doesn't lead, whoever else goes");
+    progress.phase("it doesn't lead, whoever else goes");
     diverged_node_does_not_lead(&cluster, leader, wrong).await;
 
-    story.phase("its state can become neither a backup nor a new cluster");
+    progress.phase("its state can become neither a backup nor a new cluster");
     diverged_state_cannot_be_reused(&cluster, wrong);
 }
 
@@ -486,14 +487,14 @@ fn diverged_state_cannot_be_reused(cluster: &Cluster, wrong: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
-    let story = Story::begin();
-    story.phase("establish, and take a backup");
+    let progress = Progress::begin();
+    progress.phase("establish, and take a backup");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     let file = text(&cluster.folder().join("backup"));
     cluster.cli(ORG).expect(0, &["cluster", "backup", &file]);
 
-    story.phase("two nodes lose their data; the backup is restored while the third runs on");
+    progress.phase("two nodes lose their data; the backup is restored while the third runs on");
     for id in [1, 2] {
         cluster.node(id).process.kill();
         std::fs::remove_dir_all(cluster.data(id)).expect("removed");
@@ -510,7 +511,7 @@ async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
     let told = cluster.node(2).process.log_text();
     assert!(told.contains("If a backup was restored, stop the old nodes first"), "{told}");
 
-    story.phase("once that one is gone, all nodes are one cluster");
+    progress.phase("once that one is gone, all nodes are one cluster");
     cluster.node(3).process.kill();
     std::fs::remove_dir_all(cluster.data(3)).expect("removed");
     cluster.node(2).process.kill();

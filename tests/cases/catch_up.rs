@@ -7,24 +7,24 @@ use crate::support::settings;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn by_the_log() {
-    let story = Story::begin();
+    let progress = Progress::begin();
 
-    story.phase("establish");
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, "acme", 20).await;
     let (leader, follower) = leader_and_follower(&cluster).await;
 
-    story.phase("break: the follower is killed, and changes go on");
+    progress.phase("break: the follower is killed, and changes go on");
     cluster.node(follower).process.kill();
     for store in seed::codes(20) {
         cluster.node(leader).caller.change(&seed::allocate("acme", &[&store], Some("Admin"))).await;
     }
 
-    story.phase("heal");
+    progress.phase("heal");
     cluster.start_node(follower).await;
     cluster.fresh_node(follower).await;
 
-    story.phase("judge: the same state, and no snapshot anywhere");
+    progress.phase("judge: the same state, and no snapshot anywhere");
     let (revision, content, _) = cluster.equal().await;
     let all = cluster.status(false).await;
     assert!(all.iter().all(|s| s.snapshot == 0 && s.purged == 0), "{all:#?}");
@@ -33,9 +33,9 @@ async fn by_the_log() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn by_a_snapshot_once_the_log_is_purged() {
-    let story = Story::begin();
+    let progress = Progress::begin();
 
-    story.phase("establish: snapshots after few bytes of log, of which little is kept");
+    progress.phase("establish: snapshots after few bytes of log, of which little is kept");
     let mut few = settings();
     few.raft.snapshot_log_bytes = 16 * 1024;
     few.raft.log_keep_entries = 10;
@@ -44,24 +44,25 @@ async fn by_a_snapshot_once_the_log_is_purged() {
     let (leader, follower) = leader_and_follower(&cluster).await;
     let had = cluster.node(follower).caller.status(false).await.expect("its status").last_log;
 
-    story.phase("break: the follower is killed, and changes go on until what it lacks is purged");
+    progress
+        .phase("break: the follower is killed, and changes go on until what it lacks is purged");
     cluster.node(follower).process.kill();
     let caller = &cluster.node(leader).caller;
     let offered = write_until_purged(caller, had + 2).await;
 
-    story.phase("the snapshot that it cannot receive does not hold the log back");
+    progress.phase("the snapshot that it cannot receive does not hold the log back");
     let next = write_until_purged(caller, offered + 1).await;
     write_until_purged(caller, next + 1).await;
 
-    story.phase("heal");
+    progress.phase("heal");
     cluster.start_node(follower).await;
     cluster.fresh_node(follower).await;
 
-    story.phase("judge: the same state, by a snapshot");
+    progress.phase("judge: the same state, by a snapshot");
     let (revision, content, _) = cluster.equal().await;
     let snapshot = cluster.installed_snapshot(follower, had).await;
 
-    story.phase("and it lives on from there: restarted, it is the same");
+    progress.phase("and it lives on from there: restarted, it is the same");
     cluster.node(follower).process.kill();
     cluster.start_node(follower).await;
     cluster.fresh_node(follower).await;

@@ -50,8 +50,8 @@ fn node_program(args: &[&str]) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn new_certificates_are_taken_while_nodes_serve() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let base = seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     cluster.reached(base).await;
@@ -59,7 +59,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
         (1..=3).map(|node| CheckLoop::start(&cluster, node, ORG, 1)).collect();
     let (folder, dir) = (cluster.folder(), cluster.folder().display().to_string());
 
-    story.phase("a new certificate that lasts eleven days is no alarm; one that ends soon is");
+    progress.phase("a new certificate that lasts eleven days is no alarm; one that ends soon is");
     let now = SystemTime::now();
     let since = |days: u32| {
         let term = (now - days * DAY, now + 10 * DAY);
@@ -83,7 +83,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     })
     .await;
 
-    story.phase("a wrong file is one too, and the old certificate stays in use");
+    progress.phase("a wrong file is one too, and the old certificate stays in use");
     std::fs::write(folder.join("n1.pem"), "rubbish").expect("written");
     signal(cluster.node(1).process.pid().expect("it runs"), libc::SIGHUP);
     alarms(&cluster, 1, |all| {
@@ -93,7 +93,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     cluster.node(1).caller.forget().await;
     cluster.node(1).caller.status(false).await.expect("new connections are let in");
 
-    story.phase("all get new ones by the documented command, and the alarms end");
+    progress.phase("all get new ones by the documented command, and the alarms end");
     short.write(folder, "n1").expect("written");
     node_program(&["certs", "--dir", &dir, "--renew", "--node", "1", "--node", "2", "--node", "3"]);
     for node in 1..=3 {
@@ -101,7 +101,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
         alarms(&cluster, node, |all| all.iter().all(|one| !one.contains("certificate"))).await;
     }
 
-    story.phase(
+    progress.phase(
         "another authority takes over: first it is believed too, then it signs, then it is alone",
     );
     let old = std::fs::read_to_string(folder.join("ca.pem")).expect("there");
@@ -130,7 +130,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     let former = cluster.caller(2, &Credential::Certificate(cluster.operator().clone()));
     former.status(false).await.expect_err("the old authority's word counts no more");
 
-    story.phase("a node that starts anew finds the others, who have not been started");
+    progress.phase("a node that starts anew finds the others, who have not been started");
     for check in checks {
         assert!(check.end().await > 0, "connections that stood went on");
     }
@@ -171,11 +171,11 @@ async fn reread(cluster: &Cluster, node: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_is_let_in_again_with_a_nodes_key() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     for node in 1..=2 {
-        story.phase(&format!("beside node {node}"));
+        progress.phase(&format!("beside node {node}"));
         let config = cluster.folder().join(format!("n{node}.toml")).display().to_string();
         let printed = node_program(&["operator", &format!("back-{node}"), "--config", &config]);
         let token = Token::parse(printed.trim()).expect("a token");
@@ -197,14 +197,14 @@ async fn an_operator_is_let_in_again_with_a_nodes_key() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_learner_is_given_the_right_address_after_a_wrong_one() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     let fourth = cluster.add_node();
     let (peer, client) =
         (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
 
-    story.phase("it is added with a wrong port, and then with the right one");
+    progress.phase("it is added with a wrong port, and then with the right one");
     let add = |peer: &str| {
         cluster
             .cli(ORG)
@@ -222,8 +222,8 @@ async fn a_learner_is_given_the_right_address_after_a_wrong_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_was_removed_learns_nothing_and_has_no_say() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let mut cluster = Cluster::start(settings()).await;
     let fourth = cluster.add_node();
     let (peer, client) =
@@ -234,7 +234,7 @@ async fn a_node_that_was_removed_learns_nothing_and_has_no_say() {
     cluster.node(1).caller.change_members(add()).await.expect("added");
     cluster.fresh_node(fourth).await;
 
-    story.phase("it is removed, and its certificate opens nothing any more");
+    progress.phase("it is removed, and its certificate opens nothing any more");
     cluster
         .node(1)
         .caller
@@ -270,7 +270,7 @@ async fn a_node_that_was_removed_learns_nothing_and_has_no_say() {
         PeerFaultCode::NOT_MEMBER
     );
 
-    story.phase("a member votes in its own name only");
+    progress.phase("a member votes in its own name only");
     let (one, other) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
     let member = peer_of(&cluster, one, leader).await;
     assert_eq!(
@@ -280,7 +280,7 @@ async fn a_node_that_was_removed_learns_nothing_and_has_no_say() {
     let terms: Vec<u64> = cluster.running(false).await.iter().map(|status| status.term).collect();
     assert!(terms.iter().all(|term| *term < 1_000), "{terms:?}");
 
-    story.phase("and its id is not used again");
+    progress.phase("and its id is not used again");
     let why = cluster.node(1).caller.change_members(add()).await.expect_err("refused");
     assert_eq!(why.code(), Some(ApiError::NODE_RETIRED));
 }
@@ -307,7 +307,7 @@ async fn peer_of(cluster: &Cluster, from: u64, to: u64) -> PeerClient {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_ends_with_the_certificate_that_opened_it() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     let folder = cluster.folder();
@@ -331,7 +331,7 @@ async fn a_connection_ends_with_the_certificate_that_opened_it() {
     cluster.reached(revision).await;
     let ines = cluster.caller(1, &Credential::Certificate(KeyFiles { certificate, key }));
     // However slow the machine is, only a failure before the certificate expires is wrong.
-    story.phase("it goes on asking, so the connection never rests");
+    progress.phase("it goes on asking, so the connection never rests");
     until("the end of the connection", BOUND, async || {
         ines.whoami().await.err().map(drop).ok_or("let in still".to_owned())
     })

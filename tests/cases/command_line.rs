@@ -16,26 +16,26 @@ fn check<'a>(question: [&'a str; 6], options: &[&'a str]) -> Vec<&'a str> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_exit_code_and_what_is_printed() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;
     cluster.equal().await;
     let cli = cluster.cli(ORG);
 
-    story.phase("0: yes, and the JSON of a check");
+    progress.phase("0: yes, and the JSON of a check");
     permit_exits_with_0(&cli);
 
-    story.phase("0: done");
+    progress.phase("0: done");
     commit_exits_with_0(&cluster, &cli);
 
-    story.phase("3: no (AG-34), and the nearest miss");
+    progress.phase("3: no (AG-34), and the nearest miss");
     denial_exits_with_3(&cli);
 
-    story.phase("paths that could be read in two ways never permit");
+    progress.phase("paths that could be read in two ways never permit");
     ambiguous_paths_are_denied(&cli);
 
-    story.phase("1: rejected");
+    progress.phase("1: rejected");
     let ran = cli.expect(1, &["allocate", "--group", "Instore", "s99", "--json"]);
     assert_eq!(
         (ran.field("outcome"), ran.field("code")),
@@ -43,16 +43,16 @@ async fn every_exit_code_and_what_is_printed() {
         "{ran}"
     );
 
-    story.phase("2: usage");
+    progress.phase("2: usage");
     cli.expect(2, &["check", "--subject", "till:s1/t1"]);
     cli.expect(2, &["allocate", "s1"]);
     cli.expect(2, &check(question("nobody", "GET", "/"), &[]));
     cli.expect(2, &["check", "--at", "yesterday"]);
 
-    story.phase("4: indeterminate (AG-35)");
+    progress.phase("4: indeterminate (AG-35)");
     indeterminate_exits_with_4(&cli);
 
-    unknown_outcome_exits_with_5_until_retried(&story, &cluster, &cli).await;
+    unknown_outcome_exits_with_5_until_retried(&progress, &cluster, &cli).await;
 }
 
 fn permit_exits_with_0(cli: &Cli) {
@@ -171,8 +171,12 @@ fn indeterminate_exits_with_4(cli: &Cli) {
     );
 }
 
-async fn unknown_outcome_exits_with_5_until_retried(story: &Story, cluster: &Cluster, cli: &Cli) {
-    story.phase("5: unknown, when the majority is gone while the leader takes the write");
+async fn unknown_outcome_exits_with_5_until_retried(
+    progress: &Progress,
+    cluster: &Cluster,
+    cli: &Cli,
+) {
+    progress.phase("5: unknown, when the majority is gone while the leader takes the write");
     let leader = cluster.leader().await;
     let followers = cluster.others(leader);
     followers.iter().for_each(|node| node.process.pause());
@@ -184,7 +188,7 @@ async fn unknown_outcome_exits_with_5_until_retried(story: &Story, cluster: &Clu
     assert_eq!(ran.field("outcome"), "unknown", "{ran}");
     let id = ran.field("request_id").as_str().expect("an id").to_owned();
 
-    story.phase("a retry with the printed request ID commits, once the majority is back");
+    progress.phase("a retry with the printed request ID commits, once the majority is back");
     followers.iter().for_each(|node| node.process.resume());
     cluster.fresh().await;
     let ran = cli.expect(0, &[&allocate[..], &[id.as_str()]].concat());

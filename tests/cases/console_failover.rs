@@ -19,9 +19,9 @@ const OPENED_MAX: usize = 60;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
-    let story = Story::begin();
+    let progress = Progress::begin();
 
-    story.phase("establish");
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let caller = &cluster.node(1).caller;
     seed::retailer(caller, ORG, 20).await;
@@ -31,21 +31,22 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "needs_write").await;
     let mut console = on_the_leader(&cluster);
 
-    story.phase("an edit is staged, and another is being typed");
+    progress.phase("an edit is staged, and another is being typed");
     stage_one_edit_and_type_another(&console);
 
-    story.phase("break: the leader is killed");
+    progress.phase("break: the leader is killed");
     let leader = cluster.leader().await;
     let was = console.wait("node and leader", BOUND, |screen| {
         named(screen).ok_or_else(|| "they aren't named".to_owned())
     });
     cluster.node(leader).process.kill();
 
-    story.phase("observe: keys are answered, what is there stays there, another node takes over");
+    progress
+        .phase("observe: keys are answered, what is there stays there, another node takes over");
     let slowest = typed(&console, "Night shift", " tills");
     console.expect("± 1 pending");
     let now = another(&console, leader);
-    story.note(&format!(
+    progress.note(&format!(
         "node {leader} killed; read from node {} before, node {} after; slowest key {slowest:?}",
         was.0, now.0
     ));
@@ -53,14 +54,14 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.press("enter enter");
     console.expect("± 2 pending");
 
-    story.phase("both are previewed and committed");
+    progress.phase("both are previewed and committed");
     commit_both_edits(&cluster, &console).await;
 
-    story.phase("heal");
+    progress.phase("heal");
     cluster.start_node(leader).await;
     cluster.fresh_node(leader).await;
 
-    story.phase("once more, while a filter is typed");
+    progress.phase("once more, while a filter is typed");
     stage_an_allocation_and_type_a_filter(&console);
     let leader = cluster.leader().await;
     cluster.node(leader).process.kill();
@@ -69,13 +70,13 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     console.expect_gone("s13 Store s13");
     console.expect("± 1 pending");
     let now = another(&console, leader);
-    story.note(&format!(
+    progress.note(&format!(
         "node {leader} killed; read from node {} after; slowest key {slowest:?}",
         now.0
     ));
     commit_the_allocation(&cluster, &console).await;
 
-    story.phase("judge: it ends in order, and all nodes are the same");
+    progress.phase("judge: it ends in order, and all nodes are the same");
     console.press("q");
     assert!(console.ended(BOUND).success());
     cluster.start_node(leader).await;

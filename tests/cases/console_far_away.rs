@@ -102,7 +102,7 @@ fn carry(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_answered_at_once_and_nothing_is_lost() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
     seed::retailer(caller, ORG, 500).await;
@@ -118,7 +118,8 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
         console.press(keys);
         console.expect(shown);
         let bytes = line.carried() - before;
-        story.note(&format!("{keys:<10} {bytes:>6} bytes, {:.1} s", began.elapsed().as_secs_f64()));
+        progress
+            .note(&format!("{keys:<10} {bytes:>6} bytes, {:.1} s", began.elapsed().as_secs_f64()));
         assert!(bytes <= BYTES_MAX, "`{keys}` costs {bytes} bytes");
     };
     step("2", "s1 Store s1");

@@ -35,8 +35,8 @@ fn stage_a_cell(console: &Terminal) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_terminal_is_restored_on_suspension_and_on_exit() {
-    let story = Story::begin();
-    story.phase("establish: a shell, and a console started in it");
+    let progress = Progress::begin();
+    progress.phase("establish: a shell, and a console started in it");
     let cluster = retailer().await;
     let shell = cluster.cli(ORG).shell(SIZE);
     shell.expect("shell>");
@@ -49,16 +49,17 @@ async fn the_terminal_is_restored_on_suspension_and_on_exit() {
         "it has the screen"
     );
 
-    story.phase(
+    progress.phase(
         "Ctrl-Z: back in the shell, which works; `fg`: back in the console, with what was staged",
     );
     suspend_and_resume(&shell, &modes);
 
-    story.phase("helix #3522: Ctrl-Z in a console that a script has started stops the script too");
+    progress
+        .phase("helix #3522: Ctrl-Z in a console that a script has started stops the script too");
     quit(&shell, "an end after `fg`", &modes);
     suspend_in_a_script(&shell, &modes);
 
-    story.phase("Ctrl-L redraws the screen");
+    progress.phase("Ctrl-L redraws the screen");
     start_console(&shell);
     stage_a_cell(&shell);
     shell.press("1");
@@ -68,17 +69,17 @@ async fn the_terminal_is_restored_on_suspension_and_on_exit() {
     shell.press("esc");
     shell.expect_gone("Show this help");
 
-    story.phase("an end by the operator");
+    progress.phase("an end by the operator");
     quit(&shell, "an end", &modes);
 
-    story.phase("an end by a signal");
+    progress.phase("an end by a signal");
     clear_and_start_console(&shell);
     signal(shell.foreground(), libc::SIGTERM);
     shell.has_the_keys();
     shell.is_given_back("SIGTERM", &modes);
     expect_exit_code_0(&shell);
 
-    story.phase("and a console whose shell is killed, with its terminal, ends too");
+    progress.phase("and a console whose shell is killed, with its terminal, ends too");
     clear_and_start_console(&shell);
     let console = shell.foreground();
     assert_ne!(console, shell.pid(), "the console is a process of its own");
@@ -159,8 +160,8 @@ fn is_alive(pid: u32) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_storm_of_sizes_leaves_a_whole_screen() {
-    let story = Story::begin();
-    story.phase("establish: an edit staged, a row chosen");
+    let progress = Progress::begin();
+    progress.phase("establish: an edit staged, a row chosen");
     let cluster = retailer().await;
     let mut console = cluster.cli(ORG).console(SIZE);
     console.expect(HOME);
@@ -169,7 +170,7 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     console.press("ctrl-z");
     console.expect("cannot suspend");
 
-    story.phase("break: two hundred sizes as fast as they can be had");
+    progress.phase("break: two hundred sizes as fast as they can be had");
     // A key right after every size: neither may make the console miss the other. Each press waits
     // until it was read.
     for n in 0..200_u16 {
@@ -178,7 +179,7 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
         console.press("ctrl-l");
     }
 
-    story.phase("observe: too small says so and keeps everything");
+    progress.phase("observe: too small says so and keeps everything");
     console.resize(40, 10);
     console.expect("too small");
     console.resize(SIZE.0, SIZE.1);
@@ -186,7 +187,7 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     console.expect("± 1 pending");
     console.expect("space Cycle T All/granted");
 
-    story.phase("judge: what is on the screen is what a screen drawn anew has");
+    progress.phase("judge: what is on the screen is what a screen drawn anew has");
     // The header shows the age of the data, and the message disappears by itself. Both are left
     // out.
     let still = |text: String| {

@@ -70,14 +70,14 @@ fn run_with(cluster: &Cluster, token_file: &Path, line: &str) -> cli::Ran {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_renewed_gateway_certificate_needs_no_step_if_it_is_bound_by_name() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
     change(&cluster, "endpoint create GET /health --open").await;
     let (directory, ca) = (cluster.folder(), Authority::load(cluster.folder()).expect("the CA"));
     let create = "credential create enforcement-point";
 
-    story.phase("a registered certificate has a listed expiry and an alarm, before any use");
+    progress.phase("a registered certificate has a listed expiry and an alarm, before any use");
     issue(&ca, directory, 1);
     assert!(!has_alarm(&cluster).await);
     let file = directory.join("gateway.pem");
@@ -90,14 +90,14 @@ async fn a_renewed_gateway_certificate_needs_no_step_if_it_is_bound_by_name() {
     change(&cluster, "credential revoke pinned").await;
     assert!(!has_alarm(&cluster).await);
 
-    story.phase("a name neither revives a revoked certificate nor demotes a registered one");
+    progress.phase("a name neither revives a revoked certificate nor demotes a registered one");
     change(&cluster, &format!("{create} revoked --with-certificate {}", file.display())).await;
     change(&cluster, "credential revoke revoked").await;
     change(&cluster, "credential create metrics demoted --with-name CN:operator").await;
     change(&cluster, &format!("{create} named --with-name CN:gateway")).await;
     assert_eq!(gateway_call(&cluster), 403);
 
-    story.phase("a name survives the renewal, which ends the alarm");
+    progress.phase("a name survives the renewal, which ends the alarm");
     issue(&ca, directory, 3);
     assert_eq!(gateway_call(&cluster), 200);
     let before = listed_expiry(&cluster, "named");
@@ -107,7 +107,7 @@ async fn a_renewed_gateway_certificate_needs_no_step_if_it_is_bound_by_name() {
     assert!(listed_expiry(&cluster, "named").as_str() > before.as_str());
     assert!(!has_alarm(&cluster).await);
 
-    story.phase("the name counts only under the cluster's CA, and until it is revoked");
+    progress.phase("the name counts only under the cluster's CA, and until it is revoked");
     issue(&Authority::create("other").expect("a CA"), directory, 89);
     assert_eq!(gateway_call(&cluster), 0);
     issue(&ca, directory, 89);
@@ -133,7 +133,7 @@ async fn cluster_version_1_refuses_what_it_cannot_store() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn limited_credentials_do_one_task_and_expire() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
     let token_file = |id: &str| cluster.folder().join(format!("{id}.token"));
@@ -143,7 +143,7 @@ async fn limited_credentials_do_one_task_and_expire() {
         change(&cluster, &line).await;
     };
 
-    story.phase("each role can do its own task only");
+    progress.phase("each role can do its own task only");
     for role in ["backup", "audit", "metrics"] {
         create(role, role, "1d").await;
         let run = |line: &str| run_with(&cluster, &token_file(role), line);
@@ -174,7 +174,7 @@ async fn limited_credentials_do_one_task_and_expire() {
         }
     }
 
-    story.phase("when the last operator has expired, a node can create another");
+    progress.phase("when the last operator has expired, a node can create another");
     create("operator", "brief", "4s").await;
     cluster.cli(ORG).expect(0, &["credential", "revoke", "operator-1"]);
     until("the credential to expire", BOUND, async || {

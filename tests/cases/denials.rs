@@ -9,13 +9,13 @@ const ORG: &str = "acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_denial_on_other_nodes_is_explained_at_its_revision() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;
     let cli = cluster.cli(ORG);
     let through = |node: u64| cli.at(&[cluster.node(node).client_addr.clone()]);
 
-    story.phase("a till is denied on two nodes, and then permitted again");
+    progress.phase("a till is denied on two nodes, and then permitted again");
     let denied = cli.expect(0, &["suspend", "store", "s1", "--json"]).field("revision");
     cluster.equal().await;
     let check =
@@ -26,14 +26,14 @@ async fn a_denial_on_other_nodes_is_explained_at_its_revision() {
     let resumed = cli.expect(0, &["resume", "store", "s1", "--json"]).field("revision");
     cluster.equal().await;
 
-    story.phase("the third node explains it");
+    progress.phase("the third node explains it");
     let report = through(3).expect(0, &["denies", "--since", "1h", "--explain", "--json"]).json();
     let row = &report["rows"][0];
     assert_eq!((&row["count"], &row["revision"]), (&json!(2), &denied), "{report}");
     assert_eq!(row["sentence"], "store `s1` is suspended");
     assert_eq!((&row["now"]["decision"], &row["now"]["changed_at"]), (&json!("permit"), &resumed));
 
-    story.phase("the count says that it lacks a stopped node");
+    progress.phase("the count says that it lacks a stopped node");
     cluster.stop(2);
     cluster.fresh_node(3).await;
     let ran = through(3).expect(0, &["denies"]);

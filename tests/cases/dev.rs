@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 
 use bailiwick_tests::harness::authzen::Authzen;
 use bailiwick_tests::harness::process::signal;
-use bailiwick_tests::harness::{BOUND, Story, ports, until};
+use bailiwick_tests::harness::{BOUND, Progress, ports, until};
 use serde_json::{Value, json};
 
 use crate::support::settings;
@@ -65,13 +65,13 @@ fn pid(node: &Value) -> u32 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_missing_of_a_dev_cluster_comes_back() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let folder = tempfile::tempdir().expect("a folder");
     let dev = Dev::start(folder.path());
     let before = nodes(folder.path());
     assert!(!folder.path().join("production").exists(), "a dev node used BAILIWICK_DATA");
 
-    story.phase("a node is killed, and asked for again");
+    progress.phase("a node is killed, and asked for again");
     signal(pid(&before[1]), libc::SIGKILL);
     until("the parent to start it", BOUND, async || {
         signal(dev.0.id(), libc::SIGUSR1);
@@ -86,7 +86,7 @@ async fn what_is_missing_of_a_dev_cluster_comes_back() {
         "the others run on"
     );
 
-    story.phase("all end, and somebody takes a port");
+    progress.phase("all end, and somebody takes a port");
     drop(dev);
     let taken = now[2]["peer"].as_str().expect("an address").to_owned();
     let _held = TcpListener::bind(&taken).expect("it is free");
@@ -171,7 +171,7 @@ async fn stores_of_kim(state: &Path) -> Vec<&'static str> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fixed_time_applies_to_opening_hours_and_loans() {
-    let _story = Story::begin();
+    let _progress = Progress::begin();
     let folder = tempfile::tempdir().unwrap();
     let policy = folder.path().join("loans.yaml");
     fs::write(&policy, LOANS).unwrap();

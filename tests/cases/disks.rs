@@ -16,27 +16,27 @@ const ORG: &str = "acme";
 /// snapshot must leave half of that free.
 #[tokio::test(flavor = "multi_thread")]
 async fn full_disks_end_no_node() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     if let Some(why) = Disk::unsupported() {
-        return story.skipped(&why);
+        return progress.skipped(&why);
     }
-    story.phase("establish");
+    progress.phase("establish");
     let mut small = Settings { disks: Some(1_000), ..settings() };
     small.raft.snapshot_log_bytes = 16 * 1024;
     let cluster = Cluster::start(small).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
-    story.phase("it is full, and a snapshot is due");
+    progress.phase("it is full, and a snapshot is due");
     (1..=3).for_each(|node| cluster.disk(node).fill(15));
     full_disks_raise_an_alarm_and_refuse_growth(&cluster).await;
     let before: Vec<u64> =
         cluster.status(false).await.iter().map(|status| status.snapshot).collect();
 
-    story.phase("the fuller the disks are, the less is accepted, and no node exits");
-    smaller_and_more_urgent_changes_are_accepted_longer(&story, &cluster).await;
+    progress.phase("the fuller the disks are, the less is accepted, and no node exits");
+    smaller_and_more_urgent_changes_are_accepted_longer(&progress, &cluster).await;
     assert!(cluster.nodes().iter().all(|node| node.process.ended().is_none()));
 
-    story.phase("there is room again");
+    progress.phase("there is room again");
     cluster.disk(3).empty();
     snapshots_and_growth_resume(&cluster, &before).await;
     cluster.equal().await;
@@ -80,7 +80,10 @@ async fn is_accepted(cluster: &Cluster, command: &Command) -> Result<bool, Strin
     }
 }
 
-async fn smaller_and_more_urgent_changes_are_accepted_longer(story: &Story, cluster: &Cluster) {
+async fn smaller_and_more_urgent_changes_are_accepted_longer(
+    progress: &Progress,
+    cluster: &Cluster,
+) {
     let edits = StoreRow { name: Some(code("Again")), ..StoreRow::new(code("s1")) };
     let large =
         Command::PutStores { org: code(ORG), mode: PutMode::Edit, rows: vec![edits; 10_000] };
@@ -106,7 +109,7 @@ async fn smaller_and_more_urgent_changes_are_accepted_longer(story: &Story, clus
         .await;
     }
 
-    story.phase("a revocation needs only a quorum with space");
+    progress.phase("a revocation needs only a quorum with space");
     (1..=2).for_each(|node| cluster.disk(node).empty());
     until("only the urgent change is taken", BOUND, async || {
         let seen = [is_accepted(cluster, &small).await?, is_accepted(cluster, &urgent).await?];
@@ -136,8 +139,8 @@ async fn snapshots_and_growth_resume(cluster: &Cluster, before: &[u64]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn after_an_import_small_changes_make_no_snapshots() {
-    let story = Story::begin();
-    story.phase("establish: an import makes a snapshot due");
+    let progress = Progress::begin();
+    progress.phase("establish: an import makes a snapshot due");
     let mut few = settings();
     few.raft.snapshot_log_bytes = 16 * 1024;
     let cluster = Cluster::start(few).await;
@@ -158,7 +161,7 @@ async fn after_an_import_small_changes_make_no_snapshots() {
     };
     let before = snapshots().await;
 
-    story.phase("small changes, while each node looks several times whether a snapshot is due");
+    progress.phase("small changes, while each node looks several times whether a snapshot is due");
     let mut pace = interval(Duration::from_millis(250));
     for group in ["Admin", "Instore"].into_iter().cycle().take(15) {
         pace.tick().await;

@@ -16,7 +16,7 @@ const TEMPLATE: &str = "
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let (cluster, shell) = retailer(settings()).await;
     let ports = ports::free(2);
     let [office, router] = [0, 1].map(|index| format!("127.0.0.1:{}", ports[index]));
@@ -24,7 +24,7 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
     let link_config = format!("mode tcp\nbind {router}\nserver office {office}");
     let link = start_haproxy(&cluster, &shell, "link", &link_config);
 
-    story.phase("one command enrols three shops");
+    progress.phase("one command enrols three shops");
     std::fs::write(cluster.folder().join("template.toml"), TEMPLATE).expect("a file");
     shell.output("for it in s1 s2 s3; do operator --org acme store edit $it --label wave=1; done");
     let options = "--where wave:1 --template template.toml --upstream-ca balancer/ca.pem";
@@ -41,7 +41,7 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
     let current = "operator --org acme follower list | grep -cw current";
     until_printed(&shell, current, "3").await;
 
-    story.phase("the dismissal names the shop whose link is cut");
+    progress.phase("the dismissal names the shop whose link is cut");
     drop(link);
     let dismissal = shell.expect(7, "operator --org acme suspend user kim --wait-for-followers 3s");
     assert!(dismissal.stderr.contains("shop-s1"), "{}", dismissal.stderr);
@@ -52,14 +52,14 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
     let shown = shell.output("operator --org acme follower show shop-s1");
     assert!(shown.contains("kim"), "{shown}");
 
-    story.phase("the shop blocks the cashier");
+    progress.phase("the shop blocks the cashier");
     shell.output("bailiwick-node block --data s1/data user:kim");
     // This amount is over the limit, so no attempt before the block takes effect is a refund.
     remote.until_reason("kim", 900, SUSPENDED).await;
     remote.until_reason("kim", 50, SUSPENDED).await;
     remote.until_reason("lee", 10, PERMIT).await;
 
-    story.phase("the link returns, and changes reach every shop again");
+    progress.phase("the link returns, and changes reach every shop again");
     let _link = start_haproxy(&cluster, &shell, "link", &link_config);
     let blocks = "operator --org acme follower list | grep -c 'blocked in the shop: user:kim'";
     until_printed(&shell, blocks, "1").await;
@@ -68,7 +68,7 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
         assert!(shell.output(&shop.refund("lee", 10)).contains(SUSPENDED));
     }
 
-    story.phase("the shop's log has the cashier's refunds");
+    progress.phase("the shop's log has the cashier's refunds");
     let refunds = r#"jq -c 'select(.subject == "user:kim" and .decision == "permit")
         | [.resource_id, .properties["resource.amount"]]' s1/data/decisions.json"#;
     until_printed(&shell, refunds, "[\"receipt-20\",20]\n[\"receipt-45\",45]").await;

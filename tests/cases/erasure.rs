@@ -26,7 +26,7 @@ const PLACES: [(&str, usize); 7] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_erased_user_is_found_nowhere_and_the_chain_verifies() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     let shell = Shell::new(&cluster, &settings());
     shell.output(include_str!("erasure/history.sh"));
@@ -36,7 +36,7 @@ async fn an_erased_user_is_found_nowhere_and_the_chain_verifies() {
         assert!(found.len() >= count, "{place}: {found:?}");
     }
 
-    story.phase("a follower is killed while it rewrites its audit log");
+    progress.phase("a follower is killed while it rewrites its audit log");
     let follower = cluster.others(cluster.leader().await)[0];
     cluster.stop(follower.id);
     follower.process.set_env("BAILIWICK_FAILPOINT", Some("redact.before:kill:2"));
@@ -54,7 +54,7 @@ async fn an_erased_user_is_found_nowhere_and_the_chain_verifies() {
     cluster.fresh().await;
     cluster.equal().await;
 
-    story.phase("nothing is found, and every chain verifies");
+    progress.phase("nothing is found, and every chain verifies");
     for (place, _) in PLACES {
         assert_eq!(found(&shell, place), [""; 0], "{place}");
     }

@@ -24,8 +24,8 @@ const ORG: &str = "acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_with_a_wrong_clock_stops_no_changes() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(Settings { clocks: true, ..settings() }).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 4).await;
@@ -63,7 +63,7 @@ async fn a_leader_with_a_wrong_clock_stops_no_changes() {
     for (offset, words) in [("+2d", "ahead of"), ("-1h", "behind")] {
         let leader = cluster.leader().await;
         let clock = cluster.node(leader).process.clock();
-        story.phase(&format!("the clock of the leader, node {leader}, is set {offset}"));
+        progress.phase(&format!("the clock of the leader, node {leader}, is set {offset}"));
         clock.set(offset);
         cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Admin"))).await;
         let alarm = format!("the clock of node {leader} is");
@@ -77,7 +77,7 @@ async fn a_leader_with_a_wrong_clock_stops_no_changes() {
         cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
         owner.change(&for_a_day).await;
 
-        story.phase("and right again");
+        progress.phase("and right again");
         clock.set("+0");
         cluster.node(2).caller.change(&seed::allocate(ORG, &["s1"], None)).await;
     }
@@ -86,19 +86,19 @@ async fn a_leader_with_a_wrong_clock_stops_no_changes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     cluster.equal().await;
 
-    story.phase("node 3 is down, and a change is acknowledged by 1 and 2");
+    progress.phase("node 3 is down, and a change is acknowledged by 1 and 2");
     cluster.stop(3);
     cluster.leader().await;
     let (receipt, revision) =
         cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
 
-    story.phase("both lose power, and node 2 its disk; 2 and 3 come back");
+    progress.phase("both lose power, and node 2 its disk; 2 and 3 come back");
     cluster.node(1).process.kill();
     cluster.node(2).process.kill();
     std::fs::remove_dir_all(cluster.data(2)).expect("removed");
@@ -114,7 +114,7 @@ async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
         "{told}"
     );
 
-    story.phase("with node 1 back, the change is there");
+    progress.phase("with node 1 back, the change is there");
     cluster.start_node(1).await;
     cluster.node(3).caller.forget().await;
     cluster.fresh_node(3).await;
@@ -128,12 +128,12 @@ async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let node = cluster.others(cluster.leader().await)[0];
 
-    story.phase(&format!(
+    progress.phase(&format!(
         "the disk of node {} is copied while it runs, as by a snapshot of its machine",
         node.id
     ));
@@ -149,7 +149,7 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
     // On a copied disk the folder has the same inode. Here it has another, as if it had been moved.
     drop(Folders::start(&copy, true).expect("a data folder"));
 
-    story.phase("a node that is started on the copy, at another address, is refused and ends");
+    progress.phase("a node that is started on the copy, at another address, is refused and ends");
     let mut places = ports::free(3).into_iter().map(|port| format!("127.0.0.1:{port}"));
     let [peer_listen, client_listen, web_listen] = [(); 3].map(|()| places.next());
     let overrides = Overrides {
@@ -173,7 +173,7 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
         beside.tail()
     );
 
-    story.phase("the node itself is let in again");
+    progress.phase("the node itself is let in again");
     node.process.kill();
     cluster.start_node(node.id).await;
     cluster.fresh_node(node.id).await;
@@ -181,12 +181,12 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
-    story.phase("2 MB on the wire that are 11 in the log");
+    progress.phase("2 MB on the wire that are 11 in the log");
     let blank = Change { before: None, after: None };
     let large = Command::Apply { org: code(ORG), changes: vec![blank; 700_000] };
     // Structs are encoded as lists. Nodes accept that too, and it takes a fifth of the bytes.
@@ -207,15 +207,15 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
         assert_eq!(refused.code(), Some(ApiError::BAD_REQUEST), "{refused}");
     }
 
-    story.phase("others' changes go on");
+    progress.phase("others' changes go on");
     cluster.node(2).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     cluster.equal().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_that_nobody_reads_stops_no_node() {
-    let story = Story::begin();
-    story.phase("a node starts whose log is a full pipe");
+    let progress = Progress::begin();
+    progress.phase("a node starts whose log is a full pipe");
     let cluster = Cluster::start(one_node()).await;
     let process = &cluster.node(1).process;
     process.kill();
@@ -238,7 +238,7 @@ async fn a_log_that_nobody_reads_stops_no_node() {
     // The harness prints the log of a test that fails, and would wait for the pipe.
     std::fs::remove_file(process.log()).expect("removed");
 
-    story.phase("it answers, and ends when it is told to");
+    progress.phase("it answers, and ends when it is told to");
     cluster.fresh_node(1).await;
     cluster.stop(1);
 }

@@ -20,7 +20,7 @@ async fn until_printed(shell: &Shell, script: &str, text: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, "acme", 3).await).await;
     let shell = Shell::new(&cluster, &settings());
@@ -51,7 +51,7 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
     shell.output("operator --org acme allocate --group Admin s1");
     answers("/v2/tasks", 200).await;
 
-    story.phase("a user's certificate is not skipped in favour of the gateway's word");
+    progress.phase("a user's certificate is not skipped in favour of the gateway's word");
     let (kind, secret) = (
         CredentialKind::User { org: code("acme"), user: code("ada") },
         Secret::CertificateFingerprint([0x11; 32]),
@@ -73,7 +73,7 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
         until_printed(&shell, &call, status).await;
     }
 
-    story.phase("its key does nothing else, and head office sees who is missing");
+    progress.phase("its key does nothing else, and head office sees who is missing");
     cluster.equal().await;
     until_printed(&shell, "bailiwick --token-file shop.token whoami", "can only be used with")
         .await;
@@ -95,7 +95,7 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
     );
     until_printed(&shell, "operator --org acme usage --unused 1", "is missing: idle-s2").await;
 
-    story.phase("the cluster stops, and the follower is killed and restarted");
+    progress.phase("the cluster stops, and the follower is killed and restarted");
     cluster.nodes().iter().for_each(|node| node.process.kill());
     answers("/v2/tasks", 200).await;
     drop(follower);
@@ -103,7 +103,7 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
     answers("/v2/tasks", 200).await;
     answers("/v2/while-offline", 403).await;
 
-    story.phase("the cluster returns, and learns what has happened");
+    progress.phase("the cluster returns, and learns what has happened");
     for node in cluster.nodes() {
         cluster.start_node(node.id).await;
     }

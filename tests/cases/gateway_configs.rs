@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use bailiwick_tests::harness::Story;
+use bailiwick_tests::harness::Progress;
 use bailiwick_tests::tidy::root;
 use serde_json::{Value, json};
 
@@ -52,9 +52,9 @@ fn envoy_gateway_fails_closed_and_has_a_complete_backoff() {
 
 #[test]
 fn kongs_function_retries_until_a_node_decides() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     if Command::new("luajit").arg("-v").output().is_err() {
-        return story.skipped("luajit is not installed: run scripts/test");
+        return progress.skipped("luajit is not installed: run scripts/test");
     }
     let documents = documents("contrib/kong/kong.yaml");
     let function = &documents[0]["services"][0]["plugins"][0]["config"]["access"][0];

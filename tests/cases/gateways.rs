@@ -17,7 +17,7 @@ use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::{
-    Answered, Asked, BOUND, Cluster, Gateway, Identity, Story, check_of, code, seed, until,
+    Answered, Asked, BOUND, Cluster, Gateway, Identity, Progress, check_of, code, seed, until,
 };
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
@@ -105,7 +105,7 @@ fn confused(identity: &Identity) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nginx_admits_only_callers_that_the_org_knows() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(logging_nodes()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
@@ -124,29 +124,29 @@ async fn nginx_admits_only_callers_that_the_org_knows() {
     );
     until("nginx to answer", BOUND, async || nginx.call("GET", "/", &[]).await).await;
 
-    story.phase("nginx keeps its connections to the nodes after a refusal");
+    progress.phase("nginx keeps its connections to the nodes after a refusal");
     connections_are_kept(&cluster, &key).await;
 
-    story.phase("a token of the issuer, a key that the gateway knows, and nothing at all");
+    progress.phase("a token of the issuer, a key that the gateway knows, and nothing at all");
     let good = first.bearer(60, till("t1"));
     known_callers_are_admitted(&nginx, &good).await;
 
-    story.phase("a call's IDs reach the decision log");
+    progress.phase("a call's IDs reach the decision log");
     nginx.assert_ids_are_logged(&cluster, &good).await;
 
-    story.phase("tokens that prove nothing");
+    progress.phase("tokens that prove nothing");
     invalid_tokens_are_refused(&nginx, &first, &second, &good).await;
 
-    story.phase("headers that only the gateway may set");
+    progress.phase("headers that only the gateway may set");
     gateway_headers_cannot_be_smuggled(&nginx, &key, &good).await;
 
-    story.phase("the issuer rotates its key");
+    progress.phase("the issuer rotates its key");
     let good = rotate_issuer_key(&cluster, &nginx, &second, &good).await;
 
-    story.phase("an issuer whose keys cannot be fetched affects only its own tokens");
+    progress.phase("an issuer whose keys cannot be fetched affects only its own tokens");
     unavailable_issuer_affects_no_other(&cluster, &nginx, &good).await;
 
-    nginx_fails_over_and_then_fails_closed(&story, &cluster, &nginx, &first, &good).await;
+    nginx_fails_over_and_then_fails_closed(&progress, &cluster, &nginx, &first, &good).await;
 }
 
 async fn connections_are_kept(cluster: &Cluster, key: &Token) {
@@ -327,13 +327,13 @@ async fn unavailable_issuer_affects_no_other(cluster: &Cluster, nginx: &Proxy, g
 
 /// `retired` signs with a key that the issuer no longer publishes.
 async fn nginx_fails_over_and_then_fails_closed(
-    story: &Story,
+    progress: &Progress,
     cluster: &Cluster,
     nginx: &Proxy,
     retired: &Identity,
     good: &str,
 ) {
-    story.phase("a node is killed: the others answer");
+    progress.phase("a node is killed: the others answer");
     let leader = cluster.leader().await;
     let (killed, last) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
     cluster.node(killed).process.kill();
@@ -345,7 +345,7 @@ async fn nginx_fails_over_and_then_fails_closed(
         );
     }
 
-    story.phase("the majority is gone: no call can be decided");
+    progress.phase("the majority is gone: no call can be decided");
     cluster.node(last).process.kill();
     // nginx reports the result of the last node that it tries, which may be a dead one.
     let undecided = ["state_unavailable", "gateway_unanswered"]
@@ -375,7 +375,7 @@ async fn nginx_fails_over_and_then_fails_closed(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_permit_with_too_many_places_for_a_reply_is_refused() {
     const STORES: usize = 600;
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let org = || code(ORG);
     let store = |at: usize| StoreRow {
@@ -431,7 +431,7 @@ async fn a_permit_with_too_many_places_for_a_reply_is_refused() {
     let (key, revision) = Gateway::credential(&node.caller, ORG).await;
     cluster.reached(revision).await;
 
-    story.phase("by a gateway, in a header");
+    progress.phase("by a gateway, in a header");
     let call =
         Asked { method: "GET", path: "/v2/points", subject: Some("user:bob"), ..Asked::default() };
     let answer = asked(&Gateway::new(&node.web_addr, &cluster.ca(), Some(&key)), call).await;
@@ -446,7 +446,7 @@ async fn a_permit_with_too_many_places_for_a_reply_is_refused() {
         "a call that is refused is no use: {used}"
     );
 
-    story.phase("by callers, in an answer to many checks");
+    progress.phase("by callers, in an answer to many checks");
     let one = check_of(ORG, "user:bob", "GET", "/v2/points", At::Local);
     assert_eq!(node.caller.check(one.clone()).await.expect("an answer").places.len(), STORES);
     let many = |count| CheckManyRequest {
@@ -513,7 +513,7 @@ fn gateway_with(cluster: &Cluster, key: Option<&Token>) -> Gateway {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_gateway_and_the_caller_are_authenticated_separately() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
@@ -536,31 +536,31 @@ async fn the_gateway_and_the_caller_are_authenticated_separately() {
     let gateway = gateway_with(&cluster, Some(&keys.gateway));
     let web = Web::new(&cluster.node(1).web_addr, Some(&cluster.ca()));
 
-    story.phase("the subject is whom the gateway names, unless the caller shows a key");
+    progress.phase("the subject is whom the gateway names, unless the caller shows a key");
     subject_is_named_or_authenticated(&gateway, &keys).await;
 
-    story.phase("an open endpoint needs no credential");
+    progress.phase("an open endpoint needs no credential");
     open_endpoints_need_no_credential(&cluster, &gateway, &keys).await;
 
-    story.phase("a gateway without a key is refused, whoever calls");
+    progress.phase("a gateway without a key is refused, whoever calls");
     gateway_without_a_key_is_refused(&cluster, &keys).await;
 
-    story.phase("callers check themselves on one route, and gateways check them on another");
+    progress.phase("callers check themselves on one route, and gateways check them on another");
     callers_and_gateways_have_separate_routes(&web, &keys).await;
 
-    story.phase("a gateway that has lost its key is not treated as a caller");
+    progress.phase("a gateway that has lost its key is not treated as a caller");
     empty_gateway_key_is_refused(&web, &keys.owner).await;
 
-    story.phase("only an enforcement point is a gateway");
+    progress.phase("only an enforcement point is a gateway");
     for other in [&keys.owner, &Token::generate()] {
         let answer = asked(&gateway_with(&cluster, Some(other)), TILL_CALL).await;
         assert_eq!((answer.status, answer.reply.reason.as_str()), (403, "gateway_refused"));
     }
 
-    story.phase("a certificate that Envoy has seen, and headers that callers send to it");
+    progress.phase("a certificate that Envoy has seen, and headers that callers send to it");
     envoy_identifies_by_certificate_and_not_by_header(&cluster, &gateway, &keys.gateway).await;
 
-    story.phase("revoked credentials are refused");
+    progress.phase("revoked credentials are refused");
     changed(&cluster, &Command::RevokeCredential { id: code("ada-laptop") }).await;
     assert_eq!(
         asked(&gateway, Asked { authorization: Some(&bearer(&keys.owner)), ..CALL }).await.status,
@@ -746,7 +746,7 @@ async fn envoy_identifies_by_certificate_and_not_by_header(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let first = Identity::new("https://login.example/", "k1");
     // Its key has no name, so no token can say that it was signed with another.
     let mut nameless = first.jwks();
@@ -772,19 +772,20 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     cluster.reached(revision).await;
     let gateway = Gateway::new(&cluster.node(1).web_addr, &cluster.ca(), Some(&key));
 
-    story.phase("the first token fetches the keys");
+    progress.phase("the first token fetches the keys");
     assert_eq!(ask_with_token(&gateway, &first.bearer(600, till("t1"))).await.status, 200);
 
-    story.phase("the issuer rotates its key: the new one is fetched, and the old one is refused");
+    progress
+        .phase("the issuer rotates its key: the new one is fetched, and the old one is refused");
     let second = Identity::new("https://login.example/", "k2");
     publisher.says(Says::Keys, Some(second.jwks()));
     wait_for_status(&gateway, "the new key", &second.bearer(600, till("t1")), 200).await;
     assert_eq!(ask_with_token(&gateway, &first.bearer(600, till("t1"))).await.status, 401);
 
-    story.phase("the address hangs, lies, or points elsewhere: the last good keys stay");
+    progress.phase("the address hangs, lies, or points elsewhere: the last good keys stay");
     failed_fetches_keep_the_last_keys(&gateway, &publisher, &second).await;
 
-    story.phase("a node that restarts meanwhile still has them");
+    progress.phase("a node that restarts meanwhile still has them");
     publisher.says(Says::Nothing, None);
     cluster.stop(1);
     cluster.start_node(1).await;
@@ -796,20 +797,20 @@ async fn keys_are_fetched_from_hosts_that_an_operator_allows() {
     )
     .await;
 
-    story.phase("the host is no longer allowed");
+    progress.phase("the host is no longer allowed");
     changed(&cluster, &allow_issuer_hosts(2, &[])).await;
     assert_eq!(ask_with_token(&gateway, &second.bearer(600, till("t1"))).await.status, 401);
 
-    story.phase("a user by their e-mail address, in any case, if the issuer has verified it");
+    progress.phase("a user by their e-mail address, in any case, if the issuer has verified it");
     only_verified_addresses_identify_users(&cluster, &gateway, &second).await;
 
-    story.phase("Entra ID's and Auth0's ways to say that an address is unverified");
+    progress.phase("Entra ID's and Auth0's ways to say that an address is unverified");
     vendor_claims_verify_addresses(&cluster, &gateway, &second).await;
 
-    story.phase("a name that the user chose is no address, unless the issuer has verified it");
+    progress.phase("a name that the user chose is no address, unless the issuer has verified it");
     chosen_names_must_match_the_verified_address(&cluster, &gateway, &second).await;
 
-    story.phase("an application, though its own key was revoked");
+    progress.phase("an application, though its own key was revoked");
     tokens_identify_applications(&cluster, &gateway, &second).await;
 }
 
@@ -1004,7 +1005,7 @@ async fn tokens_identify_applications(cluster: &Cluster, gateway: &Gateway, iden
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_the_dashboard_shows_is_counted() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 2).await;
@@ -1040,7 +1041,7 @@ async fn what_the_dashboard_shows_is_counted() {
         (!values.is_empty()).then(|| values.iter().sum())
     };
 
-    story.phase("the metrics move");
+    progress.phase("the metrics move");
     asked(&gateway, call).await;
     changed(&cluster, &seed::default(ORG, Some("Admin"))).await;
     let (_, after) = get("/metrics", Some(&key)).await;
@@ -1062,7 +1063,7 @@ async fn what_the_dashboard_shows_is_counted() {
         );
     }
 
-    story.phase("a node that is alone isn't ready, and says why");
+    progress.phase("a node that is alone isn't ready, and says why");
     cluster.others(1).iter().for_each(|other| other.process.kill());
     until("it not to be ready", BOUND, async || match get("/readyz", None).await {
         (503, why) if why.contains("ms old") => Ok(()),

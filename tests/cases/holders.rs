@@ -12,20 +12,20 @@ const WHO_CAN: [&str; 6] =
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_approver_of_one_store_is_listed_as_of_the_time_of_the_assignment() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 3).await;
     let cli = cluster.cli(ORG);
 
-    story.phase("a user approves at one store");
+    progress.phase("a user approves at one store");
     cli.expect(0, &["user", "create", "kit", "--name", "Kit", "--place", "org"]);
     cli.expect(0, &["user", "sets", "add", "kit", "membercare-authorise", "--place", "store:s2"]);
     let (assigned, ..) = cluster.equal().await;
     let now = cli.expect(0, &WHO_CAN).json();
     assert_eq!(now["rows"][1]["grants"][0]["places"], json!(["store:s2"]), "{now}");
 
-    story.phase("the user is suspended, and is still listed for the earlier time");
+    progress.phase("the user is suspended, and is still listed for the earlier time");
     cli.expect(0, &["suspend", "user", "kit"]);
     cluster.equal().await;
     assert_eq!(cli.expect(0, &WHO_CAN).json()["totals"]["user"], 1);

@@ -67,8 +67,8 @@ async fn quota_alarm(node: &Node) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_org_at_full_speed_stops_no_other() {
-    let story = Story::begin();
-    story.phase("establish: two orgs, one with a long history of large changes");
+    let progress = Progress::begin();
+    progress.phase("establish: two orgs, one with a long history of large changes");
     let cluster = Cluster::start(settings()).await;
     flood::establish(&cluster.node(1).caller).await;
     let (tills, owner) =
@@ -76,7 +76,7 @@ async fn an_org_at_full_speed_stops_no_other() {
     let hostile = flood::owner(&cluster, HOSTILE).await;
     cluster.equal().await;
 
-    story.phase("a change that all others would wait for is refused");
+    progress.phase("a change that all others would wait for is refused");
     let owner_of_hostile = cluster.caller(1, &Credential::Token(hostile.clone()));
     let submit = async |id, command| {
         owner_of_hostile
@@ -99,7 +99,7 @@ async fn an_org_at_full_speed_stops_no_other() {
     let outcome = owner_of_hostile.outcome(id).await;
     assert!(matches!(outcome, Ok(OutcomeReply::Known(SubmitReply::Rejected(_)))), "{outcome:?}");
 
-    story.phase("beside an org that does what it can");
+    progress.phase("beside an org that does what it can");
     let spared = cluster.others(cluster.leader().await)[0].id;
     let attacked: Vec<String> =
         cluster.others(spared).into_iter().map(|node| node.client_addr.clone()).collect();
@@ -125,13 +125,13 @@ async fn an_org_at_full_speed_stops_no_other() {
     futures::join!(quota_alarm(cluster.others(spared)[0]), honest());
     honest().await;
     let (answered, overloaded) = flood.end().await;
-    story.note(&format!(
+    progress.note(&format!(
         "{answered} calls of the other org were answered, {overloaded} of them by `overloaded`"
     ));
 
-    story.phase("afterwards");
+    progress.phase("afterwards");
     for status in cluster.status(false).await {
-        story.note(&format!(
+        progress.note(&format!(
             "node {}: {} MiB, term {}",
             status.id,
             status.resident_bytes >> 20,
@@ -150,8 +150,8 @@ async fn an_org_at_full_speed_stops_no_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
-    let story = Story::begin();
-    story.phase("an org with two credentials, each of which may make five requests a second");
+    let progress = Progress::begin();
+    progress.phase("an org with two credentials, each of which may make five requests a second");
     let shares = Shares { requests_per_s: 10, ..Shares::default() };
     let cluster = Cluster::start(Settings { nodes: 1, shares, ..settings() }).await;
     let node = cluster.node(1);
@@ -162,7 +162,7 @@ async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
     let (thief, owner) = (cluster.caller(1, &leaked), cluster.caller(1, &owner));
     let id = thief.whoami().await.expect("a credential").credential;
 
-    story.phase("one of them sends a hundred at once");
+    progress.phase("one of them sends a hundred at once");
     let replies = join_all((0..100).map(|_| thief.whoami())).await;
     let codes: BTreeSet<_> =
         replies.iter().filter_map(|reply| reply.as_ref().err()?.code()).collect();
@@ -177,7 +177,7 @@ async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
     })
     .await;
 
-    story.phase("the metrics count the rejections and the connections");
+    progress.phase("the metrics count the rejections and the connections");
     let key = format!("Bearer {}", flood::tills(&cluster, HOSTILE).await.reveal());
     let web = web::Web::new(&node.web_addr, Some(&cluster.ca()));
     let metrics = web
@@ -196,7 +196,7 @@ async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
         assert!(value > Some(0), "{series} in {metrics}");
     }
 
-    story.phase("its checks are not limited, and the other credential revokes it");
+    progress.phase("its checks are not limited, and the other credential revokes it");
     checks(&thief, HOSTILE, 100).await;
     owner.change(&Command::RevokeCredential { id: code(&id) }).await;
     let refused = thief.whoami().await.expect_err("revoked");
@@ -205,7 +205,7 @@ async fn a_credential_beyond_its_rate_is_rejected_and_can_be_revoked() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn orgs_are_given_a_recent_copy_of_the_status() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
     let mut last = seed::retailer(operator, HOSTILE, 4).await;
@@ -214,7 +214,8 @@ async fn orgs_are_given_a_recent_copy_of_the_status() {
         caller.cluster_status(false).await.expect("a status").nodes[0].revision
     };
 
-    story.phase("operators see every change at once; the copy is made ten times a second at most");
+    progress
+        .phase("operators see every change at once; the copy is made ten times a second at most");
     let (mut copies, began) = (BTreeSet::new(), Instant::now());
     for group in ["Instore", "Admin"].into_iter().cycle().take(CHANGES) {
         last = operator.change(&seed::allocate(HOSTILE, &["s2"], Some(group))).await.1;
@@ -228,7 +229,7 @@ async fn orgs_are_given_a_recent_copy_of_the_status() {
         began.elapsed()
     );
 
-    story.phase("the copy doesn't stay");
+    progress.phase("the copy doesn't stay");
     until("the last change", BOUND, async || {
         (shown(&owner).await >= last).then_some(()).ok_or_else(|| "an older one".to_owned())
     })

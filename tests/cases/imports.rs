@@ -22,8 +22,8 @@ const IMPORT_MAX: Duration = promised(Duration::from_secs(5));
 
 #[tokio::test(flavor = "multi_thread")]
 async fn examples_are_imported_and_faulty_files_are_refused() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
     for command in [
@@ -35,12 +35,12 @@ async fn examples_are_imported_and_faulty_files_are_refused() {
     }
     let cli = cluster.cli(ORG);
 
-    story.phase("endpoints with all the oddities of such lists");
+    progress.phase("endpoints with all the oddities of such lists");
     import_endpoints_twice(&cluster, &cli).await;
 
-    import_stores(&story, &cluster, &cli).await;
+    import_stores(&progress, &cluster, &cli).await;
 
-    story.phase("five faults, each named by line, column and cause; nothing is applied");
+    progress.phase("five faults, each named by line, column and cause; nothing is applied");
     faulty_file_is_refused(&cluster, &cli).await;
 }
 
@@ -86,8 +86,8 @@ async fn import_endpoints_twice(cluster: &Cluster, cli: &Cli) {
     cluster.reached(revision).await;
 }
 
-async fn import_stores(story: &Story, cluster: &Cluster, cli: &Cli) {
-    story.phase("AG-26: several new stores need a default group first");
+async fn import_stores(progress: &Progress, cluster: &Cluster, cli: &Cli) {
+    progress.phase("AG-26: several new stores need a default group first");
     let file = example("stores.csv");
     let stores = [
         "import",
@@ -103,7 +103,7 @@ async fn import_stores(story: &Story, cluster: &Cluster, cli: &Cli) {
     assert!(ran.stdout.contains("default_group_required"), "{ran}");
     cli.expect(0, &["default", "set", "POS"]);
 
-    story.phase("a dry run changes nothing, the run imports");
+    progress.phase("a dry run changes nothing, the run imports");
     let (before, _, _) = cluster.equal().await;
     let ran = cli.expect(0, &[&stores[..], &["--dry-run"]].concat());
     assert_eq!(cluster.equal().await.0, before, "{ran}");
@@ -158,8 +158,8 @@ async fn faulty_file_is_refused(cluster: &Cluster, cli: &Cli) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn thousands_of_stores_take_seconds() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(one_node()).await;
     let caller = &cluster.node(1).caller;
     for command in [seed::org(ORG), seed::default(ORG, Some("POS"))] {
@@ -169,7 +169,7 @@ async fn thousands_of_stores_take_seconds() {
     std::fs::write(&file, generated(STORES)).expect("written");
     let file = file.display().to_string();
 
-    story.phase("import");
+    progress.phase("import");
     let ran = cluster.cli(ORG).expect(
         0,
         &["import", "stores", &file, "--map", "code=store_id", "--map", "name=address", "--json"],
@@ -184,7 +184,7 @@ async fn thousands_of_stores_take_seconds() {
     println!("imports: stores={STORES} batches={batches} took_ms={}", ran.took.as_millis(),);
     assert!(ran.took <= IMPORT_MAX, "{STORES} stores took {:?}", ran.took);
 
-    story.phase("the same file again changes nothing");
+    progress.phase("the same file again changes nothing");
     let again = cluster.cli(ORG).expect(
         0,
         &["import", "stores", &file, "--map", "code=store_id", "--map", "name=address", "--json"],

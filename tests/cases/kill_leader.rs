@@ -32,9 +32,9 @@ const CHECKS_BEFORE: u64 = 50;
 async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
     let rounds: usize =
         std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
-    let story = Story::begin();
+    let progress = Progress::begin();
 
-    story.phase("establish");
+    progress.phase("establish");
     // Checks go on only if the failover ends within this bound.
     let staleness_bound_ms = promised(Duration::from_secs(5)).min(BOUND).as_millis() as u64;
     let cluster = Cluster::start(Settings { staleness_bound_ms, ..default_settings() }).await;
@@ -68,7 +68,8 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
         let written = write(&ways[0], ORG, probed, group).await;
         let took = killed.elapsed();
         stream.note(written);
-        story.note(&format!("round {round}: node {leader} killed, writes resumed after {took:?}"));
+        progress
+            .note(&format!("round {round}: node {leader} killed, writes resumed after {took:?}"));
         assert!(
             took <= RESUME_MAX,
             "round {round}: writes resumed after {took:?}, promised are {RESUME_MAX:?}"
@@ -86,7 +87,7 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
         }
     }
 
-    story.phase("judge");
+    progress.phase("judge");
     let log = stream.end().await;
     let (revision, _, _) = cluster.equal().await;
     log.assert_revisions_unique();
@@ -126,8 +127,8 @@ async fn checks_go_on_and_writes_resume_when_the_leader_is_killed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_stopped_hands_leadership_over() {
-    let story = Story::begin();
-    story.phase("establish followers that begin no election of their own during this test");
+    let progress = Progress::begin();
+    progress.phase("establish followers that begin no election of their own during this test");
     let cluster = Cluster::start(settings()).await;
     let leader = cluster.leader().await;
     for node in cluster.others(leader) {
@@ -143,7 +144,7 @@ async fn a_leader_that_is_stopped_hands_leadership_over() {
     }
     assert_eq!(cluster.leader().await, leader);
 
-    story.phase("the leader is stopped, and changes go on");
+    progress.phase("the leader is stopped, and changes go on");
     cluster.stop(leader);
     cluster.others(leader)[0].caller.change(&seed::org(ORG)).await;
 }

@@ -22,8 +22,8 @@ fn column_ids(matrix: &Value) -> Vec<&str> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
-    let story = Story::begin();
-    story.phase("establish: a user in each of two zones, and an admin of one");
+    let progress = Progress::begin();
+    progress.phase("establish: a user in each of two zones, and an admin of one");
     let cluster = Cluster::start(settings()).await;
     let caller = &cluster.node(1).caller;
     seed::retailer(caller, ORG, 3).await;
@@ -50,7 +50,7 @@ async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
     run(&operator, 0, "user sets add sam Desk --place zone:south");
     cluster.equal().await;
 
-    story.phase("every node reports the same changes to the operator");
+    progress.phase("every node reports the same changes to the operator");
     let changes = format!("matrix users --compare-with {before_sets} --differences-only --json");
     for node in cluster.nodes() {
         let matrix = run(&operator.at(std::slice::from_ref(&node.client_addr)), 0, &changes).json();
@@ -60,7 +60,7 @@ async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
         assert_eq!(cell["sources"][0]["places"], json!(["zone:south"]));
     }
 
-    story.phase("the admin sees neither the other zone nor a time when they had other rights");
+    progress.phase("the admin sees neither the other zone nor a time when they had other rights");
     let token_file = cluster.folder().join("nia.token");
     std::fs::write(&token_file, token.reveal()).expect("a token file");
     let program =

@@ -49,30 +49,30 @@ fn key(id: &str, token: &Token) -> NewKey {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn time_limits_expire_and_a_key_authenticates_only_its_own_application() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 3).await;
 
-    story.phase("an application's key asks about the application, and nothing else");
+    progress.phase("an application's key asks about the application, and nothing else");
     let token = Token::generate();
     application_sees_only_itself(&cluster, &token).await;
 
-    story.phase("APP-19: a rotated key is accepted for its overlap, and no longer, on any node");
+    progress.phase("APP-19: a rotated key is accepted for its overlap, and no longer, on any node");
     rotated_key_expires(&cluster, &token).await;
 
-    story.phase("break-glass is in force at once, and expires by itself");
+    progress.phase("break-glass is in force at once, and expires by itself");
     break_glass_expires(&cluster).await;
 
-    story.phase("an invitation is turned into a credential, once, and does nothing else");
+    progress.phase("an invitation is turned into a credential, once, and does nothing else");
     let own = redeem_invitation(&cluster).await;
 
-    story.phase("UM-2: a standard user asks about themselves");
+    progress.phase("UM-2: a standard user asks about themselves");
     for node in 1..=3 {
         a_standard_user_asks(&cluster.caller(node, &Credential::Token(own.clone()))).await;
     }
 
-    story.phase("UM-10: a new catalogue is among what differs in an org");
+    progress.phase("UM-10: a new catalogue is among what differs in an org");
     new_catalogue_is_in_the_diff(&cluster).await;
 }
 
@@ -367,13 +367,14 @@ async fn a_standard_user_asks(bob: &Caller) {
 /// original systems have nothing like it.
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_who_can_are_of_one_revision() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     let revision = seed::retailer(operator, ORG, 20).await;
     cluster.reached(revision).await;
 
-    story.phase("20 stores with a till each may; while pages are read, stores lose their access");
+    progress
+        .phase("20 stores with a till each may; while pages are read, stores lose their access");
     let asked = WhoCanRequest {
         org: Some(code(ORG)),
         action: "get".to_owned(),
@@ -422,7 +423,7 @@ async fn pages_of_who_can_are_of_one_revision() {
     let count = |kind: &str| totals.iter().find(|(of, _)| of == kind).map(|(_, count)| *count);
     assert_eq!((count("user"), count("store"), count("till")), (Some(1), Some(20), Some(20)));
 
-    story.phase("asked anew, those that were suspended are gone");
+    progress.phase("asked anew, those that were suspended are gone");
     let now = operator.who_can(WhoCanRequest { max: 0, ..asked }).await.expect("a page");
     assert!(
         now.revision > revision && now.rows.iter().all(|row| row.subject != "store:s20"),

@@ -35,13 +35,13 @@ const SLACK: Duration = promised(Duration::from_millis(500));
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_come_and_go_while_checks_and_changes_go_on() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces,
-        Err(why) => return story.skipped(&why),
+        Err(why) => return progress.skipped(&why),
     };
 
-    story.phase("establish: three nodes form from their configurations, a fourth waits");
+    progress.phase("establish: three nodes form from their configurations, a fourth waits");
     let mut cluster = Cluster::start_in(
         namespaces,
         Settings { staleness_bound_ms: STALENESS_BOUND_MS, ..settings() },
@@ -51,7 +51,7 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     let base = seed::retailer(&cluster.node(1).caller, ORG, stores.len()).await;
     cluster.reached(base).await;
     let fourth = cluster.add_node();
-    new_node_waits_to_be_added(&story, cluster.node(fourth)).await;
+    new_node_waits_to_be_added(&progress, cluster.node(fourth)).await;
 
     // The stream writes to every store but the first, whose till the checks ask about.
     let stream =
@@ -60,38 +60,38 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
         (1..=3).map(|node| CheckLoop::start(&cluster, node, ORG, CHECKS_EACH)).collect();
     let mut checked = 0;
 
-    story.phase("refused: what only operators may, and what can't be");
+    progress.phase("refused: what only operators may, and what can't be");
     refusals(&cluster).await;
 
-    story.phase("a fourth comes as a learner, by way of a follower");
+    progress.phase("a fourth comes as a learner, by way of a follower");
     add_learner(&cluster, fourth).await;
     checks.push(CheckLoop::start(&cluster, fourth, ORG, CHECKS_EACH));
     goes_on(&stream).await;
 
-    story.phase("it gets a vote");
+    progress.phase("it gets a vote");
     promote(&cluster, fourth).await;
     goes_on(&stream).await;
 
-    story.phase("a follower is removed");
+    progress.phase("a follower is removed");
     let leader = cluster.leader().await;
     let goes = (1..=3).find(|id| *id != leader).expect("three nodes");
     checked += end_of(&mut checks, goes).await;
     let _removed_follower =
-        remove_member(&story, &mut cluster, goes, &["--reason", "replaced"], 3).await;
+        remove_member(&progress, &mut cluster, goes, &["--reason", "replaced"], 3).await;
     goes_on(&stream).await;
 
-    story.phase("leadership moves");
-    transfer_leadership(&story, &cluster).await;
+    progress.phase("leadership moves");
+    transfer_leadership(&progress, &cluster).await;
     goes_on(&stream).await;
 
-    story.phase("the leader is removed");
+    progress.phase("the leader is removed");
     let leader = cluster.leader().await;
     checked += end_of(&mut checks, leader).await;
-    let removed_leader = remove_member(&story, &mut cluster, leader, &[], 2).await;
+    let removed_leader = remove_member(&progress, &mut cluster, leader, &[], 2).await;
     goes_on(&stream).await;
     removed_id_is_retired(&cluster, &removed_leader).await;
 
-    story.phase("judge");
+    progress.phase("judge");
     for check in &checks {
         // The remaining loops make up the rest of the checks, however fast the changes of members
         // were.
@@ -114,7 +114,7 @@ async fn nodes_come_and_go_while_checks_and_changes_go_on() {
     );
 }
 
-async fn new_node_waits_to_be_added(story: &Story, node: &Node) {
+async fn new_node_waits_to_be_added(progress: &Progress, node: &Node) {
     let Node { id, peer_addr, client_addr, .. } = node;
     let command = format!("bailiwick cluster add {id} --peer {peer_addr} --client {client_addr}");
     until("the fourth says what adds it", BOUND, async || {
@@ -125,7 +125,7 @@ async fn new_node_waits_to_be_added(story: &Story, node: &Node) {
 
     let unready =
         node.caller.status(false).await.expect_err("a node that is no member lets nobody in");
-    story.note(&format!("node {id}, before it is added: {unready}"));
+    progress.note(&format!("node {id}, before it is added: {unready}"));
 }
 
 async fn add_learner(cluster: &Cluster, fourth: u64) {
@@ -155,17 +155,17 @@ async fn promote(cluster: &Cluster, fourth: u64) {
     .await;
 }
 
-async fn transfer_leadership(story: &Story, cluster: &Cluster) {
+async fn transfer_leadership(progress: &Progress, cluster: &Cluster) {
     let old = cluster.leader().await;
     let ran = cluster.cli(ORG).expect(0, &["cluster", "transfer", "--yes", "--json"]);
     let new = cluster.leader().await;
-    story.note(&format!("leadership went from node {old} to node {new} within {:?}", ran.took));
+    progress.note(&format!("leadership went from node {old} to node {new} within {:?}", ran.took));
     assert_ne!(old, new, "{ran}");
 }
 
 /// Removes a voter, and returns it. Its process runs until it is dropped.
 async fn remove_member(
-    story: &Story,
+    progress: &Progress,
     cluster: &mut Cluster,
     id: u64,
     options: &[&str],
@@ -174,11 +174,11 @@ async fn remove_member(
     let remove = ["cluster", "remove", &id.to_string(), "--yes", "--json"];
     let ran = cluster.cli(ORG).expect(0, &[&remove[..], options].concat());
     let removed = Instant::now();
-    story.note(&format!("node {id} was removed within {:?}", ran.took));
+    progress.note(&format!("node {id} was removed within {:?}", ran.took));
     assert_eq!(sets(&ran, "after").0.len(), voters_left, "{ran}");
 
     let node = cluster.remove_node(id);
-    stops_answering(story, &node, removed).await;
+    stops_answering(progress, &node, removed).await;
     node
 }
 
@@ -301,7 +301,7 @@ async fn end_of(checks: &mut Vec<CheckLoop>, node: u64) -> u64 {
 
 /// Asserts that a removed node answers from what it knows until its staleness bound and no longer,
 /// and that it reports its removal.
-async fn stops_answering(story: &Story, node: &Node, removed: Instant) {
+async fn stops_answering(progress: &Progress, node: &Node, removed: Instant) {
     let bound = Duration::from_millis(STALENESS_BOUND_MS);
     until(&format!("node {} can't tell any more", node.id), BOUND, async || {
         let asked = removed.elapsed();
@@ -318,7 +318,7 @@ async fn stops_answering(story: &Story, node: &Node, removed: Instant) {
     })
     .await;
     let took = removed.elapsed();
-    story.note(&format!(
+    progress.note(&format!(
         "node {} can't tell any more, {took:?} after its removal was asked for",
         node.id
     ));

@@ -10,7 +10,7 @@ const CHECK: &str = "operator --org acme check --subject till:s1/t1 --action GET
 
 #[tokio::test(flavor = "multi_thread")]
 async fn settings_are_checked_reloaded_and_reported() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let env = vec![(2, "BAILIWICK_LOG", "warning")];
     let cluster = Cluster::start(Settings { staleness_bound_ms: 1_000, env, ..settings() }).await;
     let shell = Shell::new(&cluster, &settings());
@@ -18,10 +18,10 @@ async fn settings_are_checked_reloaded_and_reported() {
     cluster.equal().await;
     let reload = format!("kill -HUP {}", cluster.node(1).process.pid().expect("a process"));
 
-    story.phase("a misspelt log level is reported");
+    progress.phase("a misspelt log level is reported");
     assert!(cluster.node(2).process.log_text().contains("warning"));
 
-    story.phase("check-config runs beside the node, and locates each fault");
+    progress.phase("check-config runs beside the node, and locates each fault");
     shell.output("bailiwick-node check-config --config n1.toml; cp n1.toml good.toml");
     for (edit, message) in [
         ("1i serve_stael_ms = 1", "serve_stael_ms"),
@@ -37,7 +37,7 @@ async fn settings_are_checked_reloaded_and_reported() {
         assert!(ran.stderr.contains(message), "{edit}: {ran}");
     }
 
-    story.phase("an invalid file changes nothing, and a valid one takes effect");
+    progress.phase("an invalid file changes nothing, and a valid one takes effect");
     shell.output(&format!("sed '1i serve_stale_ms = 1' good.toml >n1.toml; {reload}"));
     until_printed(&shell, "grep -c 'keeping the old one' n1.log", "1").await;
     shell.output(&format!(
@@ -48,7 +48,7 @@ async fn settings_are_checked_reloaded_and_reported() {
         .await;
     until_printed(&shell, "grep -c -m1 DEBUG n1.log", "1").await;
 
-    story.phase("the report has the settings in force, and no key");
+    progress.phase("the report has the settings in force, and no key");
     shell.output("operator cluster report report.json");
     let nodes = r#"jq -c '[.nodes[] | [.node, (.settings | test("changes_per_s = 77")),
         (.metrics | test("bailiwick_ready"))]] | sort' report.json"#;
@@ -57,7 +57,7 @@ async fn settings_are_checked_reloaded_and_reported() {
     shell.output("operator credential create metrics scraper --token-out token");
     shell.expect(1, "bailiwick --token-file token cluster report other.json");
 
-    story.phase("without a quorum, a backup gives up and stale answers can be turned on");
+    progress.phase("without a quorum, a backup gives up and stale answers can be turned on");
     [2, 3].into_iter().for_each(|id| cluster.stop(id));
     until_printed(&shell, &format!("exec 2>/dev/null; {CHECK} | grep -c permit"), "0").await;
     let ran = shell.expect(1, "operator --deadline 1s cluster backup file");

@@ -85,8 +85,8 @@ async fn told_alike(cluster: &Cluster, who: &Credential, id: RequestId, answered
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_owners_who_demote_each_other_at_once_leave_exactly_one() {
-    let story = Story::begin();
-    story.phase("establish: an org with two owners, each with a credential");
+    let progress = Progress::begin();
+    progress.phase("establish: an org with two owners, each with a credential");
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, 1).await;
@@ -136,10 +136,10 @@ async fn two_owners_who_demote_each_other_at_once_leave_exactly_one() {
         assert_eq!(types, [["ada"], ["bob"]][winner], "duel {duel}");
         operator.change(&user(["bob", "ada"][winner], UserType::Owner)).await;
     }
-    story.note(&format!("ada won {}, bob {}", won[0], won[1]));
+    progress.note(&format!("ada won {}, bob {}", won[0], won[1]));
     assert_eq!(won[0] + won[1], DUELS);
 
-    story.phase("UM-6: the last owner can't be demoted, not even by the operator, on any node");
+    progress.phase("UM-6: the last owner can't be demoted, not even by the operator, on any node");
     operator.change(&user("bob", UserType::Standard)).await;
     for node in 1..=3 {
         assert_eq!(
@@ -168,8 +168,8 @@ async fn owners(cluster: &Cluster) -> Vec<&'static str> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nodes() {
-    let story = Story::begin();
-    story.phase("establish: an admin who may allocate groups, by a set");
+    let progress = Progress::begin();
+    progress.phase("establish: an admin who may allocate groups, by a set");
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, ORG, BURST).await;
@@ -250,7 +250,7 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
         let overtaken = began.iter().zip(&replies).filter(overtaken).count();
         if changed_something > 0 && overtaken > 0 {
             lost_between += 1;
-            story.note(&format!("burst {burst}: {changed_something} were in time, {refused} refused, {overtaken} of these on their way already"));
+            progress.note(&format!("burst {burst}: {changed_something} were in time, {refused} refused, {overtaken} of these on their way already"));
         }
         if lost_between >= 3 {
             return;

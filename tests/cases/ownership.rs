@@ -1,12 +1,12 @@
 //! Root must not leave files in a data directory that the node's own user could not write.
 
-use bailiwick_tests::harness::{Cluster, Story};
+use bailiwick_tests::harness::{Cluster, Progress};
 
 use crate::support::one_node;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn root_does_not_open_another_users_data_directory() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     cluster.stop(1);
     let (cli, foreign) = (cluster.node_cli(), cluster.folder().join("foreign"));
@@ -21,7 +21,7 @@ async fn root_does_not_open_another_users_data_directory() {
     std::fs::create_dir(&foreign).expect("a directory");
     for path in [cluster.data(1).join("identity"), foreign] {
         if let Err(error) = std::os::unix::fs::chown(path, Some(12_345), None) {
-            return story.skipped(&format!("only root can change the owner of a file: {error}"));
+            return progress.skipped(&format!("only root can change the owner of a file: {error}"));
         }
     }
     let commands: [&[&str]; 3] = [

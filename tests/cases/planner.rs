@@ -215,12 +215,12 @@ async fn cut_off_with_two_entries(cluster: &Cluster, name: &str) -> (u64, [Submi
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_cut_off_answers_nothing_from_its_tip() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     // The leader accepts entries only while its lease lasts, which is longer with these timeouts.
     let cluster = Cluster::start(default_settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
-    story.phase("the others continue without its entries, and then it leads again");
+    progress.phase("the others continue without its entries, and then it leads again");
     let (leader, [first, second]) = cut_off_with_two_entries(&cluster, "lost").await;
     cluster.node(leader).process.pause();
     let others = cluster.others(leader);
@@ -234,7 +234,7 @@ async fn a_leader_that_is_cut_off_answers_nothing_from_its_tip() {
     assert_eq!(summary(&settled(caller, &second).await), "committed");
     assert_eq!(summary(&settled(caller, &first).await), "name_taken");
 
-    story.phase("it regains a quorum, and commits its entries");
+    progress.phase("it regains a quorum, and commits its entries");
     let (leader, [first, second]) = cut_off_with_two_entries(&cluster, "kept").await;
     let (caller, others) = (&cluster.node(leader).caller, cluster.others(leader));
     cluster.start_node(others[0].id).await;

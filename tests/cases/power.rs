@@ -20,9 +20,9 @@ const CAUGHT_WITHIN: usize = 10;
 async fn nothing_acknowledged_is_lost_with_the_power_of_all_nodes() {
     let rounds: usize =
         std::env::var("ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
-    let story = Story::begin();
+    let progress = Progress::begin();
     if let Some(why) = Disk::unsupported() {
-        return story.skipped(&why);
+        return progress.skipped(&why);
     }
     let cluster = Cluster::start(Settings { disks: Some(DISK_MIB), ..settings() }).await;
     let stores = seed::codes(WRITERS * STORES_EACH);
@@ -31,7 +31,7 @@ async fn nothing_acknowledged_is_lost_with_the_power_of_all_nodes() {
     let stream = Stream::start(ORG, stores.chunks(STORES_EACH), &[Route::Client(cluster.client())]);
     for round in 1..=rounds {
         stream.acknowledged(CHANGES_BEFORE).await;
-        story.phase(&format!("power lost, {round} of {rounds}"));
+        progress.phase(&format!("power lost, {round} of {rounds}"));
         cluster.lose_power(&[1, 2, 3]);
         for node in 1..=3 {
             cluster.start_node(node).await;
@@ -39,7 +39,11 @@ async fn nothing_acknowledged_is_lost_with_the_power_of_all_nodes() {
     }
     stream.acknowledged(CHANGES_BEFORE).await;
     let log = stream.end().await;
-    story.note(&format!("{} changes acknowledged, {} unknown at first", log.len(), log.unknown()));
+    progress.note(&format!(
+        "{} changes acknowledged, {} unknown at first",
+        log.len(),
+        log.unknown()
+    ));
     cluster.fresh().await;
     cluster.equal().await;
     log.assert_revisions_unique();
@@ -50,9 +54,9 @@ async fn nothing_acknowledged_is_lost_with_the_power_of_all_nodes() {
 /// Shows that the test above can fail: it does if the log isn't synced.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_that_is_not_synced_is_caught() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     if let Some(why) = Disk::unsupported() {
-        return story.skipped(&why);
+        return progress.skipped(&why);
     }
     let cluster = Cluster::start(Settings {
         disks: Some(DISK_MIB),
@@ -90,10 +94,10 @@ async fn a_log_that_is_not_synced_is_caught() {
         })
         .await;
         if left.is_empty() {
-            return story.note(&format!("caught at round {round}: a node refused to start"));
+            return progress.note(&format!("caught at round {round}: a node refused to start"));
         }
         if left.iter().all(|left| *left < revision) {
-            return story.note(&format!("caught at round {round}: revision {revision} was acknowledged, and the nodes have {left:?}"));
+            return progress.note(&format!("caught at round {round}: revision {revision} was acknowledged, and the nodes have {left:?}"));
         }
     }
     panic!("no loss of power in {CAUGHT_WITHIN} showed that the log isn't synced");

@@ -85,23 +85,23 @@ fn assign_desk_to_sam(verb: Verb) -> Command {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_proposes_and_another_approves_through_any_node() {
-    let story = Story::begin();
-    story.phase("establish: two owners, and somebody who allocates; approval is required");
+    let progress = Progress::begin();
+    progress.phase("establish: two owners, and somebody who allocates; approval is required");
     let cluster = Cluster::start(settings()).await;
     let keys = require_approval(&cluster).await;
 
-    story.phase("nothing changes without a second person, whoever asks, through any node");
+    progress.phase("nothing changes without a second person, whoever asks, through any node");
     let proposal = changes_wait_for_approval(&cluster, &keys).await;
 
-    story.phase("another approves through another node, with the impact that was previewed");
+    progress.phase("another approves through another node, with the impact that was previewed");
     let revision = approve_as_previewed(&connect(&cluster, 2, &keys.bob), proposal).await;
     cluster.reached(revision).await;
     approval_is_applied_on_every_node(&cluster, proposal, revision).await;
 
-    story.phase("a proposal is refused on every node if its proposer has since lost the right");
+    progress.phase("a proposal is refused on every node if its proposer has since lost the right");
     let late = proposer_must_still_have_the_right(&cluster, &keys).await;
 
-    story.phase("a proposal that nobody approves expires on every node at one revision");
+    progress.phase("a proposal that nobody approves expires on every node at one revision");
     proposal_expires(&cluster, &keys).await;
     assert_eq!(waiting(&cluster.node(1).caller).await, [late]);
 }

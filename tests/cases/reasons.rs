@@ -257,8 +257,8 @@ const ELSEWHERE: [(Reason, &str); 1] = [(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_has_a_question() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let mut short = settings();
     short.staleness_bound_ms = STALENESS_BOUND_MS;
     let cluster = Cluster::start(short).await;
@@ -269,19 +269,20 @@ async fn each_has_a_question() {
     cluster.start_node(3).await;
     cluster.fresh().await;
 
-    story.phase("the nodes' answers");
+    progress.phase("the nodes' answers");
     let mut seen: BTreeSet<Reason> = ELSEWHERE.into_iter().map(|(reason, _)| reason).collect();
     for case in cases() {
         every_node_gives_the_reason(&cluster, &case).await;
         seen.insert(case.reason);
     }
 
-    story.phase("the same through the command line, its exit code and an explanation that agrees");
+    progress
+        .phase("the same through the command line, its exit code and an explanation that agrees");
     for case in cases().into_iter().filter(|case| case.at == At::Local) {
         command_line_gives_the_reason(&cluster, &case);
     }
 
-    story.phase("AG-35: with two nodes stopped, the third cannot decide, and says why");
+    progress.phase("AG-35: with two nodes stopped, the third cannot decide, and says why");
     seen.extend(reasons_of_an_isolated_node(&cluster).await);
 
     let missing: Vec<&Reason> =

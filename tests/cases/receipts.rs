@@ -27,12 +27,12 @@ async fn tasks(caller: &Caller, store: &str, at: At) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_is_seen_everywhere_at_its_receipt() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 30).await;
 
-    story.phase("a write through each node, seen by all three at its receipt");
+    progress.phase("a write through each node, seen by all three at its receipt");
     for (n, store) in seed::codes(30).iter().enumerate() {
         let through = cluster.node(1 + n as u64 % 3);
         let (receipt, revision) =
@@ -51,7 +51,7 @@ async fn a_change_is_seen_everywhere_at_its_receipt() {
         );
     }
 
-    story.phase("and by whoever asks for no staleness, or for now");
+    progress.phase("and by whoever asks for no staleness, or for now");
     for (n, at) in [At::MaxStaleness(0), At::Linearizable].into_iter().enumerate() {
         for round in 0..20 {
             let group = if round % 2 == 0 { None } else { Some("Instore") };
@@ -69,8 +69,8 @@ async fn a_change_is_seen_everywhere_at_its_receipt() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revision_is_answered_as_it_was() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let before = seed::retailer(&cluster.node(1).caller, ORG, 64).await;
     let (receipt, after) =
@@ -78,7 +78,7 @@ async fn a_revision_is_answered_as_it_was() {
     assert_eq!(after, Revision(before.0 + 1));
     cluster.reached(after).await;
 
-    story.phase("AG-15: both sides of a change, on every node: it is in force at its revision and not before");
+    progress.phase("AG-15: both sides of a change, on every node: it is in force at its revision and not before");
     for node in cluster.nodes() {
         assert_eq!(
             tasks(&node.caller, "s1", At::AtExactly(before)).await,
@@ -94,7 +94,7 @@ async fn a_revision_is_answered_as_it_was() {
         );
     }
 
-    story.phase("a revision that nobody has reached");
+    progress.phase("a revision that nobody has reached");
     let ahead = Revision(after.0 + 1_000);
     for at in [At::AtExactly(ahead), At::AtLeast(Receipt::new("tests", 1, ahead))] {
         let mut told = tasks(&cluster.node(2).caller, "s1", at.clone()).await;
@@ -106,7 +106,7 @@ async fn a_revision_is_answered_as_it_was() {
         assert_eq!(told, "behind");
     }
 
-    story.phase("receipts that are none of this cluster's");
+    progress.phase("receipts that are none of this cluster's");
     let (_, incarnation, revision) = receipt.parts().expect("a receipt");
     for wrong in [
         Receipt::new("others", incarnation, revision),
@@ -117,7 +117,7 @@ async fn a_revision_is_answered_as_it_was() {
         assert_eq!(answer, format!("error {}", ApiError::BAD_REQUEST), "{wrong}");
     }
 
-    story.phase("more than a thousand changes later");
+    progress.phase("more than a thousand changes later");
     let caller = &cluster.node(1).caller;
     for round in 0..20 {
         let group = if round % 2 == 0 { "Admin" } else { "Instore" };
@@ -128,7 +128,7 @@ async fn a_revision_is_answered_as_it_was() {
         .await;
     }
     cluster.equal().await;
-    story.phase(
+    progress.phase(
         "and after a restart, when no view of that time is held: it is rebuilt from the audit",
     );
     cluster.node(3).process.kill();
@@ -150,25 +150,25 @@ async fn a_revision_is_answered_as_it_was() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_applies_once_and_conflicts_are_reported() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 5).await;
     cluster.equal().await;
 
-    story.phase("one id through every node, one after the other and all at once");
+    progress.phase("one id through every node, one after the other and all at once");
     one_request_id_applies_once(&cluster).await;
 
-    story.phase("what was read has changed");
+    progress.phase("what was read has changed");
     stale_reads_conflict(&cluster).await;
 
-    story.phase("the impact is no longer what was previewed");
+    progress.phase("the impact is no longer what was previewed");
     unexpected_impact_conflicts(&cluster).await;
 
-    story.phase("a retry gets the first outcome, although the change has no impact any more");
+    progress.phase("a retry gets the first outcome, although the change has no impact any more");
     retry_ignores_the_expected_impact(&cluster).await;
 
-    story.phase("a command that changes nothing has the present receipt");
+    progress.phase("a command that changes nothing has the present receipt");
     empty_change_has_the_current_revision(&cluster).await;
 }
 
@@ -280,8 +280,8 @@ async fn empty_change_has_the_current_revision(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_impact_is_compared_after_the_change_has_waited_for_its_turn() {
-    let story = Story::begin();
-    story.phase("establish: a credential that makes one change a second");
+    let progress = Progress::begin();
+    progress.phase("establish: a credential that makes one change a second");
     let cluster = Cluster::start(Settings {
         shares: Shares { changes_per_s: 2, ..Shares::default() },
         ..settings()
@@ -304,7 +304,7 @@ async fn an_impact_is_compared_after_the_change_has_waited_for_its_turn() {
     let leader = cluster.leader().await;
     let owner = cluster.caller(leader, &Credential::Token(token));
 
-    story.phase(
+    progress.phase(
         "a change is previewed, waits for its turn, and somebody else changes whom it affects",
     );
     // On a slow machine the turn can come before the other change does.
@@ -328,7 +328,7 @@ async fn an_impact_is_compared_after_the_change_has_waited_for_its_turn() {
         );
         match sent.expect("an answer") {
             SubmitReply::Rejected(no) => return assert_eq!(no.code, "conflict", "{no:?}"),
-            SubmitReply::Committed { .. } => story.note("it was made before the other change"),
+            SubmitReply::Committed { .. } => progress.note("it was made before the other change"),
             other => panic!("{other:?}"),
         }
     }
@@ -337,8 +337,8 @@ async fn an_impact_is_compared_after_the_change_has_waited_for_its_turn() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_line_reads_its_own_writes() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;
     cluster.equal().await;
@@ -346,7 +346,7 @@ async fn the_command_line_reads_its_own_writes() {
     let check = ["check", "--subject", "till:s1/t1", "--action", "GET", "--resource", "/v2/tasks"];
     let warning = "no node has confirmed";
 
-    story.phase("every node answers with the last change");
+    progress.phase("every node answers with the last change");
     for (address, (group, code)) in
         cluster.addresses().into_iter().zip([("Instore", 0), ("POS", 1), ("Instore", 0)])
     {
@@ -355,7 +355,7 @@ async fn the_command_line_reads_its_own_writes() {
         assert_eq!(ran.code.min(1), code, "{ran}");
     }
 
-    story.phase("nodes that lack the last change delay one command, and none with --at");
+    progress.phase("nodes that lack the last change delay one command, and none with --at");
     let receipts = cluster.folder().join("state/bailiwick/receipts");
     let file = std::fs::read_dir(&receipts).unwrap().next().unwrap().unwrap().path();
     let last = Receipt(std::fs::read_to_string(&file).unwrap());
@@ -365,11 +365,11 @@ async fn the_command_line_reads_its_own_writes() {
     assert!(cli.expect(0, &check).stderr.contains(warning));
     assert!(!cli.expect(0, &check).stderr.contains(warning));
 
-    story.phase("a receipt from before a restore is ignored");
+    progress.phase("a receipt from before a restore is ignored");
     std::fs::write(&file, Receipt::new(name, incarnation + 1, revision).0).unwrap();
     assert_eq!(cli.expect(0, &check).stderr, "");
 
-    story.phase("a change succeeds although its receipt cannot be saved");
+    progress.phase("a change succeeds although its receipt cannot be saved");
     std::fs::remove_dir_all(&receipts).unwrap();
     std::fs::write(&receipts, "").unwrap();
     cli.expect(0, &["allocate", "--group", "Instore", "s2"]);

@@ -315,8 +315,8 @@ async fn refused_behind_its_revocation(cluster: &Cluster) -> RejectionCode {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_has_a_command_and_none_changes_anything() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     let caller = &cluster.node(1).caller;
     let owner_token = Token::generate();
@@ -324,12 +324,12 @@ async fn each_has_a_command_and_none_changes_anything() {
     create_objects(caller, &owner_token, &admin_token).await;
     let waiting = proposals::setup(caller).await;
 
-    story.phase("a credential that is revoked while its writes are under way");
+    progress.phase("a credential that is revoked while its writes are under way");
     let mut seen: BTreeSet<RejectionCode> = UNREACHABLE.into_iter().map(|(code, _)| code).collect();
     seen.insert(refused_behind_its_revocation(&cluster).await);
     let before = cluster.equal().await;
 
-    story.phase("each command, through one node after the other");
+    progress.phase("each command, through one node after the other");
     for (n, (code, command)) in
         cases().iter().chain(&people::cases()).chain(&proposals::cases(waiting)).enumerate()
     {
@@ -339,13 +339,13 @@ async fn each_has_a_command_and_none_changes_anything() {
         seen.insert(*code);
     }
 
-    story.phase("those of an admin");
+    progress.phase("those of an admin");
     seen.extend(rejections_of_an_admin(&cluster, admin_token).await);
 
-    story.phase("those that depend on the request, and not only on its command");
+    progress.phase("those that depend on the request, and not only on its command");
     seen.extend(rejections_of_requests(&cluster, owner_token).await);
 
-    story.phase("judge: all are covered, and nothing has changed");
+    progress.phase("judge: all are covered, and nothing has changed");
     let missing: Vec<&RejectionCode> =
         RejectionCode::ALL.iter().filter(|code| !seen.contains(code)).collect();
     assert!(missing.is_empty(), "no command is refused with {missing:?}");

@@ -9,7 +9,7 @@ use crate::support::settings;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_reads_a_change_at_once_and_replays_it_after_a_failover() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     let key = Shell::new(&cluster, &settings()).output(
         "operator credential create operator robot --token-out robot.key >&2; cat robot.key",
@@ -29,7 +29,7 @@ async fn every_node_reads_a_change_at_once_and_replays_it_after_a_failover() {
     let org = json!({"org": "acme", "name": "Acme", "owner": "ann", "owner_name": "Ann"});
     assert_eq!(send(leader, "POST", "/v1/orgs", "org", org).await.0, 201);
 
-    story.phase("read after write");
+    progress.phase("read after write");
     let create = async |node: u64, number: usize| {
         let (key, code) = (format!("key-{number}"), format!("z{number}"));
         let zone = json!({"code": code, "name": code, "active": false});
@@ -45,7 +45,7 @@ async fn every_node_reads_a_change_at_once_and_replays_it_after_a_failover() {
         zones.push(zone);
     }
 
-    story.phase("replay without the leader");
+    progress.phase("replay without the leader");
     cluster.node(leader).process.kill();
     let replay = until("a response", BOUND, async || match create(followers[1], 0).await {
         (503 | 504, problem) => Err(problem.to_string()),

@@ -8,9 +8,9 @@ use crate::support::settings;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_nodes_come_back_as_they_were() {
-    let story = Story::begin();
+    let progress = Progress::begin();
 
-    story.phase("establish");
+    progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, "acme", 50).await;
     for (n, store) in seed::codes(50).iter().enumerate() {
@@ -24,24 +24,24 @@ async fn all_nodes_come_back_as_they_were() {
             .await;
     }
     let before = cluster.equal().await;
-    story.note(&format!("revision {}, content {}, history {}", before.0, before.1, before.2));
+    progress.note(&format!("revision {}, content {}, history {}", before.0, before.1, before.2));
 
-    story.phase("break: all killed at once, while the state is still being written behind");
+    progress.phase("break: all killed at once, while the state is still being written behind");
     let (_, last) = cluster.node(2).caller.change(&seed::allocate("acme", &["s1"], None)).await;
     cluster.nodes().iter().for_each(|node| node.process.kill());
 
-    story.phase("heal");
+    progress.phase("heal");
     for node in cluster.nodes() {
         cluster.start_node(node.id).await;
     }
     cluster.fresh().await;
 
-    story.phase("judge: the acknowledged change is there, everywhere, and the rest as it was");
+    progress.phase("judge: the acknowledged change is there, everywhere, and the rest as it was");
     let killed = cluster.equal().await;
     assert_eq!(killed.0, last);
     assert_ne!(killed.2, before.2, "the last change is part of the history");
 
-    story.phase("and again, stopped in order");
+    progress.phase("and again, stopped in order");
     for node in 1..=3 {
         cluster.stop(node);
     }
@@ -67,8 +67,8 @@ async fn all_nodes_come_back_as_they_were() {
 /// by those of another.
 #[tokio::test(flavor = "multi_thread")]
 async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
-    let story = Story::begin();
-    story.phase("establish");
+    let progress = Progress::begin();
+    progress.phase("establish");
     let cluster = Cluster::start(Settings { initial_version: Some(1), ..settings() }).await;
     let stores = seed::codes(16);
     let base = seed::retailer(&cluster.node(1).caller, "acme", stores.len()).await;
@@ -76,14 +76,14 @@ async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
     let writers = Stream::start("acme", stores.chunks(4), &[Route::Client(cluster.client())]);
     writers.acknowledged(50).await;
 
-    story.phase("all are stopped at once");
+    progress.phase("all are stopped at once");
     cluster
         .nodes()
         .iter()
         .for_each(|node| process::signal(node.process.pid().expect("it runs"), libc::SIGTERM));
     cluster.nodes().iter().for_each(|node| cluster.stop(node.id));
 
-    story.phase("their logs are those of the first version, and this one is started");
+    progress.phase("their logs are those of the first version, and this one is started");
     for node in cluster.nodes() {
         let log = RocksEngine::open(&cluster.data(node.id).join("raft"), Database::Raft)
             .expect("the log");
@@ -99,7 +99,7 @@ async fn another_version_goes_on_where_all_nodes_were_stopped_under_load() {
     cluster.fresh().await;
     log.every_store_is_as_last_acknowledged(&cluster).await;
 
-    story.phase("judge: nobody could be sent what the first version applied");
+    progress.phase("judge: nobody could be sent what the first version applied");
     for status in cluster.status(false).await {
         assert!(status.purged > base.0 && status.snapshot >= status.purged, "{status:#?}");
     }

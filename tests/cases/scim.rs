@@ -10,7 +10,7 @@ const ORG: &str = "acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deactivation_denies_on_every_node_and_signs_the_console_out() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
     let key = Scim::create_directory(&cluster, ORG).await;
@@ -18,7 +18,7 @@ async fn a_deactivation_denies_on_every_node_and_signs_the_console_out() {
     let scim = Scim::new(&cluster, cluster.others(leader)[0].id, &key);
     let cli = cluster.cli(ORG);
 
-    story.phase("a joiner gets access through a group, and opens the console");
+    progress.phase("a joiner gets access through a group, and opens the console");
     let eve = scim.create("Users", &json!({"userName": "eve", "displayName": "Eve Hart"})).await;
     let desk = json!({"displayName": "Order desk", "members": [{"value": eve}]});
     let desk = scim.create("Groups", &desk).await;
@@ -45,7 +45,7 @@ async fn a_deactivation_denies_on_every_node_and_signs_the_console_out() {
     let console = Terminal::start(&program, &flags, &home, (120, 40));
     console.expect("order.order_read");
 
-    story.phase("the directory deactivates the user through a follower");
+    progress.phase("the directory deactivates the user through a follower");
     let path = format!("Users/{eve}");
     scim.expect(200, "PATCH", &path, &patch("Replace", "active", json!("False"))).await;
     assert_eq!(decisions(), ["deny"; 3]);

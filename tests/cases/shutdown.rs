@@ -11,7 +11,7 @@ const ORG: &str = "acme";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stopping_node_is_not_ready_but_answers_checks() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     let node = cluster.node(1);
     // The second signal ends the delay, so the test does not wait for it.
@@ -31,7 +31,7 @@ async fn a_stopping_node_is_not_ready_but_answers_checks() {
     assert_eq!(probe("/readyz").await.status, 200);
     let checks = CheckLoop::start(&cluster, 1, ORG, 1);
 
-    story.phase("SIGTERM ends a watch, and a check that waits for a receipt");
+    progress.phase("SIGTERM ends a watch, and a check that waits for a receipt");
     let (id, incarnation, _) = receipt.parts().expect("a receipt");
     let future = Receipt(format!("{id}.{incarnation}.{}", revision.0 + 1_000));
     let watch = WatchRequest { wait_ms: WATCH_WAIT_MS_MAX, ..WatchRequest::default() };
@@ -47,7 +47,7 @@ async fn a_stopping_node_is_not_ready_but_answers_checks() {
         assert_eq!(error.code(), Some(ApiError::UNAVAILABLE), "{error}");
     }
 
-    story.phase("the node is not ready, but its ports are open and it answers checks");
+    progress.phase("the node is not ready, but its ports are open and it answers checks");
     let ready = probe("/readyz").await;
     assert_eq!((ready.status, ready.text().trim()), (503, "this node is shutting down"));
     assert_eq!(probe("/livez").await.status, 200);
@@ -56,6 +56,6 @@ async fn a_stopping_node_is_not_ready_but_answers_checks() {
     assert_eq!(reply.decision, "permit");
     checks.end().await;
 
-    story.phase("a second signal closes the ports");
+    progress.phase("a second signal closes the ports");
     cluster.stop(1);
 }

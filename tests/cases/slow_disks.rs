@@ -22,12 +22,12 @@ async fn restart_with_syncs_of(cluster: &Cluster, ms: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn syncs_of_500_ms_elect_a_leader_and_fail_no_check() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(default_settings()).await;
     let revision = seed::retailer(&cluster.node(1).caller, ORG, 2).await;
     cluster.reached(revision).await;
 
-    story.phase("the cluster starts on slow disks");
+    progress.phase("the cluster starts on slow disks");
     restart_with_syncs_of(&cluster, 500).await;
     cluster.fresh().await;
     let leader = cluster.leader().await;
@@ -35,7 +35,7 @@ async fn syncs_of_500_ms_elect_a_leader_and_fail_no_check() {
     let checks: Vec<CheckLoop> =
         followers.iter().map(|node| CheckLoop::start(&cluster, node.id, ORG, 1)).collect();
 
-    story.phase("the leader stays, and serves read indexes, while the disks are always busy");
+    progress.phase("the leader stays, and serves read indexes, while the disks are always busy");
     let term = cluster.node(leader).caller.status(false).await.expect("a status").term;
     let write = async |prefix: &str| {
         for nth in 0..3 {
@@ -56,7 +56,7 @@ async fn syncs_of_500_ms_elect_a_leader_and_fail_no_check() {
     }
     assert_eq!(cluster.node(leader).caller.status(false).await.expect("a status").term, term);
 
-    story.phase("the leader is killed");
+    progress.phase("the leader is killed");
     cluster.node(leader).process.kill();
     let (_, revision) = cluster.node(cluster.leader().await).caller.change(&seed::org("new")).await;
     cluster.reached_by(&[followers[0].id, followers[1].id], revision).await;
@@ -67,14 +67,14 @@ async fn syncs_of_500_ms_elect_a_leader_and_fail_no_check() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alarm_names_the_slow_disk_while_there_is_no_leader() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(default_settings()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 1).await;
     let (key, revision) = Gateway::credential(&node.caller, ORG).await;
     cluster.reached(revision).await;
 
-    story.phase("a vote takes longer to sync than a candidate waits for it");
+    progress.phase("a vote takes longer to sync than a candidate waits for it");
     restart_with_syncs_of(&cluster, 1_500).await;
     let directory = cluster.data(1).display().to_string();
     let alarm = until("the alarm", BOUND, async || {
@@ -90,7 +90,7 @@ async fn an_alarm_names_the_slow_disk_while_there_is_no_leader() {
         assert!(alarm.contains(part), "{alarm}");
     }
 
-    story.phase("the CLI, the metrics and the log show it");
+    progress.phase("the CLI, the metrics and the log show it");
     let shown = cluster.cli(ORG).run(&["cluster", "status", "--json"]).json().to_string();
     assert!(shown.contains("the disk of node 1 is slow") && shown.contains(&directory), "{shown}");
 

@@ -72,7 +72,7 @@ async fn restart(cluster: &Cluster, id: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(serving_stale()).await;
     let survivor = &cluster.node(1).caller;
     seed::retailer(survivor, ORG, 2).await;
@@ -100,7 +100,7 @@ async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
     };
     unmarked().await;
 
-    story.phase("two nodes are killed: checks continue, and are marked");
+    progress.phase("two nodes are killed: checks continue, and are marked");
     cluster.others(1).iter().for_each(|node| node.process.kill());
     until("a marked permit, with no failure before it", BOUND, async || {
         let (status, body) = call("GET").await.expect("a reply");
@@ -130,13 +130,13 @@ async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
     assert_eq!(metric(&cluster, 1, &key, "bailiwick_serving_stale").await, 1.0);
     assert!(metric(&cluster, 1, &key, "bailiwick_stale_decisions_total").await >= 6.0);
 
-    story.phase("probes can tell a stale node from a fresh one");
+    progress.phase("probes can tell a stale node from a fresh one");
     readyz(&cluster, 1, 200, "stale: ").await;
     assert_eq!(get(&cluster, 1, "/readyz/fresh", None).await.expect("a reply").status, 503);
     assert_eq!(grpc_health(&cluster, 1, "").await, SERVING);
     assert_eq!(grpc_health(&cluster, 1, "fresh").await, NOT_SERVING);
 
-    story.phase("everything else fails");
+    progress.phase("everything else fails");
     let tolerant = check(&cluster, 1, TILL, "GET", At::MaxStaleness(3_600_000)).await;
     assert!(tolerant.permits_fully(), "{tolerant:?}");
     let strict =
@@ -157,7 +157,7 @@ async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
     let reply = web.send("GET", CUSTOMER, &[("Authorization", &unknown)], "").await;
     assert_eq!(reply.expect("a reply").status, 503, "the key may be new");
 
-    story.phase("the quorum returns");
+    progress.phase("the quorum returns");
     cluster.start_node(2).await;
     cluster.fresh().await;
     unmarked().await;
@@ -165,7 +165,7 @@ async fn a_survivor_answers_checks_on_every_route_and_marks_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_age_and_time_limits_survive_restarts_and_a_wrong_clock() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let short = Settings { staleness_bound_ms: BOUND_MS, clocks: true, ..settings() };
     let cluster = Cluster::start(short).await;
     let survivor = cluster.node(1);
@@ -210,13 +210,13 @@ async fn the_age_and_time_limits_survive_restarts_and_a_wrong_clock() {
         (gateway.nginx(call).await.expect("a reply").status, till.decision)
     };
 
-    story.phase("by default, checks fail without a quorum");
+    progress.phase("by default, checks fail without a quorum");
     cluster.others(1).iter().for_each(|node| node.process.kill());
     readyz(&cluster, 1, 503, "the state is stale").await;
     let refused = check(&cluster, 1, TILL, "GET", At::Local).await;
     assert_eq!(refused.decision, "indeterminate");
 
-    story.phase("the operator turns the setting on during the outage");
+    progress.phase("the operator turns the setting on during the outage");
     survivor.process.set_env(SERVE_STALE, Some(&(3 * DAY_MS).to_string()));
     restart(&cluster, 1).await;
     readyz(&cluster, 1, 200, "stale: ").await;
@@ -224,11 +224,11 @@ async fn the_age_and_time_limits_survive_restarts_and_a_wrong_clock() {
     assert!(reply.staleness_ms > refused.staleness_ms + 3_000, "{reply:?} after {refused:?}");
     assert_eq!(limited().await, (200, "permit".to_owned()));
 
-    story.phase("two days pass: the key and the break-glass allocation expire");
+    progress.phase("two days pass: the key and the break-glass allocation expire");
     survivor.process.clock().set("+2d");
     assert_eq!(limited().await, (503, "deny".to_owned()));
 
-    story.phase("the clock is set back across a restart: nothing gets younger");
+    progress.phase("the clock is set back across a restart: nothing gets younger");
     until("the age to be recorded", BOUND, async || {
         let record = Confirmation::read(&cluster.data(1)).expect("a readable record");
         enough(
@@ -244,7 +244,7 @@ async fn the_age_and_time_limits_survive_restarts_and_a_wrong_clock() {
     assert!(reply.staleness_ms > 2 * DAY_MS, "{reply:?}");
     assert_eq!(limited().await, (503, "deny".to_owned()));
 
-    story.phase("the policy exceeds the acceptable age");
+    progress.phase("the policy exceeds the acceptable age");
     survivor.process.clock().set("+4d");
     readyz(&cluster, 1, 503, "older than `serve_stale_ms`").await;
     assert_eq!(check(&cluster, 1, TILL, "GET", At::Local).await.decision, "indeterminate");
@@ -253,17 +253,17 @@ async fn the_age_and_time_limits_survive_restarts_and_a_wrong_clock() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_or_empty_node_never_answers() {
     const NOT_MEMBER: &str = "no stale answers, because it is not a member";
-    let story = Story::begin();
+    let progress = Progress::begin();
     let mut cluster = Cluster::start(serving_stale()).await;
     let revision = seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     cluster.reached(revision).await;
 
-    story.phase("a node that was never added");
+    progress.phase("a node that was never added");
     let empty = cluster.add_node();
     readyz(&cluster, empty, 503, NOT_MEMBER).await;
     cluster.node(empty).process.kill();
 
-    story.phase("a node is removed while it is down, and learns that from the others");
+    progress.phase("a node is removed while it is down, and learns that from the others");
     let removed = cluster.others(cluster.leader().await)[0].id;
     cluster.node(removed).process.kill();
     cluster.cli(ORG).expect(0, &["cluster", "remove", &removed.to_string(), "--yes"]);
@@ -275,7 +275,7 @@ async fn a_removed_or_empty_node_never_answers() {
     })
     .await;
 
-    story.phase("it restarts while no other node could tell it again");
+    progress.phase("it restarts while no other node could tell it again");
     cluster.nodes().iter().filter(|node| node.process.pid().is_some()).for_each(|node| {
         node.process.kill();
     });

@@ -48,8 +48,8 @@ fn workflow_denials(cli: &Cli) -> Option<usize> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn any_node_reports_the_usage_that_the_others_recorded() {
-    let story = Story::begin();
-    story
+    let progress = Progress::begin();
+    progress
         .phase("establish: a till by the default group, a user by a set, an application by a role");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;
@@ -57,22 +57,22 @@ async fn any_node_reports_the_usage_that_the_others_recorded() {
     cluster.equal().await;
     let [first, second, third] = [1, 2, 3].map(|node| cli_at(&cluster, node));
 
-    story.phase("a file of tests counts neither as usage nor as a denial");
+    progress.phase("a file of tests counts neither as usage nor as a denial");
     policy_tests_are_not_recorded(&first, &third);
 
-    story.phase("checks: the till on node 1, on two paths of one endpoint; the user and the application on node 2");
+    progress.phase("checks: the till on node 1, on two paths of one endpoint; the user and the application on node 2");
     send_checks(&first, &second);
 
-    story.phase("the third node reports what was used, which nodes answered, and since when");
+    progress.phase("the third node reports what was used, which nodes answered, and since when");
     let (grants, since) = usage_is_merged(&third);
 
-    story.phase("the filters for unused grants and for one object");
+    progress.phase("the filters for unused grants and for one object");
     usage_is_filtered(&third);
 
-    story.phase("a paused node is named, and what it alone saw is missing");
+    progress.phase("a paused node is named, and what it alone saw is missing");
     silent_node_is_named(&cluster, &third).await;
 
-    story.phase("usage and its windows survive a clean restart, and a kill after a report");
+    progress.phase("usage and its windows survive a clean restart, and a kill after a report");
     cluster.stop(2);
     cluster.node(1).process.kill();
     for node in [1, 2] {

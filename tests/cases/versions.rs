@@ -51,13 +51,13 @@ async fn connect_unversioned(cluster: &Cluster) -> Result<Connected, ConnectErro
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_needs_an_operator_and_every_member() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let mut cluster = at_version_1().await;
     let cli = cluster.cli(ORG);
     seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     all_at(&cluster, ClusterVersion::V1).await;
 
-    story.phase("the status and a dry run show that an upgrade is due");
+    progress.phase("the status and a dry run show that an upgrade is due");
     let status = cli.expect(0, &["cluster", "status", "--json"]).json();
     assert_eq!(status["cluster_version"], 1);
     for node in status["nodes"].as_array().expect("nodes") {
@@ -68,7 +68,7 @@ async fn an_upgrade_needs_an_operator_and_every_member() {
     let preview = cli.expect(0, &["cluster", "upgrade", "--dry-run", "--json"]);
     assert_eq!((preview.field("outcome"), preview.field("to")), (json!("dry_run"), json!(4)));
 
-    story.phase("an owner may not upgrade");
+    progress.phase("an owner may not upgrade");
     let token = Token::generate();
     let owner = Command::CreateCredential {
         id: code("ada-laptop"),
@@ -83,7 +83,7 @@ async fn an_upgrade_needs_an_operator_and_every_member() {
     let error = owner.upgrade(UpgradeRequest::default()).await.expect_err("forbidden");
     assert!(error.to_string().starts_with(ApiError::FORBIDDEN), "{error}");
 
-    story.phase("a stopped voter or learner prevents the upgrade");
+    progress.phase("a stopped voter or learner prevents the upgrade");
     let learner = cluster.add_node();
     let Node { peer_addr, client_addr, .. } = cluster.node(learner);
     cli.expect(0, &["cluster", "add", "4", "--peer", peer_addr, "--client", client_addr, "--yes"]);
@@ -104,13 +104,13 @@ async fn an_upgrade_needs_an_operator_and_every_member() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = at_version_1().await;
     let (operator, stores) = (&cluster.node(1).caller, seed::codes(8));
     let base = seed::retailer(operator, ORG, stores.len()).await;
     cluster.reached(base).await;
 
-    story.phase("upgrade through a follower");
+    progress.phase("upgrade through a follower");
     let stream = Stream::start(ORG, stores.chunks(2), &[Route::Client(cluster.client())]);
     stream.acknowledged(20).await;
     let follower = cluster.others(cluster.leader().await)[0].client_addr.clone();
@@ -123,7 +123,7 @@ async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
     log.every_store_is_as_last_acknowledged(&cluster).await;
     log.every_write_is_in_the_audit(operator, base).await;
 
-    story.phase("its entry has no changes, and history can be read across it");
+    progress.phase("its entry has no changes, and history can be read across it");
     let revision = Revision(done.field("revision").as_u64().expect("a revision"));
     let entry = operator.audit_entry(revision).await.expect("the entry");
     assert_eq!(
@@ -135,7 +135,7 @@ async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
     let diff = operator.diff(Some(code(ORG)), Revision(revision.0 - 1), revision).await;
     assert_eq!(diff.expect("a diff").changes_total, 0);
 
-    story.phase("a second upgrade changes nothing, also after a restart");
+    progress.phase("a second upgrade changes nothing, also after a restart");
     let before = cluster.equal().await;
     assert_eq!(cli.expect(0, &UPGRADE).field("outcome"), "unchanged");
     cluster.nodes().iter().for_each(|node| node.process.kill());
@@ -154,14 +154,14 @@ async fn an_upgrade_under_writes_is_audited_once_and_survives_a_restart() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn after_an_upgrade_a_peer_without_a_range_is_refused_and_an_empty_node_joins() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let mut cluster = at_version_1().await;
     all_at(&cluster, ClusterVersion::V1).await;
     assert_eq!(connect_unversioned(&cluster).await.expect("accepted").hello.rules, 15);
     cluster.cli(ORG).expect(0, &UPGRADE);
     all_at(&cluster, VersionRange::SUPPORTED.max).await;
 
-    story.phase("repeated refusals raise an alarm, and are logged once");
+    progress.phase("repeated refusals raise an alarm, and are logged once");
     for _ in 0..5 {
         let Err(ConnectError::Refused { refusal, .. }) = connect_unversioned(&cluster).await else {
             panic!("expected a refusal");
@@ -174,7 +174,7 @@ async fn after_an_upgrade_a_peer_without_a_range_is_refused_and_an_empty_node_jo
     until("the log line", BOUND, async || enough(logged(), 1)).await;
     assert_eq!(logged(), 1);
 
-    story.phase("an empty node joins, whatever its `initial_version`");
+    progress.phase("an empty node joins, whatever its `initial_version`");
     let fourth = cluster.add_node();
     let Node { peer_addr, client_addr, .. } = cluster.node(fourth);
     let add = ["cluster", "add", "4", "--peer", peer_addr, "--client", client_addr, "--yes"];

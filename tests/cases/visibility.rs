@@ -41,8 +41,8 @@ fn every_list() -> Vec<List> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_org_is_unknown() {
-    let story = Story::begin();
-    story.phase("establish: two orgs, an owner of one, an enforcement point of the other");
+    let progress = Progress::begin();
+    progress.phase("establish: two orgs, an owner of one, an enforcement point of the other");
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     let first = seed::retailer(operator, "acme", 3).await;
@@ -67,13 +67,14 @@ async fn another_org_is_unknown() {
     for node in 1..=3 {
         let owner = cluster.caller(node, &Credential::Token(owner_token.clone()));
         let point = cluster.caller(node, &Credential::Token(point_token.clone()));
-        story.phase(&format!("node {node}: the owner of acme sees acme, and nothing of rival"));
+        progress.phase(&format!("node {node}: the owner of acme sees acme, and nothing of rival"));
         owner_sees_their_org_only(&owner, first).await;
-        story.phase(&format!("node {node}: the enforcement point of rival checks subjects of rival, and searches nothing"));
+        progress.phase(&format!("node {node}: the enforcement point of rival checks subjects of rival, and searches nothing"));
         point_only_checks(&point).await;
     }
 
-    story.phase("a credential that is revoked lets nobody in, from the next call on, on any node");
+    progress
+        .phase("a credential that is revoked lets nobody in, from the next call on, on any node");
     let (receipt, _) = operator.change(&Command::RevokeCredential { id: code("gateway-1") }).await;
     for node in 1..=3 {
         cluster
@@ -87,7 +88,7 @@ async fn another_org_is_unknown() {
             .check(check_of("rival", "store:s1", "GET", "/", At::Local))
             .await
             .expect_err("a revoked token");
-        story.note(&format!("node {node}: {error}"));
+        progress.note(&format!("node {node}: {error}"));
     }
     let stranger = cluster.caller(1, &Credential::Token(Token::generate()));
     stranger.whoami().await.expect_err("a token of nobody");
@@ -95,12 +96,12 @@ async fn another_org_is_unknown() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn calls_in_flight_during_a_revocation_report_it() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     let operator = &cluster.node(1).caller;
     seed::retailer(operator, "acme", 1).await;
     for round in 0..20 {
-        story.phase(&format!("round {round}: connections are being opened, and a watch waits, while their credential is revoked"));
+        progress.phase(&format!("round {round}: connections are being opened, and a watch waits, while their credential is revoked"));
         let (id, token) = (format!("ada-{round}"), Token::generate());
         let (_, created) = operator
             .change(&credential(
@@ -309,8 +310,8 @@ async fn point_only_checks(point: &Caller) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reports_name_nothing_that_the_caller_may_not_see() {
-    let story = Story::begin();
-    story.phase(
+    let progress = Progress::begin();
+    progress.phase(
         "establish: mo edits stores everywhere and sees no users; carl holds something in one zone",
     );
     let cluster = Cluster::start(settings()).await;
@@ -334,19 +335,21 @@ async fn reports_name_nothing_that_the_caller_may_not_see() {
     cluster.reached(revision).await;
     let mo = cluster.caller(2, &Credential::Token(token));
 
-    story.phase("a preview counts carl, and doesn't name him");
+    progress.phase("a preview counts carl, and doesn't name him");
     preview_hides_users(operator, &mo).await;
 
-    story.phase("a refusal names no store that its reader doesn't see");
+    progress.phase("a refusal names no store that its reader doesn't see");
     refusal_hides_stores(&cluster).await;
 
-    story.phase("an explanation offers only what its reader could do");
+    progress.phase("an explanation offers only what its reader could do");
     explanation_hides_remedies(operator, &mo).await;
 
-    story.phase("an auditor of a zone sees what an entry changed there, and undoes no part of it");
+    progress
+        .phase("an auditor of a zone sees what an entry changed there, and undoes no part of it");
     let ida = auditor_sees_part_of_an_entry(&cluster).await;
 
-    story.phase("a place that she may not see looks the same, whether open, suspended or absent");
+    progress
+        .phase("a place that she may not see looks the same, whether open, suspended or absent");
     hidden_places_look_alike(&cluster, &ida).await;
 }
 

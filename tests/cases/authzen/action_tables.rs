@@ -43,20 +43,20 @@ async fn search(client: &Authzen, kind: &str, request: &Value) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn action_tables_and_external_ids_apply_to_evaluations_and_searches() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let deployment = Deployment::start(&data("records.sh")).await;
     let client = deployment.client("records");
-    story.phase("the decisions of the certification scenario");
+    progress.phase("the decisions of the certification scenario");
     certification_decisions(&client).await;
-    story.phase("the searches of the certification scenario");
+    progress.phase("the searches of the certification scenario");
     certification_searches(&client).await;
-    story.phase("rows and their conditions");
+    progress.phase("rows and their conditions");
     rows(&client).await;
-    story.phase("the names of subjects and owners");
+    progress.phase("the names of subjects and owners");
     names(&client).await;
-    story.phase("obligations");
+    progress.phase("obligations");
     obligations(&client).await;
-    story.phase("changes of the policy");
+    progress.phase("changes of the policy");
     changes(&deployment, &client).await;
 }
 

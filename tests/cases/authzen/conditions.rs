@@ -16,7 +16,7 @@ async fn send(deployment: &Deployment, key: &str, line: &str, body: &str) -> Val
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_api_applies_the_same_conditions() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let deployment = Deployment::start(&format!(
         "operator org create shop --name Shop --owner owner
          operator --org shop apply '{}' --yes
@@ -30,17 +30,17 @@ async fn every_api_applies_the_same_conditions() {
         .ca_file(deployment.cluster.ca());
     let authorizer = builder.token(deployment.key("till")).build().unwrap();
 
-    story.phase("AuthZEN, REST, the CLI and Rust agree");
+    progress.phase("AuthZEN, REST, the CLI and Rust agree");
     checks_agree(&deployment, &authorizer).await;
     denials_name_the_test_but_not_the_value(&deployment);
 
-    story.phase("a search for stores lists those of the filter, without the suspended one");
+    progress.phase("a search for stores lists those of the filter, without the suspended one");
     search_agrees_with_the_filter(&deployment).await;
 
-    story.phase("a client that predates conditions cannot drop them");
+    progress.phase("a client that predates conditions cannot drop them");
     older_client_cannot_drop_conditions(&deployment).await;
 
-    story.phase("a keyword as a value needs quotes, unless it is stored, and raises an alarm");
+    progress.phase("a keyword as a value needs quotes, unless it is stored, and raises an alarm");
     keywords_need_quotes(&deployment).await;
 }
 

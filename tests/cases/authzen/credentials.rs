@@ -70,7 +70,7 @@ async fn rpc_statuses(deployment: &Deployment, name: &str) -> [u16; 5] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_search_right_adds_to_the_access_over_rpc() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let deployment = Deployment::start(POLICY).await;
     let checks_only = [200, 200, 403, 403, 403];
     for (name, rpc, http) in [
@@ -85,12 +85,12 @@ async fn only_the_search_right_adds_to_the_access_over_rpc() {
         assert_eq!(http_statuses(&deployment, name).await, http, "{name}");
     }
 
-    story.phase("the right covers only the credential's own organisation");
+    progress.phase("the right covers only the credential's own organisation");
     let finder = deployment.client("finder");
     let other = finder.post("search/subject", &[("x-bailiwick-org", "rival")], &body()).await;
     assert_eq!(other.status, 404, "{}", other.text());
 
-    story.phase("a page token does not outlast the right");
+    progress.phase("a page token does not outlast the right");
     let mut page = body();
     page["page"] = json!({"limit": 0});
     let first = finder.json("search/subject", &[], &page).await;
@@ -101,7 +101,7 @@ async fn only_the_search_right_adds_to_the_access_over_rpc() {
     let refused = finder.post("search/subject", &[], &page).await;
     assert_eq!(refused.status, 403);
 
-    story.phase("the command in the error restores the right");
+    progress.phase("the command in the error restores the right");
     let message = refused.text();
     let command = message.split('`').nth(1).expect("a command");
     deployment.shell.output(&command.replace("bailiwick", "operator --org acme"));

@@ -17,7 +17,7 @@ fn results(reply: &Value, field: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_answer_evaluations_searches_and_filters() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let deployment = Deployment::start(&format!(
         "operator org create shop --name Shop --owner owner
          operator --org shop apply '{}' --yes
@@ -28,7 +28,7 @@ async fn rules_answer_evaluations_searches_and_filters() {
     let ask =
         async |route: &str, body: &Value| deployment.client("owner").json(route, &[], body).await;
 
-    story.phase("a denial names the rule and its test, and the feed omits the value");
+    progress.phase("a denial names the rule and its test, and the feed omits the value");
     let permit = ask("evaluation", &request("issue", &refund("deal", 50))).await;
     assert_eq!(permit, json!({"decision": true, "context": {"reason": "permit_scope"}}));
     let denial = ask("evaluation", &request("issue", &refund("deal", 51))).await;
@@ -37,14 +37,14 @@ async fn rules_answer_evaluations_searches_and_filters() {
     let feed = deployment.shell.output("operator --org shop denies --json");
     assert!(feed.contains("action:refund/issue#rule till: resource.amount in 0..50\""), "{feed}");
 
-    story.phase("searches find the action, borrowed staff and the stores");
+    progress.phase("searches find the action, borrowed staff and the stores");
     let at_deal = request("issue", &refund("deal", 5));
     assert_eq!(results(&ask("search/action", &at_deal).await, "name"), json!(["issue"]));
     assert_eq!(results(&ask("search/subject", &at_deal).await, "id"), json!(["kim", "owner"]));
     let stores = request("refund/issue", &json!({"type": "store", "properties": {"amount": 5}}));
     assert_eq!(results(&ask("search/resource", &stores).await, "id"), json!(["deal", "york"]));
 
-    story.phase("a filter omits whole clauses unless the caller supports their operands");
+    progress.phase("a filter omits whole clauses unless the caller supports their operands");
     let mut list = request("issue", &json!({"type": "refund"}));
     let partial = ask("filter", &list).await;
     assert_eq!(partial["incomplete"], true);

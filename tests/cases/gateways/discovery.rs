@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::{
-    Asked, BOUND, Cluster, Gateway, Identity, Settings, Story, code, seed, until,
+    Asked, BOUND, Cluster, Gateway, Identity, Progress, Settings, code, seed, until,
 };
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, copy_bidirectional};
@@ -34,7 +34,7 @@ async fn proxy(listener: TcpListener, server: String, hosts: Arc<Mutex<BTreeSet<
 
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let base = format!("https://{PROXIED_HOST}");
     let provider = Identity::new(&base, "k1");
     let publisher = Publisher::start(provider.jwks()).await;
@@ -61,7 +61,7 @@ async fn keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm(
         run(format!("issuer set {name} --issuer {base}/{name} {rest}"));
     }
 
-    story.phase("each wrong issuer raises an alarm before any token arrives");
+    progress.phase("each wrong issuer raises an alarm before any token arrives");
     let alarms = async || {
         let mut alarms = node.caller.status(false).await.expect("a status").alarms;
         alarms.retain(|alarm| alarm.contains("signing keys"));
@@ -88,7 +88,7 @@ async fn keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm(
         assert!(metrics.contains(line), "no `{line}` in:\n{metrics}");
     }
 
-    story.phase("only the issuer that its document names has keys");
+    progress.phase("only the issuer that its document names has keys");
     let gateway = Gateway::new(&node.web_addr, &cluster.ca(), Some(&key));
     let status = async |path: &str| {
         let claims = json!({"iss": format!("{base}{path}"), "store": "s1", "till": "t1"});
@@ -100,7 +100,7 @@ async fn keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm(
     assert_eq!([status("").await, status("/alias").await, status("/moved").await], [200, 503, 503]);
     assert_eq!(*hosts.lock().expect("the hosts"), BTreeSet::from([format!("{PROXIED_HOST}:443")]));
 
-    story.phase("removing the wrong issuers clears the alarms");
+    progress.phase("removing the wrong issuers clears the alarms");
     for (name, _) in wrong {
         run(format!("issuer remove {name}"));
     }

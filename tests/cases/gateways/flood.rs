@@ -1,7 +1,7 @@
 //! A node keeps serving a gateway while other clients send malformed requests, send slowly, or send
 //! nothing. `scripts/bench http --idle` measures the effect on latency.
 
-use bailiwick_tests::harness::{Asked, BOUND, Cluster, Gateway, Story, seed, web};
+use bailiwick_tests::harness::{Asked, BOUND, Cluster, Gateway, Progress, seed, web};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
 
@@ -39,7 +39,7 @@ async fn assert_served(gateway: &Gateway, when: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_clients_do_not_disturb_a_gateway() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 2).await;
@@ -49,7 +49,7 @@ async fn bad_clients_do_not_disturb_a_gateway() {
     let gateway = Gateway::new(address, &cluster.ca(), Some(&key));
     assert_served(&gateway, "at first").await;
 
-    story.phase("malformed and oversized requests are refused");
+    progress.phase("malformed and oversized requests are refused");
     let tls = web::tls(&cluster.ca(), false);
     // Without further headers, this request is permitted.
     let head = format!(
@@ -73,7 +73,7 @@ async fn bad_clients_do_not_disturb_a_gateway() {
         assert_served(&gateway, case).await;
     }
 
-    story.phase("a request with two lengths ends its connection, so nothing can be smuggled");
+    progress.phase("a request with two lengths ends its connection, so nothing can be smuggled");
     let smuggling = format!(
         "{head}Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n\
          0\r\n\r\nGET /livez HTTP/1.1\r\nHost: n\r\n\r\n"
@@ -81,7 +81,7 @@ async fn bad_clients_do_not_disturb_a_gateway() {
     let response = exchange(address, &tls, &smuggling).await;
     assert!(statuses(&response).len() == 1 && !response.contains("alive"), "{response}");
 
-    story.phase("ten thousand idle connections, and one with half a request");
+    progress.phase("ten thousand idle connections, and one with half a request");
     let idle = web::idle_connections(address, &tls, IDLE_CONNECTIONS).await;
     assert!(idle.len() > IDLE_CONNECTIONS * 9 / 10, "only {} handshakes succeeded", idle.len());
     let mut slow = web::connect(address, &tls).await.expect("an idle connection is evicted");

@@ -4,7 +4,7 @@ use bailiwick_pdp::http::envoy::CheckRequest;
 use bailiwick_pdp::http::grpc::frame;
 use bailiwick_pdp::http::health::{GRPC_PATH, HealthCheckRequest, HealthCheckResponse, SERVING};
 use bailiwick_tests::harness::web::{Reply, Web};
-use bailiwick_tests::harness::{Asked, Cluster, Gateway, Story, seed};
+use bailiwick_tests::harness::{Asked, Cluster, Gateway, Progress, seed};
 use bytes::Bytes;
 use prost::Message;
 
@@ -19,20 +19,20 @@ fn grpc_status(reply: &Reply) -> &str {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn utf_8_in_a_query_and_the_conventions_of_grpc() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let node = cluster.node(1);
     seed::retailer(&node.caller, ORG, 1).await;
     let (key, _) = Gateway::credential(&node.caller, ORG).await;
 
-    story.phase("both protocols permit a query that is not percent-encoded");
+    progress.phase("both protocols permit a query that is not percent-encoded");
     let gateway = Gateway::new(&node.web_addr, &cluster.ca(), Some(&key));
     let path = format!("{CUSTOMER}?name=Müller");
     let call =
         Asked { method: "GET", path: &path, subject: Some("till:s1/t1"), authorization: None };
     assert_eq!(asked(&gateway, call).await.status, 200);
 
-    story.phase("health checks need no credential");
+    progress.phase("health checks need no credential");
     let web = Web::new(&node.web_addr, Some(&cluster.ca()));
     let send = async |path: &str, more: &[(&str, &str)], body: Bytes| {
         let headers = [&[("content-type", "application/grpc")], more].concat();
@@ -44,14 +44,14 @@ async fn utf_8_in_a_query_and_the_conventions_of_grpc() {
     assert_eq!(HealthCheckResponse::decode(&reply.body[5..]).expect("a message").status, SERVING);
     assert_eq!(grpc_status(&send(GRPC_PATH, &[], health("other")).await), "5");
 
-    story.phase("a compressed request is refused with the encodings that are accepted");
+    progress.phase("a compressed request is refused with the encodings that are accepted");
     let own = ("x-bailiwick-key", key.reveal());
     let compressed = Bytes::from_static(&[1, 0, 0, 0, 0]);
     let reply = send(AUTHORIZE, &[own, ("grpc-encoding", "gzip")], compressed).await;
     assert_eq!(grpc_status(&reply), "12");
     assert_eq!(reply.header("grpc-accept-encoding").as_deref(), Some("identity"));
 
-    story.phase("the timeout is read");
+    progress.phase("the timeout is read");
     for (timeout, status) in [("1S", "0"), ("99999999H", "0"), ("soon", "3")] {
         let request = frame(&CheckRequest::default());
         let reply = send(AUTHORIZE, &[own, ("grpc-timeout", timeout)], request).await;

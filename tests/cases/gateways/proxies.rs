@@ -11,7 +11,7 @@ use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::process::signal;
 use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::{
-    BOUND, Cluster, Gateway, Identity, Settings, Story, code, ports, seed, until,
+    BOUND, Cluster, Gateway, Identity, Progress, Settings, code, ports, seed, until,
 };
 use bailiwick_tests::tidy;
 use bytes::Bytes;
@@ -273,7 +273,7 @@ fn leniently(path: &str) -> String {
 
 /// Starts the gateway `program`, and checks what is promised of every gateway.
 async fn check_gateway(program: &str, arguments: &[&str]) {
-    let story = Story::begin();
+    let progress = Progress::begin();
     if Program::new(program)
         .arg("--help")
         .stdout(Stdio::null())
@@ -281,7 +281,7 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
         .status()
         .is_err()
     {
-        return story.skipped(&format!("{program} is not installed: run scripts/test"));
+        return progress.skipped(&format!("{program} is not installed: run scripts/test"));
     }
 
     let cluster = Cluster::start(logging_nodes()).await;
@@ -304,22 +304,22 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     let token = ("Authorization", good.as_str());
     wait_for_status(&gateway, token, 200).await;
 
-    story.phase("a call's IDs reach the decision log");
+    progress.phase("a call's IDs reach the decision log");
     gateway.assert_ids_are_logged(&cluster, &good).await;
 
-    story.phase("callers forge what only the gateway may send");
+    progress.phase("callers forge what only the gateway may send");
     forged_headers_do_not_reach_the_api(&gateway, token).await;
     forged_identities_are_refused(&gateway).await;
 
     if program != "traefik" {
-        story.phase("a caller's own key goes no further than the gateway");
+        progress.phase("a caller's own key goes no further than the gateway");
         caller_keys_are_stripped(&cluster, &gateway, &good).await;
     }
 
-    story.phase("paths that the API may read differently from Bailiwick");
+    progress.phase("paths that the API may read differently from Bailiwick");
     ambiguous_paths_reach_no_other_endpoint(&gateway, token).await;
 
-    story.phase("a node is killed: the others answer");
+    progress.phase("a node is killed: the others answer");
     let leader = cluster.leader().await;
     let (killed, last) = (cluster.others(leader)[0].id, cluster.others(leader)[1].id);
     cluster.node(killed).process.kill();
@@ -327,13 +327,13 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
         Proxy::seen(gateway.call("GET", CUSTOMER, &[token]).await, 200, CUSTOMER);
     }
 
-    story.phase("the majority is gone: no call is decided, and none is let through");
+    progress.phase("the majority is gone: no call is decided, and none is let through");
     cluster.node(last).process.kill();
     wait_for_status(&gateway, token, 503).await;
     cluster.node(leader).process.kill();
     wait_for_status(&gateway, token, 503).await;
 
-    story.phase("a node returns with `serve_stale_ms`: the API learns the age of the policy");
+    progress.phase("a node returns with `serve_stale_ms`: the API learns the age of the policy");
     cluster.node(leader).process.set_env("BAILIWICK_SERVE_STALE_MS", Some("3600000"));
     cluster.start_node(leader).await;
     wait_for_status(&gateway, token, 200).await;

@@ -80,7 +80,7 @@ impl Failures<'_> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_failure_is_logged_with_its_source_and_reason() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = start().await;
     let (node, now) = (cluster.node(1), SystemTime::now());
     let (key, revision) = Gateway::credential(&node.caller, ORG).await;
@@ -95,7 +95,7 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
     let wrong = Token::generate();
     let mut failures = Failures { cluster: &cluster, count: 0 };
 
-    story.phase("probes and the callers of a gateway are not failures");
+    progress.phase("probes and the callers of a gateway are not failures");
     for address in [&node.peer_addr, &node.client_addr, &node.web_addr] {
         drop(TcpStream::connect(address).expect("the port is open"));
     }
@@ -105,7 +105,7 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
     let gateway = Gateway::new(&node.web_addr, &cluster.ca(), Some(&key));
     assert_eq!(gateway.nginx(call).await.expect("a response").status, 401);
 
-    story.phase("tokens");
+    progress.phase("tokens");
     let caller = cluster.caller(1, &Credential::Token(wrong.clone()));
     assert!(caller.connect("browse").await.is_err());
     failures.next_is("client", "invalid_token", None).await;
@@ -116,7 +116,7 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
         failures.next_is("http", "invalid_token", None).await;
     }
 
-    story.phase("gateways");
+    progress.phase("gateways");
     let gateway = Gateway::new(&node.web_addr, &cluster.ca(), Some(&wrong));
     assert_eq!(gateway.nginx(call).await.expect("a response").status, 403);
     failures.next_is("http", "gateway_refused", None).await;
@@ -126,7 +126,7 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
     assert_eq!(curl(&cluster, "/authorize/request/orders", &["-H", &malformed]), 401);
     failures.next_is("http", "gateway_refused", None).await;
 
-    story.phase("certificates");
+    progress.phase("certificates");
     for (name, ca, end, reason) in certificates {
         let files = issue(&cluster, ca, name, end);
         let is_trusted = reason == "unregistered_certificate";
@@ -150,7 +150,7 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
             .await;
     }
 
-    story.phase("the metric agrees with the log, which has no secret");
+    progress.phase("the metric agrees with the log, which has no secret");
     let samples = scrape(&cluster, 1).await;
     let counts = samples.iter().filter(|(series, _)| series.starts_with("bailiwick_auth_failures"));
     assert_eq!(counts.map(|(_, count)| count).sum::<f64>(), failures.count as f64);

@@ -22,7 +22,7 @@ async fn exports(cluster: &Cluster, node: u64, expected: &[(&str, Option<f64>)])
 
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_follow_the_loss_of_members() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     metrics_token(&cluster).await;
@@ -32,7 +32,7 @@ async fn metrics_follow_the_loss_of_members() {
     let lag = format!(r#"peer_lag_entries{{peer="{lost}",role="voter"}}"#);
     let (up, lag, at_risk) = (up.as_str(), lag.as_str(), r#"alarm{kind="quorum_at_risk"}"#);
 
-    story.phase("healthy");
+    progress.phase("healthy");
     let healthy = [
         (r#"members{role="voter"}"#, Some(3.0)),
         (r#"members{role="learner"}"#, Some(0.0)),
@@ -45,7 +45,7 @@ async fn metrics_follow_the_loss_of_members() {
     exports(&cluster, follower, &healthy).await;
     exports(&cluster, leader, &[(lag, Some(0.0)), (at_risk, Some(0.0))]).await;
 
-    story.phase("one voter is lost");
+    progress.phase("one voter is lost");
     cluster.node(lost).process.kill();
     cluster.node(leader).caller.change(&seed::stores(ORG, ["new"])).await;
     exports(&cluster, follower, &[(up, Some(0.0)), (at_risk, Some(0.0))]).await;
@@ -54,13 +54,13 @@ async fn metrics_follow_the_loss_of_members() {
     let by_kind = samples.iter().filter(|(series, _)| series.starts_with("bailiwick_alarm{"));
     assert_eq!(by_kind.map(|(_, count)| count).sum::<f64>(), samples["bailiwick_alarms"]);
 
-    story.phase("the quorum is lost");
+    progress.phase("the quorum is lost");
     cluster.node(follower).process.kill();
     let stale = r#"alarm{kind="stale_state"}"#;
     let alone = [(stale, Some(1.0)), (at_risk, Some(0.0)), ("raft_has_leader", Some(0.0))];
     exports(&cluster, leader, &alone).await;
 
-    story.phase("all return");
+    progress.phase("all return");
     cluster.node(follower).process.start();
     cluster.node(lost).process.start();
     exports(&cluster, leader, &[(up, Some(1.0)), (stale, Some(0.0))]).await;

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use bailiwick_tests::harness::web::Web;
-use bailiwick_tests::harness::{Cluster, Story};
+use bailiwick_tests::harness::{Cluster, Progress};
 use bailiwick_tests::tidy::root;
 use serde_json::Value;
 
@@ -87,10 +87,10 @@ fn dashboard_queries() -> Vec<(String, String)> {
 }
 
 /// Whether a program is installed. If not, the test is reported as skipped.
-fn is_installed(story: &Story, program: &str) -> bool {
+fn is_installed(progress: &Progress, program: &str) -> bool {
     let is_found = Command::new(program).arg("--version").output().is_ok();
     if !is_found {
-        story.skipped(&format!("{program} is not installed: run scripts/test"));
+        progress.skipped(&format!("{program} is not installed: run scripts/test"));
     }
     is_found
 }

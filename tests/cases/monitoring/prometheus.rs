@@ -100,8 +100,8 @@ fn expand_variables(expr: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_panel_has_data_and_a_lost_node_activates_alerts() {
-    let story = Story::begin();
-    if !is_installed(&story, "prometheus") {
+    let progress = Progress::begin();
+    if !is_installed(&progress, "prometheus") {
         return;
     }
     let cluster = Cluster::start(settings()).await;
@@ -113,7 +113,7 @@ async fn every_panel_has_data_and_a_lost_node_activates_alerts() {
     cluster.cli(ORG).expect(0, &["cluster", "backup", backup.to_str().expect("UTF-8")]);
     prometheus.wait_for("up == 1", 3).await;
 
-    story.phase("every query of the dashboard returns data");
+    progress.phase("every query of the dashboard returns data");
     let gateway = Gateway::new(&cluster.node(1).web_addr, &cluster.ca(), Some(&key));
     let call = Asked { method: "GET", path: "/", subject: Some("till:s1/t1"), ..Asked::default() };
     let (mut empty, mut stores) = (dashboard_queries(), 0);
@@ -134,7 +134,7 @@ async fn every_panel_has_data_and_a_lost_node_activates_alerts() {
     })
     .await;
 
-    story.phase("the rules see a lost node");
+    progress.phase("the rules see a lost node");
     let alerts = r#"ALERTS{alertname=~"Bailiwick(NodeDown|QuorumAtRisk|PeerUnreachable)"}"#;
     prometheus.wait_for(alerts, 0).await;
     let leader = cluster.leader().await;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use bailiwick_tests::harness::Story;
+use bailiwick_tests::harness::Progress;
 use bailiwick_tests::tidy::root;
 
 use super::{CLUSTER_LABELS, alert_rules, dashboard_queries, is_installed, items, shipped, text};
@@ -12,8 +12,8 @@ use crate::tidy::anchor;
 
 #[test]
 fn promtool_accepts_the_files_and_passes_the_rule_tests() {
-    let story = Story::begin();
-    if !is_installed(&story, "promtool") {
+    let progress = Progress::begin();
+    if !is_installed(&progress, "promtool") {
         return;
     }
     for args in [

@@ -3,7 +3,7 @@
 mod corporate_ca;
 mod pods;
 
-use bailiwick_tests::harness::{BOUND, Story};
+use bailiwick_tests::harness::{BOUND, Progress};
 
 use pods::Pods;
 
@@ -17,7 +17,7 @@ async fn lose_volume(pods: &Pods, index: usize, id: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let mut pods = Pods::prepare("");
     pods.start(&[0, 1, 2]).await;
     pods.change();
@@ -25,7 +25,7 @@ async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
     let running = pods.run("cluster replace pod-0 --yes --json");
     assert_eq!((running.code, running.field("code")), (1, "node_running".into()), "{running}");
 
-    story.phase("the first member loses its volume");
+    progress.phase("the first member loses its volume");
     lose_volume(&pods, 0, 1).await;
     pods.succeed("cluster replace pod-0 --dry-run").await;
     pods.change();
@@ -36,7 +36,7 @@ async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
     let entries = pods.succeed("audit list --json").await;
     assert_eq!(entries.stdout.matches("volume-lost").count(), 3, "{entries}");
 
-    story.phase("it loses it again, and once more halfway through the replacement");
+    progress.phase("it loses it again, and once more halfway through the replacement");
     lose_volume(&pods, 0, 4).await;
     pods.succeed("cluster remove pod-0 --yes").await;
     pods.waits(0, "`pod-0` is not a member of the cluster").await;
@@ -47,7 +47,7 @@ async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
     pods.succeed("cluster replace pod-0 --yes").await;
     pods.verify(&[("pod-1", 2), ("pod-2", 3), ("pod-0", 6)]).await;
 
-    story.phase("another member is replaced by its ID before it is back");
+    progress.phase("another member is replaced by its ID before it is back");
     pods.wipe(2);
     pods.succeed("cluster replace 3 --dry-run").await;
     let early = pods.run("cluster replace 3 --yes --wait 1ms --json");
@@ -57,7 +57,7 @@ async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
     pods.change();
     pods.verify(&[("pod-1", 2), ("pod-0", 6), ("pod-2", 7)]).await;
 
-    story.phase("the list grows, and the new position is a retired ID");
+    progress.phase("the list grows, and the new position is a retired ID");
     pods.list(4);
     pods.pod(3).process.start();
     pods.waits(3, "run `bailiwick cluster add pod-3 ").await;
@@ -79,7 +79,7 @@ async fn a_member_that_loses_its_volume_rejoins_under_its_name() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn empty_members_form_no_second_cluster() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let mut pods = Pods::prepare("initial_version = 1");
     pods.start(&[0, 1, 2]).await;
     pods.change();
@@ -89,7 +89,7 @@ async fn empty_members_form_no_second_cluster() {
     let backup = pods.path("monday.backup");
     pods.succeed(&format!("cluster backup {backup}")).await;
 
-    story.phase("a majority is empty, and the member with data is down");
+    progress.phase("a majority is empty, and the member with data is down");
     pods.pod(2).process.kill();
     for index in [0, 1] {
         pods.wipe(index);
@@ -103,7 +103,7 @@ async fn empty_members_form_no_second_cluster() {
     assert!(pods.pod(1).process.stop(BOUND).success(), "a waiting node stops cleanly");
     pods.pod(1).process.start();
 
-    story.phase("the member with data returns");
+    progress.phase("the member with data returns");
     pods.pod(2).process.start();
     pods.waits(0, "bailiwick-node force-new-cluster").await;
     let refused = pods.run("cluster replace pod-0 --yes --deadline 1s --json");
@@ -112,7 +112,7 @@ async fn empty_members_form_no_second_cluster() {
         pods.waits(index, &format!("member `pod-{index}` has")).await;
     }
 
-    story.phase("the survivor forms a cluster, and the others are replaced");
+    progress.phase("the survivor forms a cluster, and the others are replaced");
     assert!(pods.pod(2).process.stop(BOUND).success());
     let forced = pods.offline(2, &["force-new-cluster", "--confirm", "shop"]);
     assert!(forced.status.success(), "{forced:?}");
@@ -122,7 +122,7 @@ async fn empty_members_form_no_second_cluster() {
     }
     pods.verify(&[("pod-2", 3), ("pod-0", 4), ("pod-1", 5)]).await;
 
-    story.phase("a backup is restored on the first member");
+    progress.phase("a backup is restored on the first member");
     (0..3).for_each(|index| pods.wipe(index));
     let misplaced = pods.offline(1, &["backup", "restore", &backup]);
     let message = String::from_utf8_lossy(&misplaced.stderr);

@@ -25,10 +25,10 @@ async fn sites_that_are_far_apart_keep_their_leader() {
     let quiet = Duration::from_secs(
         std::env::var("QUIET_S").ok().and_then(|text| text.parse().ok()).unwrap_or(15),
     );
-    let story = Story::begin();
+    let progress = Progress::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces.apart(ROUND_TRIP),
-        Err(why) => return story.skipped(&why),
+        Err(why) => return progress.skipped(&why),
     };
     let raft = RaftTiming {
         heartbeat_ms: 300,
@@ -39,7 +39,7 @@ async fn sites_that_are_far_apart_keep_their_leader() {
     let mut cluster = Cluster::start_in(namespaces, Settings { raft, ..settings() }).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
-    story.phase("nothing is asked of them for a while");
+    progress.phase("nothing is asked of them for a while");
     let leader = cluster.leader().await;
     let term = cluster.node(leader).caller.status(false).await.expect("a status").term;
     tokio::time::sleep(quiet).await;
@@ -61,7 +61,7 @@ async fn sites_that_are_far_apart_keep_their_leader() {
     })
     .await;
 
-    story.phase("a node comes, and gets a vote");
+    progress.phase("a node comes, and gets a vote");
     let fourth = cluster.add_node();
     let (peer, client) =
         (cluster.node(fourth).peer_addr.clone(), cluster.node(fourth).client_addr.clone());
@@ -72,23 +72,23 @@ async fn sites_that_are_far_apart_keep_their_leader() {
     cluster.fresh_node(fourth).await;
     cluster.cli(ORG).expect(0, &["cluster", "promote", "4", "--yes", "--json"]);
 
-    story.phase("the leader is killed");
+    progress.phase("the leader is killed");
     let leader = cluster.leader().await;
     cluster.node(leader).process.kill();
     let killed = Instant::now();
     write(&Route::Client(cluster.client()), ORG, "s1", Some("Instore")).await;
     let resumed = killed.elapsed();
-    story.note(&format!("changes went on after {resumed:?}"));
+    progress.note(&format!("changes went on after {resumed:?}"));
     assert!(resumed <= RESUME_MAX, "{resumed:?}");
 }
 
 /// Where a message takes long, TCP needs some seconds for a large one.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_change_holds_up_no_others() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces.apart(3 * ROUND_TRIP),
-        Err(why) => return story.skipped(&why),
+        Err(why) => return progress.skipped(&why),
     };
     let raft = RaftTiming {
         heartbeat_ms: 900,
@@ -101,7 +101,7 @@ async fn a_large_change_holds_up_no_others() {
     let cluster = Cluster::start_in(namespaces, settings).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
 
-    story.phase("a change of 7 MB in the log, which is then rejected");
+    progress.phase("a change of 7 MB in the log, which is then rejected");
     let leader = cluster.leader().await;
     let large = Command::Apply {
         org: code(ORG),
@@ -119,9 +119,9 @@ async fn a_large_change_holds_up_no_others() {
         .await;
     assert!(logged().await > before, "it was to reach the log: {sent:?}");
 
-    story.phase("a small one after it");
+    progress.phase("a small one after it");
     let sent = Instant::now();
     write(&Route::Client(cluster.client()), ORG, "s1", Some("Instore")).await;
-    story.note(&format!("made after {:?}", sent.elapsed()));
+    progress.note(&format!("made after {:?}", sent.elapsed()));
     cluster.equal().await;
 }

@@ -15,18 +15,18 @@ const RESUMED_WITHIN: Duration = promised(Duration::from_secs(5));
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_is_fresh_soon_after_a_silent_cut() {
-    let story = Story::begin();
+    let progress = Progress::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces,
-        Err(why) => return story.skipped(&why),
+        Err(why) => return progress.skipped(&why),
     };
-    story.phase("establish");
+    progress.phase("establish");
     let cluster = Cluster::start_in(namespaces, settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
     let leader = cluster.leader().await;
     let cut = cluster.others(leader)[0].id;
 
-    story.phase(&format!("what is sent to and by node {cut} is lost for a while"));
+    progress.phase(&format!("what is sent to and by node {cut} is lost for a while"));
     cluster.namespaces().cut(cut, true);
     // TCP waits longer and longer before it retransmits. So a short cut would show nothing.
     let healed_at = Instant::now() + Duration::from_secs(14);
@@ -51,12 +51,12 @@ async fn a_node_is_fresh_soon_after_a_silent_cut() {
     .await;
     cluster.namespaces().cut(cut, false);
 
-    story.phase("and isn't any more");
+    progress.phase("and isn't any more");
     let healed = Instant::now();
     cluster.node(cut).caller.forget().await;
     cluster.fresh_node(cut).await;
     let took = healed.elapsed();
-    story.note(&format!("fresh after {took:?}"));
+    progress.note(&format!("fresh after {took:?}"));
     assert!(took < HEALED_WITHIN, "{took:?}");
     cluster.node(cut).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
 }
@@ -66,12 +66,12 @@ async fn a_node_is_fresh_soon_after_a_silent_cut() {
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_go_on_soon_after_a_short_cut() {
     const WRITERS: usize = 4;
-    let story = Story::begin();
+    let progress = Progress::begin();
     let namespaces = match Namespaces::create() {
         Ok(namespaces) => namespaces,
-        Err(why) => return story.skipped(&why),
+        Err(why) => return progress.skipped(&why),
     };
-    story.phase("establish");
+    progress.phase("establish");
     let cluster = Cluster::start_in(namespaces, settings()).await;
     let stores = seed::codes(4 * WRITERS);
     let base = seed::retailer(&cluster.node(1).caller, ORG, stores.len()).await;
@@ -80,7 +80,7 @@ async fn changes_go_on_soon_after_a_short_cut() {
     for _ in 0..3 {
         writers.acknowledged(5 * WRITERS).await;
         let leader = cluster.leader().await;
-        story.phase(&format!("node {leader}, which leads, is cut off for three seconds"));
+        progress.phase(&format!("node {leader}, which leads, is cut off for three seconds"));
         cluster.namespaces().cut(leader, true);
         // Here the test really waits for a time: the cut has to last.
         tokio::time::sleep(Duration::from_secs(3)).await;
@@ -88,7 +88,7 @@ async fn changes_go_on_soon_after_a_short_cut() {
         let healed = Instant::now();
         writers.acknowledged(WRITERS).await;
         let took = healed.elapsed();
-        story.note(&format!("changes went on after {took:?}"));
+        progress.note(&format!("changes went on after {took:?}"));
         assert!(took <= RESUMED_WITHIN, "{took:?}");
     }
     let log = writers.end().await;

@@ -2,7 +2,7 @@
 //!
 //! The modules, in reading order:
 //!
-//! - `story` prints what a test is doing and how to run it again.
+//! - `progress` prints what a test is doing and how to run it again.
 //! - `wait` waits for a condition, with a bound; `ended` waits for the end of a process.
 //! - `process` and `cluster` run the nodes, on free `ports`. A node can have its own `clock`, its
 //!   own `disk`, and its own network in `namespaces`, whose nodes are joined by a `link` with a
@@ -41,13 +41,13 @@ pub mod nginx;
 mod picture;
 pub mod ports;
 pub mod process;
+pub mod progress;
 pub mod restored;
 pub mod scim;
 pub mod script;
 pub mod seed;
 pub mod slow_sync;
 pub mod stats;
-pub mod story;
 pub mod stream;
 pub mod terminal;
 pub mod upgrade;
@@ -66,7 +66,7 @@ pub use disk::Disk;
 pub use gateway::{Answered, Asked, Gateway, Identity};
 pub use namespaces::Namespaces;
 pub use nginx::Nginx;
-pub use story::Story;
+pub use progress::Progress;
 pub use stream::{Route, Stream};
 pub use terminal::Terminal;
 pub use wait::{BOUND, enough, pause, promised, until};

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bailiwick_tests::compat::Programs;
-use bailiwick_tests::harness::{Settings, Story};
+use bailiwick_tests::harness::{Progress, Settings};
 use clap::Args;
 
 use super::{Plan, unsupported};
@@ -52,12 +52,12 @@ pub async fn run(options: Options) -> Result<(), String> {
     let mixed = if old.is_some() { " --mixed" } else { "" };
     let debug = if cfg!(debug_assertions) { " --debug" } else { "" };
     let plan = Plan { lasts: Duration::from_secs(seconds), seed, nodes, old };
-    let story = Story::begin_by(
+    let progress = Progress::begin_by(
         "chaos",
         format!("scripts/chaos --seconds {seconds} --seed {seed} --nodes {nodes}{mixed}{debug}"),
     );
     let judged = tokio::select! {
-        judged = super::run(plan, settings, &story) => judged,
+        judged = super::run(plan, settings, &progress) => judged,
         // Dropping the run cleans up its processes, networks and disks.
         _ = tokio::signal::ctrl_c() => return Err("interrupted".to_owned()),
     };

@@ -19,7 +19,9 @@ use std::time::{Duration, Instant};
 
 use bailiwick_testkit::random::SeededRng;
 use bailiwick_tests::harness::upgrade::{self, UPGRADE_EVENT};
-use bailiwick_tests::harness::{Cluster, Disk, Namespaces, Route, Settings, Story, Stream, seed};
+use bailiwick_tests::harness::{
+    Cluster, Disk, Namespaces, Progress, Route, Settings, Stream, seed,
+};
 
 use builds::{Builds, CAN_PLANT, Phase};
 use judge::{Asker, Groups, History};
@@ -58,7 +60,7 @@ pub fn unsupported() -> Option<String> {
 ///
 /// # Panics
 /// At the first thing that isn't as promised.
-pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
+pub async fn run(plan: Plan, settings: Settings, progress: &Progress) -> Judged {
     let namespaces = Namespaces::create().unwrap_or_else(|why| panic!("{why}"));
     let mut rng = SeededRng::new(plan.seed);
     let starts_at_version_1 = rng.one_in(2) || plan.old.is_some();
@@ -89,12 +91,12 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
     let askers: Vec<Asker> =
         cluster.nodes().iter().map(|node| Asker::start(&cluster, node.id, ORG, &stores)).collect();
     let judged = Judged::default();
-    let mut rounds = Rounds { cluster: &cluster, writers: &writers, story, rng, builds, judged };
+    let mut rounds = Rounds { cluster: &cluster, writers: &writers, progress, rng, builds, judged };
     let began = Instant::now();
     // A run at version 1 ends only after at least one attempt to upgrade under faults.
     while began.elapsed() < plan.lasts || rounds.builds.phase == Phase::Version1 {
         if rounds.builds.phase == Phase::Version1 && began.elapsed() >= upgrade_after {
-            story.phase("all nodes change to the current build");
+            progress.phase("all nodes change to the current build");
             rounds.builds.roll_forward(&cluster).await;
         }
         writers.acknowledged(CHANGES_BETWEEN).await;
@@ -107,7 +109,7 @@ pub async fn run(plan: Plan, settings: Settings, story: &Story) -> Judged {
         writers.acknowledged(CHANGES_BETWEEN).await;
     }
 
-    story.phase("all is well: judge");
+    progress.phase("all is well: judge");
     if let Some(planted) = planted {
         let (accepted, rejected) = planted.end().await;
         judged.count("planted write accepted", accepted.len());

@@ -7,7 +7,7 @@ use super::faults::Fault;
 use super::{Judged, ORG, WRITERS};
 use bailiwick_testkit::random::SeededRng;
 use bailiwick_tests::harness::upgrade::UPGRADE;
-use bailiwick_tests::harness::{Cluster, Story, Stream, promised};
+use bailiwick_tests::harness::{Cluster, Progress, Stream, promised};
 
 /// The shortest and the longest time that a fault lasts, in milliseconds.
 const LASTS_MS: (usize, usize) = (500, 8_000);
@@ -22,7 +22,7 @@ const UPGRADE_LEAD_MS: usize = 100;
 pub struct Rounds<'a> {
     pub cluster: &'a Cluster,
     pub writers: &'a Stream,
-    pub story: &'a Story,
+    pub progress: &'a Progress,
     pub rng: SeededRng,
     pub builds: Builds,
     pub judged: Judged,
@@ -35,7 +35,7 @@ impl Rounds<'_> {
         let lasts = LASTS_MS.0 + self.rng.below(LASTS_MS.1 - LASTS_MS.0);
         let lasts = Duration::from_millis(lasts as u64);
         let lead = Duration::from_millis(self.rng.below(UPGRADE_LEAD_MS) as u64);
-        self.story.phase(&format!("{faults:?} for {lasts:?}"));
+        self.progress.phase(&format!("{faults:?} for {lasts:?}"));
 
         let mut upgrade = None;
         if self.builds.phase == Phase::Upgrading {
@@ -48,7 +48,7 @@ impl Rounds<'_> {
 
         if let Some(upgrade) = upgrade {
             let ran = upgrade.await.expect("`cluster upgrade` ends");
-            self.story.note(&format!("`cluster upgrade` exited with {}", ran.code));
+            self.progress.note(&format!("`cluster upgrade` exited with {}", ran.code));
             if ran.code == 0 {
                 self.builds.phase = Phase::Version2;
                 self.judged.count("upgrade completed in a round of faults", 1);
@@ -109,7 +109,7 @@ impl Rounds<'_> {
                 }
                 if process.pid().is_none() {
                     let restart = self.builds.restart(cluster, id).await;
-                    self.story.note(&format!("node {id}: {restart}"));
+                    self.progress.note(&format!("node {id}: {restart}"));
                     self.judged.count(restart, 1);
                 }
             }

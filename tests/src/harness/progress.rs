@@ -3,17 +3,17 @@
 use std::io::Write;
 use std::time::Instant;
 
-/// A test in named phases. Dropped while panicking, it prints how to reproduce the failure.
+/// Prints the phases of a test. On a panic, it also prints how to reproduce the failure.
 #[derive(Debug)]
-pub struct Story {
+pub struct Progress {
     name: String,
     /// The command that runs the test again.
     again: String,
     began: Instant,
 }
 
-impl Story {
-    /// Begins the story of the running test, after which the test runner names the thread.
+impl Progress {
+    /// Begins to report on the running test. The test runner names the thread after the test.
     pub fn begin() -> Self {
         let thread = std::thread::current();
         let name = thread.name().unwrap_or_default();
@@ -56,7 +56,7 @@ impl Story {
     }
 }
 
-impl Drop for Story {
+impl Drop for Progress {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("reproduce: {}", self.again);
