@@ -40,7 +40,7 @@ fn read_from(shell: &Shell, receipt: &str) -> Vec<Value> {
 }
 
 fn collected(cluster: &Cluster) -> Vec<Value> {
-    parse(&std::fs::read_to_string(cluster.folder().join("siem.jsonl")).unwrap_or_default())
+    parse(&std::fs::read_to_string(cluster.directory().join("siem.jsonl")).unwrap_or_default())
 }
 
 /// Starts a reader that appends to its file, after the file's last line.

@@ -77,7 +77,7 @@ async fn typed_checks_agree_with_the_client() {
     assert!(by_key.check_batch(&[], Consistency::Local).await.unwrap().is_empty());
 
     progress.phase("the example");
-    let key_file = cluster.folder().join("service.key");
+    let key_file = cluster.directory().join("service.key");
     std::fs::write(&key_file, key.reveal()).unwrap();
     let (nodes, ca) = (cluster.addresses().join(","), cluster.ca());
     let args =

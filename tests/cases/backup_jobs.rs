@@ -24,7 +24,7 @@ async fn start() -> (Cluster, Shell) {
 
 /// The metric on each node.
 async fn last_successes(cluster: &Cluster) -> Vec<f64> {
-    let token = std::fs::read_to_string(cluster.folder().join("metrics")).expect("a token");
+    let token = std::fs::read_to_string(cluster.directory().join("metrics")).expect("a token");
     let bearer = format!("Bearer {}", token.trim());
     let mut values = Vec::new();
     for node in cluster.nodes() {
@@ -121,7 +121,7 @@ async fn the_metric_counts_only_a_stored_backup_and_survives_a_restart() {
     assert_eq!(first.data.len() as u64, first.bytes);
     shell.output("operator credential create backup other --token-out other");
     cluster.equal().await;
-    let token = std::fs::read_to_string(cluster.folder().join("other")).expect("a token");
+    let token = std::fs::read_to_string(cluster.directory().join("other")).expect("a token");
     let token = bailiwick_rpc::token::Token::parse(token.trim()).expect("a token");
     let address = vec![cluster.node(first.node).client_addr.clone()];
     let credential = bailiwick_client::Credential::Token(token);

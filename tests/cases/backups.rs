@@ -86,7 +86,7 @@ async fn a_cluster_that_lost_every_disk_comes_back_from_its_backup() {
 
 /// The path of the backup file with this name.
 fn backup_path(cluster: &Cluster, name: &str) -> String {
-    text(&cluster.folder().join(name))
+    text(&cluster.directory().join(name))
 }
 
 fn verify(cluster: &Cluster, name: &str) -> Ran {
@@ -131,7 +131,7 @@ fn back_up_while_idle(cluster: &Cluster, revision: Revision, content: &str) {
 }
 
 fn invalid_restores_are_refused(cluster: &Cluster) {
-    let file = |name: &str| cluster.folder().join(name);
+    let file = |name: &str| cluster.directory().join(name);
     let whole = std::fs::read(file("quiet")).expect("a backup");
     let mut rotten = whole.clone();
     rotten[whole.len() / 2] ^= 1;
@@ -242,7 +242,7 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     }
 
     progress.phase("with it, node 3 is a cluster that takes changes, also from a copy of its disk");
-    let (data, original) = (cluster.data(3), cluster.folder().join("original"));
+    let (data, original) = (cluster.data(3), cluster.directory().join("original"));
     std::fs::rename(&data, &original).expect("renamed");
     let copied = std::process::Command::new("cp")
         .arg("-a")
@@ -491,7 +491,7 @@ async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
     progress.phase("establish, and take a backup");
     let cluster = Cluster::start(settings()).await;
     seed::retailer(&cluster.node(1).caller, ORG, 4).await;
-    let file = text(&cluster.folder().join("backup"));
+    let file = text(&cluster.directory().join("backup"));
     cluster.cli(ORG).expect(0, &["cluster", "backup", &file]);
 
     progress.phase("two nodes lose their data; the backup is restored while the third runs on");

@@ -57,21 +57,21 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     cluster.reached(base).await;
     let checks: Vec<CheckLoop> =
         (1..=3).map(|node| CheckLoop::start(&cluster, node, ORG, 1)).collect();
-    let (folder, dir) = (cluster.folder(), cluster.folder().display().to_string());
+    let (directory, dir) = (cluster.directory(), cluster.directory().display().to_string());
 
     progress.phase("a new certificate that lasts eleven days is no alarm; one that ends soon is");
     let now = SystemTime::now();
     let since = |days: u32| {
         let term = (now - days * DAY, now + 10 * DAY);
-        Authority::load(folder)
+        Authority::load(directory)
             .and_then(|authority| authority.issue_node_for(1, &["127.0.0.1", "localhost"], term))
             .expect("issued")
     };
-    since(1).write(folder, "n1").expect("written");
+    since(1).write(directory, "n1").expect("written");
     reread(&cluster, 1).await;
     alarms(&cluster, 1, |all| all.iter().all(|one| !one.contains("certificate"))).await;
     let short = since(90);
-    short.write(folder, "n1").expect("written");
+    short.write(directory, "n1").expect("written");
     alarms(&cluster, 1, |all| {
         all.iter()
             .any(|one| one.contains("n1.pem` expires in ") && one.contains("--renew --node 1"))
@@ -84,7 +84,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     .await;
 
     progress.phase("a wrong file is one too, and the old certificate stays in use");
-    std::fs::write(folder.join("n1.pem"), "rubbish").expect("written");
+    std::fs::write(directory.join("n1.pem"), "rubbish").expect("written");
     signal(cluster.node(1).process.pid().expect("it runs"), libc::SIGHUP);
     alarms(&cluster, 1, |all| {
         all.iter().any(|one| one.contains("the old one remains in use") && one.contains("n1.pem"))
@@ -94,7 +94,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     cluster.node(1).caller.status(false).await.expect("new connections are let in");
 
     progress.phase("all get new ones by the documented command, and the alarms end");
-    short.write(folder, "n1").expect("written");
+    short.write(directory, "n1").expect("written");
     node_program(&["certs", "--dir", &dir, "--renew", "--node", "1", "--node", "2", "--node", "3"]);
     for node in 1..=3 {
         reread(&cluster, node).await;
@@ -104,10 +104,10 @@ async fn new_certificates_are_taken_while_nodes_serve() {
     progress.phase(
         "another authority takes over: first it is believed too, then it signs, then it is alone",
     );
-    let old = std::fs::read_to_string(folder.join("ca.pem")).expect("there");
+    let old = std::fs::read_to_string(directory.join("ca.pem")).expect("there");
     let next = Authority::create(NAME).expect("an authority");
     let operator = next.issue_operator("next").expect("issued");
-    let (certificate, key) = operator.write(folder, "next").expect("written");
+    let (certificate, key) = operator.write(directory, "next").expect("written");
     let registered = certificate.display().to_string();
     for ca in [format!("{old}{}", next.certificate_pem()), next.certificate_pem().to_owned()] {
         replace(&cluster, &ca).await;
@@ -119,7 +119,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
             for node in 1..=3 {
                 next.issue_node(node, &["127.0.0.1", "localhost"])
                     .expect("issued")
-                    .write(folder, &format!("n{node}"))
+                    .write(directory, &format!("n{node}"))
                     .expect("written");
                 reread(&cluster, node).await;
             }
@@ -146,7 +146,7 @@ async fn new_certificates_are_taken_while_nodes_serve() {
 
 /// Replaces the authority's certificate, and makes all nodes read it.
 async fn replace(cluster: &Cluster, ca: &str) {
-    std::fs::write(cluster.folder().join("ca.pem"), ca).expect("written");
+    std::fs::write(cluster.directory().join("ca.pem"), ca).expect("written");
     for node in 1..=3 {
         reread(cluster, node).await;
     }
@@ -176,7 +176,7 @@ async fn an_operator_is_let_in_again_with_a_nodes_key() {
     let cluster = Cluster::start(settings()).await;
     for node in 1..=2 {
         progress.phase(&format!("beside node {node}"));
-        let config = cluster.folder().join(format!("n{node}.toml")).display().to_string();
+        let config = cluster.directory().join(format!("n{node}.toml")).display().to_string();
         let printed = node_program(&["operator", &format!("back-{node}"), "--config", &config]);
         let token = Token::parse(printed.trim()).expect("a token");
         let caller = cluster.caller(3, &Credential::Token(token));
@@ -291,7 +291,7 @@ fn refused<T: std::fmt::Debug>(answer: Result<T, PeerFault>) -> PeerFaultCode {
 
 /// Connects to a node's listener for other nodes, with another node's certificate.
 async fn peer_of(cluster: &Cluster, from: u64, to: u64) -> PeerClient {
-    let file = |end: &str| cluster.folder().join(format!("n{from}.{end}"));
+    let file = |end: &str| cluster.directory().join(format!("n{from}.{end}"));
     let files = NodeFiles {
         ca: cluster.ca(),
         own: KeyFiles { certificate: file("pem"), key: file("key") },
@@ -310,14 +310,14 @@ async fn a_connection_ends_with_the_certificate_that_opened_it() {
     let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     let operator = &cluster.node(1).caller;
-    let folder = cluster.folder();
+    let directory = cluster.directory();
     let now = SystemTime::now();
-    let issued = Authority::load(folder)
+    let issued = Authority::load(directory)
         .and_then(|authority| {
             authority.issue_operator_for("ines", (now - DAY, now + Duration::from_secs(10)))
         })
         .expect("issued");
-    let (certificate, key) = issued.write(folder, "ines").expect("written");
+    let (certificate, key) = issued.write(directory, "ines").expect("written");
     let der = read_certificates(&certificate).expect("a certificate").remove(0);
     let secret = Secret::CertificateFingerprint(fingerprint(&der));
     let (_, revision) = operator

@@ -31,7 +31,7 @@ fn issue(authority: &Authority, directory: &Path, days_left: u32) {
 /// The HTTP status of a request to node 1, or 0 if TLS fails.
 fn curl(cluster: &Cluster, path: &str, options: &[&str]) -> u16 {
     let output = Command::new("curl")
-        .current_dir(cluster.folder())
+        .current_dir(cluster.directory())
         .args(["-s", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}"])
         .arg("--cacert")
         .arg(cluster.ca())
@@ -65,7 +65,7 @@ fn run_with(cluster: &Cluster, token_file: &Path, line: &str) -> cli::Ran {
     let paths = [ca.to_str().expect("UTF-8"), token_file.to_str().expect("UTF-8")];
     let mut args = vec!["--nodes", &nodes, "--ca", paths[0], "--token-file", paths[1]];
     args.extend(line.split(' '));
-    Cli::bare(&settings().console_program, cluster.folder()).run(&args)
+    Cli::bare(&settings().console_program, cluster.directory()).run(&args)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -74,7 +74,8 @@ async fn a_renewed_gateway_certificate_needs_no_step_if_it_is_bound_by_name() {
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
     change(&cluster, "endpoint create GET /health --open").await;
-    let (directory, ca) = (cluster.folder(), Authority::load(cluster.folder()).expect("the CA"));
+    let (directory, ca) =
+        (cluster.directory(), Authority::load(cluster.directory()).expect("the CA"));
     let create = "credential create enforcement-point";
 
     progress.phase("a registered certificate has a listed expiry and an alarm, before any use");
@@ -136,7 +137,7 @@ async fn limited_credentials_do_one_task_and_expire() {
     let progress = Progress::begin();
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, ORG, 1).await).await;
-    let token_file = |id: &str| cluster.folder().join(format!("{id}.token"));
+    let token_file = |id: &str| cluster.directory().join(format!("{id}.token"));
     let create = async |kind: &str, id: &str, lasts: &str| {
         let file = token_file(id).display().to_string();
         let line = format!("credential create {kind} {id} --lasts {lasts} --token-out {file}");
@@ -148,7 +149,7 @@ async fn limited_credentials_do_one_task_and_expire() {
         create(role, role, "1d").await;
         let run = |line: &str| run_with(&cluster, &token_file(role), line);
         assert_eq!(run("whoami --json").field("kind"), role);
-        let file = cluster.folder().join(format!("by-{role}.backup"));
+        let file = cluster.directory().join(format!("by-{role}.backup"));
         let backup = run(&format!("cluster backup {}", file.display()));
         assert_eq!((backup.code == 0, file.exists()), (role == "backup", role == "backup"));
         let audit = run("audit list --json");

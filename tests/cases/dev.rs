@@ -66,20 +66,20 @@ fn pid(node: &Value) -> u32 {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_missing_of_a_dev_cluster_comes_back() {
     let progress = Progress::begin();
-    let folder = tempfile::tempdir().expect("a folder");
-    let dev = Dev::start(folder.path());
-    let before = nodes(folder.path());
-    assert!(!folder.path().join("production").exists(), "a dev node used BAILIWICK_DATA");
+    let directory = tempfile::tempdir().expect("a directory");
+    let dev = Dev::start(directory.path());
+    let before = nodes(directory.path());
+    assert!(!directory.path().join("production").exists(), "a dev node used BAILIWICK_DATA");
 
     progress.phase("a node is killed, and asked for again");
     signal(pid(&before[1]), libc::SIGKILL);
     until("the parent to start it", BOUND, async || {
         signal(dev.0.id(), libc::SIGUSR1);
-        let now = nodes(folder.path());
+        let now = nodes(directory.path());
         if pid(&now[1]) == pid(&before[1]) { Err("the old process".to_owned()) } else { Ok(()) }
     })
     .await;
-    let now = nodes(folder.path());
+    let now = nodes(directory.path());
     assert_eq!(
         (pid(&now[0]), pid(&now[2])),
         (pid(&before[0]), pid(&before[2])),
@@ -90,8 +90,8 @@ async fn what_is_missing_of_a_dev_cluster_comes_back() {
     drop(dev);
     let taken = now[2]["peer"].as_str().expect("an address").to_owned();
     let _held = TcpListener::bind(&taken).expect("it is free");
-    let _dev = Dev::start(folder.path());
-    let moved = nodes(folder.path());
+    let _dev = Dev::start(directory.path());
+    let moved = nodes(directory.path());
     assert_ne!(moved[2]["peer"], taken, "another port");
     assert_eq!(moved[0]["peer"], now[0]["peer"], "the others keep theirs");
     // The cluster's record has the old address; that of the new one is in the configurations.
@@ -99,7 +99,7 @@ async fn what_is_missing_of_a_dev_cluster_comes_back() {
         let mut command = Command::new(settings().console_program);
         command
             .env_remove("BAILIWICK_DEV_STATE")
-            .env("XDG_STATE_HOME", folder.path())
+            .env("XDG_STATE_HOME", directory.path())
             .args(["--dev", "--json", "cluster", "status"]);
         command.output().expect("it runs")
     };
@@ -172,8 +172,8 @@ async fn stores_of_kim(state: &Path) -> Vec<&'static str> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fixed_time_applies_to_opening_hours_and_loans() {
     let _progress = Progress::begin();
-    let folder = tempfile::tempdir().unwrap();
-    let policy = folder.path().join("loans.yaml");
+    let directory = tempfile::tempdir().unwrap();
+    let policy = directory.path().join("loans.yaml");
     fs::write(&policy, LOANS).unwrap();
 
     // Each is the last millisecond before closing time, so a clock that advanced would deny.
@@ -182,21 +182,21 @@ async fn a_fixed_time_applies_to_opening_hours_and_loans() {
         ("2090-01-10T20:59:59.999+01:00", &["leeds"]),
     ] {
         let options = ["--policy", policy.to_str().unwrap(), "--time", time];
-        let _dev = Dev::start_with(folder.path(), &options, "ready: 1 node");
-        assert_eq!(stores_of_kim(folder.path()).await, expected, "{time}");
+        let _dev = Dev::start_with(directory.path(), &options, "ready: 1 node");
+        assert_eq!(stores_of_kim(directory.path()).await, expected, "{time}");
     }
 }
 
 #[test]
 fn a_fixed_time_needs_dev_with_a_policy_and_a_timestamp() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     for (arguments, message) in [
         ("dev --time 2027-03-22T10:00:00Z", "--policy <FILE>"),
         ("dev --policy policy.yaml --time 2027-03-22", "invalid time `2027-03-22`: expected a"),
         ("serve --time 2027-03-22T10:00:00Z", "unexpected argument '--time'"),
     ] {
         let mut command = Command::new(settings().node_program);
-        command.args(arguments.split(' ')).env("BAILIWICK_DEV_STATE", folder.path());
+        command.args(arguments.split(' ')).env("BAILIWICK_DEV_STATE", directory.path());
         let output = command.output().unwrap();
 
         let stderr = String::from_utf8_lossy(&output.stderr);

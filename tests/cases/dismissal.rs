@@ -25,7 +25,7 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
     let link = start_haproxy(&cluster, &shell, "link", &link_config);
 
     progress.phase("one command enrols three shops");
-    std::fs::write(cluster.folder().join("template.toml"), TEMPLATE).expect("a file");
+    std::fs::write(cluster.directory().join("template.toml"), TEMPLATE).expect("a file");
     shell.output("for it in s1 s2 s3; do operator --org acme store edit $it --label wave=1; done");
     let options = "--where wave:1 --template template.toml --upstream-ca balancer/ca.pem";
     shell.output(&enrol(&office, options));
@@ -103,7 +103,7 @@ fn start_haproxy(cluster: &Cluster, shell: &Shell, name: &str, section: &str) ->
             timeout server 60s
             {section}\n"
     );
-    std::fs::write(cluster.folder().join(format!("{name}.cfg")), config).expect("a file");
+    std::fs::write(cluster.directory().join(format!("{name}.cfg")), config).expect("a file");
 
     shell.output(&format!("haproxy -c -f {name}.cfg"));
     shell.spawn(&format!("haproxy -db -f {name}.cfg"))

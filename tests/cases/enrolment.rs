@@ -138,7 +138,7 @@ async fn a_preview_or_a_mistake_writes_nothing() {
         let printed = shell.expect(exit, &enrol(options)).stderr;
         assert!(printed.contains(message), "{options}: {printed}");
     }
-    assert!(!cluster.folder().join("shops").exists());
+    assert!(!cluster.directory().join("shops").exists());
 }
 
 #[tokio::test(flavor = "multi_thread")]

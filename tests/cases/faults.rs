@@ -85,7 +85,7 @@ async fn a_leader_with_a_wrong_clock_stops_no_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_lost_its_folder_costs_no_acknowledged_change() {
+async fn a_node_that_lost_its_directory_costs_no_acknowledged_change() {
     let progress = Progress::begin();
     progress.phase("establish");
     let cluster = Cluster::start(settings()).await;
@@ -137,7 +137,7 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
         "the disk of node {} is copied while it runs, as by a snapshot of its machine",
         node.id
     ));
-    let copy = cluster.folder().join("copy");
+    let copy = cluster.directory().join("copy");
     node.process.pause();
     let copied = std::process::Command::new("cp")
         .arg("-a")
@@ -146,8 +146,8 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
         .expect("`cp` runs");
     node.process.resume();
     assert!(copied.success());
-    // On a copied disk the folder has the same inode. Here it has another, as if it had been moved.
-    drop(Folders::start(&copy, true).expect("a data folder"));
+    // On a copied disk the directory has the same inode. Here it has another, as if it had been moved.
+    drop(Folders::start(&copy, true).expect("a data directory"));
 
     progress.phase("a node that is started on the copy, at another address, is refused and ends");
     let mut places = ports::free(3).into_iter().map(|port| format!("127.0.0.1:{port}"));
@@ -160,10 +160,10 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
         ..Overrides::default()
     };
     let config = Config::load(&cluster.config(node.id), &overrides).expect("a configuration");
-    let file = cluster.folder().join("copy.toml");
+    let file = cluster.directory().join("copy.toml");
     std::fs::write(&file, toml::to_string(&config).expect("TOML")).expect("written");
     let beside =
-        NodeProcess::new(&settings().node_program, file, cluster.folder().join("copy.log"));
+        NodeProcess::new(&settings().node_program, file, cluster.directory().join("copy.log"));
     beside.start();
     until("the copy to end", BOUND, async || beside.ended().map(drop).ok_or_else(|| beside.tail()))
         .await;

@@ -700,11 +700,11 @@ async fn envoy_identifies_by_certificate_and_not_by_header(
     gateway: &Gateway,
     key: &Token,
 ) {
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a directory");
     let authority = Authority::create("callers").expect("an authority");
     let (file, _) = authority
         .issue_operator("ada")
-        .and_then(|issued| issued.write(folder.path(), "ada"))
+        .and_then(|issued| issued.write(directory.path(), "ada"))
         .expect("a certificate");
     let pem =
         std::fs::read_to_string(&file).expect("there").replace('+', "%2B").replace('\n', "%0A");

@@ -165,7 +165,7 @@ async fn thousands_of_stores_take_seconds() {
     for command in [seed::org(ORG), seed::default(ORG, Some("POS"))] {
         caller.change(&command).await;
     }
-    let file = cluster.folder().join("stores.csv");
+    let file = cluster.directory().join("stores.csv");
     std::fs::write(&file, generated(STORES)).expect("written");
     let file = file.display().to_string();
 

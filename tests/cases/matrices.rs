@@ -61,10 +61,10 @@ async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
     }
 
     progress.phase("the admin sees neither the other zone nor a time when they had other rights");
-    let token_file = cluster.folder().join("nia.token");
+    let token_file = cluster.directory().join("nia.token");
     std::fs::write(&token_file, token.reveal()).expect("a token file");
     let program =
-        Cli::bare(env!("CARGO_BIN_EXE_bailiwick-tests-console").as_ref(), cluster.folder());
+        Cli::bare(env!("CARGO_BIN_EXE_bailiwick-tests-console").as_ref(), cluster.directory());
     let (nodes, ca) = (cluster.addresses().join(","), cluster.ca());
     let admin = |code: i32, line: &str| {
         let (ca, token_file) = (ca.to_string_lossy(), token_file.to_string_lossy());

@@ -9,11 +9,11 @@ async fn root_does_not_open_another_users_data_directory() {
     let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     cluster.stop(1);
-    let (cli, foreign) = (cluster.node_cli(), cluster.folder().join("foreign"));
+    let (cli, foreign) = (cluster.node_cli(), cluster.directory().join("foreign"));
     let [data, config, backup, target] = [
         cluster.data(1),
         cluster.config(1),
-        cluster.folder().join("a.backup"),
+        cluster.directory().join("a.backup"),
         foreign.join("data"),
     ]
     .map(|path| path.display().to_string());

@@ -356,7 +356,7 @@ async fn the_command_line_reads_its_own_writes() {
     }
 
     progress.phase("nodes that lack the last change delay one command, and none with --at");
-    let receipts = cluster.folder().join("state/bailiwick/receipts");
+    let receipts = cluster.directory().join("state/bailiwick/receipts");
     let file = std::fs::read_dir(&receipts).unwrap().next().unwrap().unwrap().path();
     let last = Receipt(std::fs::read_to_string(&file).unwrap());
     let (name, incarnation, revision) = last.parts().expect("a receipt");

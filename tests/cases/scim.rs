@@ -23,7 +23,7 @@ async fn a_deactivation_denies_on_every_node_and_signs_the_console_out() {
     let desk = json!({"displayName": "Order desk", "members": [{"value": eve}]});
     let desk = scim.create("Groups", &desk).await;
     cli.expect(0, &["user-group", "controls", "add", &desk, "Orders Viewer"]);
-    let token = cluster.folder().join("eve.key").display().to_string();
+    let token = cluster.directory().join("eve.key").display().to_string();
     cli.expect(0, &["credential", "create", "user", "eve", "--user", &eve, "--token-out", &token]);
     cluster.equal().await;
     let subject = format!("user:{eve}");
@@ -40,7 +40,7 @@ async fn a_deactivation_denies_on_every_node_and_signs_the_console_out() {
         format!("--ca={}", cluster.ca().display()),
         format!("--token-file={token}"),
     ];
-    let home = [("HOME".to_owned(), cluster.folder().display().to_string())];
+    let home = [("HOME".to_owned(), cluster.directory().display().to_string())];
     let program = settings().console_program.display().to_string();
     let console = Terminal::start(&program, &flags, &home, (120, 40));
     console.expect("order.order_read");

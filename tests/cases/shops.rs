@@ -57,7 +57,7 @@ impl Shop {
             self.cluster.node(1).web_addr,
             self.address
         );
-        std::fs::write(self.cluster.folder().join("shop.toml"), config).expect("a file");
+        std::fs::write(self.cluster.directory().join("shop.toml"), config).expect("a file");
     }
 
     fn start(&self, lines: &str) -> Background {
@@ -67,7 +67,7 @@ impl Shop {
 
     /// Starts a follower whose clock is wrong by an offset, such as `-3d`.
     fn start_with_clock(&self, offset: &str) -> (Background, Clock) {
-        let clock = Clock::create(self.cluster.folder().join("offset")).expect("libfaketime");
+        let clock = Clock::create(self.cluster.directory().join("offset")).expect("libfaketime");
         clock.set(offset);
         let variables = clock.environment().map(|(name, value)| format!("{name}={value:?}"));
 
@@ -300,7 +300,7 @@ async fn head_office_sees_the_build_and_an_expiring_certificate() {
     for (name, end, note) in [("old", now - day, "has expired"), ("new", now + day, "expires soon")]
     {
         let issued = company.issue_operator_for(name, (now - 9 * day, end)).expect("a certificate");
-        issued.write(shop.cluster.folder(), name).expect("its files");
+        issued.write(shop.cluster.directory(), name).expect("its files");
         let _follower = shop.start(&format!(
             "web_listen = '127.0.0.1:0'\ntls = {{ certificate = '{name}.pem', key = '{name}.key' }}"
         ));

@@ -136,8 +136,8 @@ fn links_between_pages_lead_somewhere() {
         let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
         for link in links.filter(|link| !link.starts_with("http") && !link.contains(' ')) {
             let (path, heading) = link.split_once('#').unwrap_or((link, ""));
-            let folder = root().join(page).parent().expect("a folder").to_owned();
-            let target = if path.is_empty() { root().join(page) } else { folder.join(path) };
+            let directory = root().join(page).parent().expect("a directory").to_owned();
+            let target = if path.is_empty() { root().join(page) } else { directory.join(path) };
             let found = std::fs::read_to_string(&target).ok().map(|text| {
                 text.lines()
                     .filter_map(|line| line.strip_prefix('#'))
@@ -281,7 +281,7 @@ fn rules_named_anywhere_exist() {
     for (path, text) in &files {
         // The module that finds such names has invented ones in its comments and tests.
         let named = path.ends_with(".rs") && path != "tests/src/tidy.rs"
-            || scripts.iter().any(|folder| path.starts_with(folder));
+            || scripts.iter().any(|directory| path.starts_with(directory));
         if named {
             unknown.extend(
                 rule_ids(text)

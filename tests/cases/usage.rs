@@ -134,8 +134,8 @@ fn create_grants(cli: &Cli) {
 }
 
 fn policy_tests_are_not_recorded(first: &Cli, third: &Cli) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("access.yaml");
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("access.yaml");
     let cases = "\
 tests:\n\
   - {subject: till:s1/t1, action: GET, resource: /v2/customers/42, expect: permit}\n\

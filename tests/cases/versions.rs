@@ -38,7 +38,7 @@ async fn all_at(cluster: &Cluster, version: ClusterVersion) {
 
 /// Connects to node 1 with the certificate of node 9 and the preface of release 4a0de200.
 async fn connect_unversioned(cluster: &Cluster) -> Result<Connected, ConnectError> {
-    let authority = bailiwick_rpc::certs::Authority::load(cluster.folder()).expect("the CA");
+    let authority = bailiwick_rpc::certs::Authority::load(cluster.directory()).expect("the CA");
     let issued = authority.issue_node(9, &["localhost"]).expect("a certificate");
     let directory = tempfile::tempdir().expect("a directory");
     let (certificate, key) = issued.write(directory.path(), "n9").expect("written");

@@ -39,10 +39,10 @@ pub fn root() -> PathBuf {
 /// Every text file of the repository, by its path from the root.
 pub fn files() -> Vec<(String, String)> {
     let (root, mut found) = (root(), Vec::new());
-    let mut folders = vec![root.clone()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(&folder)
-            .expect("a folder that can be read")
+    let mut directories = vec![root.clone()];
+    while let Some(directory) = directories.pop() {
+        for entry in std::fs::read_dir(&directory)
+            .expect("a directory that can be read")
             .map(|e| e.expect("an entry"))
         {
             let (path, name) = (entry.path(), entry.file_name());
@@ -52,7 +52,7 @@ pub fn files() -> Vec<(String, String)> {
                 continue;
             }
             if kind.is_dir() {
-                folders.push(path);
+                directories.push(path);
             } else if kind.is_file()
                 && let Ok(text) = std::fs::read_to_string(&path)
             {

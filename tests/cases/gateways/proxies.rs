@@ -31,7 +31,7 @@ use crate::support::settings;
 pub struct Proxy {
     child: Child,
     web: Web,
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
 }
 
 /// Three nodes that print their decision logs, with request IDs.
@@ -45,10 +45,10 @@ pub fn logging_nodes() -> Settings {
     Settings { env: env.collect(), ..settings() }
 }
 
-/// Copies a configuration into a folder of its own, with free ports and the nodes' addresses in
+/// Copies a configuration into a directory of its own, with free ports and the nodes' addresses in
 /// place of the ones that it has. Returns the port for callers, and the port of the API.
 fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a directory");
     let free = ports::free(3);
     let nodes =
         ["127.0.0.1:7421", "127.0.0.1:7422", "127.0.0.1:7423"].into_iter().map(str::to_owned);
@@ -73,11 +73,11 @@ fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
         let file = file.expect("a file").path();
         let text = std::fs::read_to_string(&file).expect("text");
         let text = instead.iter().fold(text, |text, (old, new)| text.replace(old, new));
-        std::fs::write(folder.path().join(file.file_name().expect("a name")), text)
+        std::fs::write(directory.path().join(file.file_name().expect("a name")), text)
             .expect("written");
     }
-    std::fs::copy(cluster.ca(), folder.path().join("bailiwick-ca.pem")).expect("copied");
-    (folder, [free[0], free[1]])
+    std::fs::copy(cluster.ca(), directory.path().join("bailiwick-ca.pem")).expect("copied");
+    (directory, [free[0], free[1]])
 }
 
 fn caddy_has_trust_pools() -> bool {
@@ -99,26 +99,26 @@ const SITE: [(&str, &str); 2] = [
 ];
 
 impl Proxy {
-    fn start(mut command: Program, key: &Token, folder: tempfile::TempDir, port: u16) -> Self {
+    fn start(mut command: Program, key: &Token, directory: tempfile::TempDir, port: u16) -> Self {
         // Caddy takes commands there, and would take them on a fixed port.
         command.env("CADDY_ADMIN", "unix/caddy.sock");
         command
-            .current_dir(folder.path())
-            .env("HOME", folder.path())
+            .current_dir(directory.path())
+            .env("HOME", directory.path())
             .env("BAILIWICK_KEY", key.reveal());
         let child = command
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
             .expect("`scripts/test` installs gateways");
-        Self { child, web: Web::new(&format!("127.0.0.1:{port}"), None), _folder: folder }
+        Self { child, web: Web::new(&format!("127.0.0.1:{port}"), None), _directory: directory }
     }
 
     /// nginx, which also stands for the API.
     pub fn nginx(cluster: &Cluster, key: &Token, callers: &str) -> Self {
-        let (folder, [port, _api]) = configured(cluster, "nginx");
+        let (directory, [port, _api]) = configured(cluster, "nginx");
         let write = |name: &str, text: String| {
-            std::fs::write(folder.path().join(name), text).expect("written")
+            std::fs::write(directory.path().join(name), text).expect("written")
         };
         write(
             "bailiwick-nodes.conf",
@@ -130,11 +130,11 @@ impl Proxy {
         );
         write("bailiwick-key.conf", format!("proxy_set_header X-Bailiwick-Key {};", key.reveal()));
         write("callers.conf", callers.to_owned());
-        let main = std::fs::read_to_string(folder.path().join("nginx.conf")).expect("text");
+        let main = std::fs::read_to_string(directory.path().join("nginx.conf")).expect("text");
         write("nginx.conf", SITE.iter().fold(main, |text, (ours, site)| text.replace(ours, site)));
         let mut command = Program::new("nginx");
-        command.arg("-p").arg(folder.path()).args(["-c", "nginx.conf", "-g", "daemon off;"]);
-        Self::start(command, key, folder, port)
+        command.arg("-p").arg(directory.path()).args(["-c", "nginx.conf", "-g", "daemon off;"]);
+        Self::start(command, key, directory, port)
     }
 
     /// Calls the API. Returns the status and the body.
@@ -292,14 +292,14 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
 
-    let (folder, [port, api_port]) = configured(
+    let (directory, [port, api_port]) = configured(
         &cluster,
         Path::new(program).file_name().and_then(|name| name.to_str()).expect("a name"),
     );
     api(api_port).await;
     let mut command = Program::new(program);
     command.args(arguments);
-    let gateway = Proxy::start(command, &key, folder, port);
+    let gateway = Proxy::start(command, &key, directory, port);
     let good = identity.bearer(600, till("t1"));
     let token = ("Authorization", good.as_str());
     wait_for_status(&gateway, token, 200).await;

@@ -49,17 +49,17 @@ pub struct Publisher {
     pub ca: PathBuf,
     inner: Arc<Inner>,
     task: JoinHandle<()>,
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
 }
 
 impl Publisher {
     pub async fn start(keys: Value) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
+        let directory = tempfile::tempdir().expect("a directory");
         let authority = Authority::create("identity").expect("an authority");
-        let ca = authority.write(folder.path()).expect("written");
+        let ca = authority.write(directory.path()).expect("written");
         let (certificate, key) = authority
             .issue_node(1, &["localhost", PROXIED_HOST])
-            .and_then(|issued| issued.write(folder.path(), "server"))
+            .and_then(|issued| issued.write(directory.path(), "server"))
             .expect("a certificate");
         let tls =
             CallerTls::load(&NodeFiles { ca: ca.clone(), own: KeyFiles { certificate, key } })
@@ -73,7 +73,7 @@ impl Publisher {
         });
         let task =
             tokio::spawn(serve(listener, TlsAcceptor::from(tls.server_config()), inner.clone()));
-        Self { host, ca, inner, task, _folder: folder }
+        Self { host, ca, inner, task, _directory: directory }
     }
 
     /// Changes the answer from now on, and the keys if any are given.

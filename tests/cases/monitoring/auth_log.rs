@@ -37,7 +37,7 @@ fn logged(cluster: &Cluster, message: &str) -> Vec<Value> {
 /// The HTTP status of a request to node 1, or 0 if TLS fails.
 fn curl(cluster: &Cluster, path: &str, options: &[&str]) -> u16 {
     let output = Command::new("curl")
-        .current_dir(cluster.folder())
+        .current_dir(cluster.directory())
         .args(["-s", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", "--cacert"])
         .arg(cluster.ca())
         .args(options)
@@ -50,7 +50,7 @@ fn curl(cluster: &Cluster, path: &str, options: &[&str]) -> u16 {
 /// Writes `NAME.pem` and `NAME.key`, for a certificate that expires at `end`.
 fn issue(cluster: &Cluster, ca: &Authority, name: &str, end: SystemTime) -> KeyFiles {
     let issued = ca.issue_operator_for(name, (end - 90 * DAY, end)).expect("issued");
-    let (certificate, key) = issued.write(cluster.folder(), name).expect("written");
+    let (certificate, key) = issued.write(cluster.directory(), name).expect("written");
     KeyFiles { certificate, key }
 }
 
@@ -85,7 +85,7 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
     let (node, now) = (cluster.node(1), SystemTime::now());
     let (key, revision) = Gateway::credential(&node.caller, ORG).await;
     cluster.reached(revision).await;
-    let own_ca = Authority::load(cluster.folder()).expect("the CA");
+    let own_ca = Authority::load(cluster.directory()).expect("the CA");
     let other_ca = Authority::create("other").expect("a CA");
     let certificates = [
         ("renewed", &own_ca, now + DAY, "unregistered_certificate"),

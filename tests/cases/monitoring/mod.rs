@@ -26,7 +26,7 @@ type Samples = BTreeMap<String, f64>;
 
 /// Creates a metrics credential, and returns the file with its token.
 async fn metrics_token(cluster: &Cluster) -> PathBuf {
-    let file = cluster.folder().join("bailiwick.token");
+    let file = cluster.directory().join("bailiwick.token");
     let path = file.to_str().expect("UTF-8");
     let args = ["credential", "create", "metrics", "prometheus", "--token-out", path, "--json"];
     let revision = cluster.cli(ORG).expect(0, &args).field("revision");
@@ -36,7 +36,7 @@ async fn metrics_token(cluster: &Cluster) -> PathBuf {
 
 /// Scrapes a node with the token that [`metrics_token`] has created.
 async fn scrape(cluster: &Cluster, node: u64) -> Samples {
-    let token = fs::read_to_string(cluster.folder().join("bailiwick.token")).expect("the token");
+    let token = fs::read_to_string(cluster.directory().join("bailiwick.token")).expect("the token");
     let bearer = format!("Bearer {}", token.trim());
     let web = Web::new(&cluster.node(node).web_addr, Some(&cluster.ca()));
     let reply = web.send("GET", "/metrics", &[("authorization", &bearer)], "").await;

@@ -109,7 +109,7 @@ async fn every_panel_has_data_and_a_lost_node_activates_alerts() {
     seed::retailer(operator, ORG, 1).await;
     let (key, _) = Gateway::credential(operator, ORG).await;
     let prometheus = Prometheus::start(&cluster, &metrics_token(&cluster).await);
-    let backup = cluster.folder().join("backup");
+    let backup = cluster.directory().join("backup");
     cluster.cli(ORG).expect(0, &["cluster", "backup", backup.to_str().expect("UTF-8")]);
     prometheus.wait_for("up == 1", 3).await;
 

@@ -159,7 +159,8 @@ impl Cli {
     }
 
     fn env(&self) -> Vec<(String, String)> {
-        let place = |name: &str, folder: &Path| (name.to_owned(), folder.display().to_string());
+        let place =
+            |name: &str, directory: &Path| (name.to_owned(), directory.display().to_string());
         let mut env = vec![
             place("HOME", &self.home),
             place("XDG_STATE_HOME", &self.home.join("state")),

@@ -15,9 +15,10 @@ impl Clock {
     /// libfaketime isn't installed.
     pub fn create(file: PathBuf) -> Result<Self, String> {
         let of_machine =
-            |folder: std::fs::DirEntry| folder.path().join("faketime/libfaketimeMT.so.1");
-        let folders = std::fs::read_dir("/usr/lib").map_err(|why| why.to_string())?;
-        let library = folders.filter_map(Result::ok).map(of_machine).find(|path| path.is_file());
+            |directory: std::fs::DirEntry| directory.path().join("faketime/libfaketimeMT.so.1");
+        let directories = std::fs::read_dir("/usr/lib").map_err(|why| why.to_string())?;
+        let library =
+            directories.filter_map(Result::ok).map(of_machine).find(|path| path.is_file());
         let clock = Self {
             library: library.ok_or("clocks of their own need libfaketime: install `faketime`")?,
             file,

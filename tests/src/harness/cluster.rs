@@ -55,7 +55,7 @@ pub struct Settings {
     pub env: Vec<(u64, &'static str, &'static str)>,
     /// A deliberate bug that all nodes have.
     pub planted: Option<Planted>,
-    /// The folder below which the nodes' data is. If absent, it is the system's folder for
+    /// The directory below which the nodes' data is. If absent, it is the system's directory for
     /// temporary files.
     pub under: Option<PathBuf>,
     /// The authorities that sign certificates of identity providers. If absent, they are those of
@@ -89,19 +89,19 @@ impl Settings {
         }
     }
 
-    /// Like [`shipped`](Self::shipped), with the programs from a folder. The default is the folder
+    /// Like [`shipped`](Self::shipped), with the programs from a directory. The default is the directory
     /// of the running program.
     ///
     /// # Errors
     /// Returns which of the programs is missing, and how to build it.
-    pub fn of_folder(programs: Option<&Path>) -> Result<Self, String> {
+    pub fn from_directory(programs: Option<&Path>) -> Result<Self, String> {
         let own = std::env::current_exe().map_err(|why| why.to_string())?;
-        let folder = programs.or_else(|| own.parent()).unwrap_or(Path::new("."));
+        let directory = programs.or_else(|| own.parent()).unwrap_or(Path::new("."));
         let program = |name: &str| {
-            let path = folder.join(name);
+            let path = directory.join(name);
             let missing = || {
                 format!(
-                    "`{}` is not there: build it with `cargo build --release`, or name its folder by --programs",
+                    "`{}` is not there: build it with `cargo build --release`, or name its directory by --programs",
                     path.display()
                 )
             };
@@ -129,7 +129,7 @@ pub struct Cluster {
     namespaces: Option<Namespaces>,
     /// The nodes' own disks, if they have any. Dropped after the nodes.
     disks: BTreeMap<u64, Disk>,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 /// A node of a [`Cluster`].
@@ -180,16 +180,16 @@ impl Cluster {
 
     /// Writes certificates and configurations. Starts nothing yet.
     fn prepare(settings: Settings, mut namespaces: Option<Namespaces>) -> Self {
-        let folder = match &settings.under {
+        let directory = match &settings.under {
             Some(under) => tempfile::Builder::new().prefix("bailiwick-").tempdir_in(under),
             None => tempfile::Builder::new().prefix("bailiwick-").tempdir(),
         };
-        let folder = folder.expect("a temporary folder");
+        let directory = directory.expect("a temporary directory");
         let authority = Authority::create(NAME).expect("an authority");
-        authority.write(folder.path()).expect("the authority's files");
+        authority.write(directory.path()).expect("the authority's files");
         let issued = authority.issue_operator("tests").expect("an operator's certificate");
         let (certificate, key) =
-            issued.write(folder.path(), "operator").expect("the operator's files");
+            issued.write(directory.path(), "operator").expect("the operator's files");
         let operator = KeyFiles { certificate, key };
         let places = places(&mut namespaces, 1, settings.nodes);
         let web = (1..).zip(places.iter().map(|[_, _, web]| web.clone())).collect();
@@ -208,7 +208,7 @@ impl Cluster {
             last_id,
             namespaces,
             disks: BTreeMap::new(),
-            folder,
+            directory,
         };
         for id in 1..=last_id {
             cluster.add_disk(id);
@@ -222,7 +222,7 @@ impl Cluster {
 
     fn add_disk(&mut self, id: u64) {
         if let Some(mebibytes) = self.settings.disks {
-            self.disks.insert(id, Disk::create(self.folder.path(), id, mebibytes));
+            self.disks.insert(id, Disk::create(self.directory.path(), id, mebibytes));
         }
     }
 
@@ -231,14 +231,14 @@ impl Cluster {
         let mut process = NodeProcess::new(
             &self.settings.node_program,
             config,
-            self.folder.path().join(format!("n{id}.log")),
+            self.directory.path().join(format!("n{id}.log")),
         );
         if self.settings.clocks {
-            let clock = Clock::create(self.folder.path().join(format!("n{id}.clock")));
+            let clock = Clock::create(self.directory.path().join(format!("n{id}.clock")));
             process = process.by_clock(clock.unwrap_or_else(|why| panic!("{why}")));
         }
         if self.settings.slow_syncs {
-            process = process.with_slow_sync(SlowSync::create(self.folder.path(), id));
+            process = process.with_slow_sync(SlowSync::create(self.directory.path(), id));
         }
         for &(node, name, value) in &self.settings.env {
             if node == id {
@@ -310,7 +310,7 @@ impl Cluster {
 
     /// The file with the authority's certificate.
     pub fn ca(&self) -> PathBuf {
-        self.folder.path().join("ca.pem")
+        self.directory.path().join("ca.pem")
     }
 
     /// The first operator's certificate and key.
@@ -326,9 +326,9 @@ impl Cluster {
         self.namespaces.as_ref().expect("networks of their own")
     }
 
-    /// The data folder of a node.
+    /// The data directory of a node.
     pub fn data(&self, id: u64) -> PathBuf {
-        self.disks.get(&id).map_or(self.folder.path(), Disk::path).join(format!("data-{id}"))
+        self.disks.get(&id).map_or(self.directory.path(), Disk::path).join(format!("data-{id}"))
     }
 
     /// The disk of a node.
@@ -346,9 +346,9 @@ impl Cluster {
         nodes.iter().for_each(|id| self.disk(*id).lose_power());
     }
 
-    /// A folder for files of the test.
-    pub fn folder(&self) -> &Path {
-        self.folder.path()
+    /// A directory for files of the test.
+    pub fn directory(&self) -> &Path {
+        self.directory.path()
     }
 
     /// A client of the whole cluster, as the first operator.
@@ -365,7 +365,7 @@ impl Cluster {
     pub fn cli(&self, org: &str) -> Cli {
         Cli::new(
             &self.settings.console_program,
-            self.folder.path(),
+            self.directory.path(),
             &self.addresses(),
             &self.ca(),
             &self.operator,
@@ -375,12 +375,12 @@ impl Cluster {
 
     /// The node's program without flags, for commands on the data of stopped nodes.
     pub fn node_cli(&self) -> Cli {
-        Cli::bare(&self.settings.node_program, self.folder.path())
+        Cli::bare(&self.settings.node_program, self.directory.path())
     }
 
     /// The configuration file of a node.
     pub fn config(&self, id: u64) -> PathBuf {
-        self.folder.path().join(format!("n{id}.toml"))
+        self.directory.path().join(format!("n{id}.toml"))
     }
 
     /// Starts a node that is down, and forgets the connections to its old process.
@@ -458,11 +458,11 @@ impl Cluster {
     }
 
     fn write_config(&self, id: u64, own: &InitialMember) -> PathBuf {
-        let (folder, stem) = (self.folder.path(), format!("n{id}"));
+        let (directory, stem) = (self.directory.path(), format!("n{id}"));
         let host = own.client.rsplit_once(':').map_or("", |(host, _)| host);
         let issued =
             self.authority.issue_node(id, &[host, "localhost"]).expect("a node's certificate");
-        let (certificate, key) = issued.write(folder, &stem).expect("the node's files");
+        let (certificate, key) = issued.write(directory, &stem).expect("the node's files");
         let config = Config {
             cluster: NAME.to_owned(),
             name: None,
@@ -489,7 +489,7 @@ impl Cluster {
             request_threads: None,
             shutdown_delay_ms: None,
         };
-        let path = folder.join(format!("{stem}.toml"));
+        let path = directory.join(format!("{stem}.toml"));
         let mut table = toml::Table::try_from(&config).expect("a configuration is TOML");
         // Settings at their default are left out, so that released nodes accept the file too, and
         // each build uses its own defaults.

@@ -12,7 +12,7 @@ const SHUTDOWN: libc::c_ulong = 0x8004_587d;
 const WITHOUT_JOURNAL: u32 = 2;
 /// The name of the file that fills the disk.
 const FILLER: &str = "filler";
-/// The start of the names of all folders where disks are mounted. The process id of the test and
+/// The start of the names of all directories where disks are mounted. The process id of the test and
 /// the node's id follow.
 const PREFIX: &str = "bwt-disk-";
 
@@ -37,13 +37,13 @@ impl Disk {
         })
     }
 
-    /// Creates a disk of this size for a node, and mounts it in a new folder below `under`. Its
+    /// Creates a disk of this size for a node, and mounts it in a new directory below `under`. Its
     /// file is sparse: it takes no more room than is used.
     pub fn create(under: &Path, node: u64, mebibytes: u64) -> Self {
         sweep();
         let mount = under.join(format!("{PREFIX}{}-{node}", std::process::id()));
         let disk = Self { image: mount.with_extension("img"), mount };
-        std::fs::create_dir(&disk.mount).expect("a folder to mount on");
+        std::fs::create_dir(&disk.mount).expect("a directory to mount on");
         File::create_new(&disk.image)
             .and_then(|image| image.set_len(mebibytes << 20))
             .expect("room for a disk");
@@ -52,7 +52,7 @@ impl Disk {
         disk
     }
 
-    /// The folder where the disk is mounted.
+    /// The directory where the disk is mounted.
     pub fn path(&self) -> &Path {
         &self.mount
     }
@@ -102,11 +102,11 @@ impl Disk {
     /// killed before.
     #[expect(unsafe_code, reason = "the standard library has no ioctl")]
     pub fn lose_power(&self) {
-        let folder = File::open(&self.mount).expect("the disk");
+        let directory = File::open(&self.mount).expect("the disk");
         // SAFETY: the call reads one number of 32 bits, which outlives it.
-        let shut = unsafe { libc::ioctl(folder.as_raw_fd(), SHUTDOWN, &WITHOUT_JOURNAL) };
+        let shut = unsafe { libc::ioctl(directory.as_raw_fd(), SHUTDOWN, &WITHOUT_JOURNAL) };
         assert_eq!(shut, 0, "the disk can't lose power: {}", std::io::Error::last_os_error());
-        drop(folder);
+        drop(directory);
         done(run("umount", &[text(&self.mount)]));
         self.attach();
     }

@@ -16,7 +16,7 @@ impl Scim {
     /// Creates the directory `staff` at the whole organisation, and returns its key once every node
     /// knows it.
     pub async fn create_directory(cluster: &Cluster, org: &str) -> String {
-        let file = cluster.folder().join("directory.key").display().to_string();
+        let file = cluster.directory().join("directory.key").display().to_string();
         let arguments = ["directory", "create", "staff", "--place", "org", "--token-out", &file];
         cluster.cli(org).expect(0, &arguments);
         let revisions = cluster.status(false).await.into_iter().map(|status| status.revision);

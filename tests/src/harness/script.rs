@@ -21,7 +21,7 @@ pub struct Background(Child);
 impl Shell {
     /// Creates the shell. A cluster can have only one.
     pub fn new(cluster: &Cluster, settings: &Settings) -> Self {
-        let bin = cluster.folder().join("bin");
+        let bin = cluster.directory().join("bin");
         std::fs::create_dir(&bin).expect("a directory");
         for (name, program) in
             [("bailiwick", &settings.console_program), ("bailiwick-node", &settings.node_program)]
@@ -34,13 +34,13 @@ impl Shell {
              export PATH=\"$PWD/bin:$PATH\" XDG_CONFIG_HOME=\"$PWD/config\"\n\
              export BAILIWICK_NODES={nodes} BAILIWICK_CA='{ca}'\n\
              operator() {{ bailiwick --certificate '{certificate}' --key '{key}' \"$@\"; }}\n",
-            directory = cluster.folder().display(),
+            directory = cluster.directory().display(),
             nodes = cluster.addresses().join(","),
             ca = cluster.ca().display(),
             certificate = cluster.operator().certificate.display(),
             key = cluster.operator().key.display(),
         );
-        Self { bash: Cli::bare(Path::new("bash"), cluster.folder()), preamble }
+        Self { bash: Cli::bare(Path::new("bash"), cluster.directory()), preamble }
     }
 
     /// Allows each script this long.

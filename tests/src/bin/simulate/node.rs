@@ -120,11 +120,11 @@ impl Node {
 
     /// Copies the data directory of this stopped node.
     pub fn copy_disk(&self) -> DiskCopy {
-        let folder = self.disk.folder();
+        let directory = self.disk.folder();
         DiskCopy {
             disk: self.disk.after_power_loss().expect("a whole disk"),
-            files: read_files(folder),
-            snapshots: read_files(&folder.join("snapshots")),
+            files: read_files(directory),
+            snapshots: read_files(&directory.join("snapshots")),
         }
     }
 
@@ -204,19 +204,21 @@ impl Host for Run {
 }
 
 fn empty_disk(config: &Config) -> MemoryDisk {
-    let folder = format!("data-{}-{:08x}", config.node, rand::random::<u32>());
+    let directory = format!("data-{}-{:08x}", config.node, rand::random::<u32>());
     let owner = IdentityExpectation { cluster: config.cluster.clone(), node: config.node };
     let on_log_sync = || Process::current().sync_database(Database::Raft);
     let on_state_sync = || Process::current().sync_database(Database::State);
-    MemoryDisk::create(folder.into(), &owner, on_log_sync, on_state_sync).expect("a new disk")
+    MemoryDisk::create(directory.into(), &owner, on_log_sync, on_state_sync).expect("a new disk")
 }
 
-fn read_files(folder: &Path) -> BTreeMap<OsString, Vec<u8>> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+fn read_files(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.filter_map(|file| Some((file.file_name(), fs::read(file.path()).ok()?))).collect()
 }
 
-fn replace_files(folder: &Path, files: &BTreeMap<OsString, Vec<u8>>) {
-    read_files(folder).keys().for_each(|name| fs::remove_file(folder.join(name)).expect("a file"));
-    files.iter().for_each(|(name, bytes)| fs::write(folder.join(name), bytes).expect("a file"));
+fn replace_files(directory: &Path, files: &BTreeMap<OsString, Vec<u8>>) {
+    read_files(directory)
+        .keys()
+        .for_each(|name| fs::remove_file(directory.join(name)).expect("a file"));
+    files.iter().for_each(|(name, bytes)| fs::write(directory.join(name), bytes).expect("a file"));
 }

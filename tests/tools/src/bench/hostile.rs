@@ -94,7 +94,7 @@ struct Bench<'a> {
 impl<'a> Bench<'a> {
     async fn start(options: &'a Options) -> Result<Self, String> {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
-        let mut settings = Settings { nodes: 1, ..Settings::of_folder(None)? };
+        let mut settings = Settings { nodes: 1, ..Settings::from_directory(None)? };
         if let Some(node) = &options.node {
             settings.node_program = node.clone();
         }

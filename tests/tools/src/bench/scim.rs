@@ -44,7 +44,7 @@ pub struct Options {
 }
 
 pub async fn run(options: Options) -> Result<(), String> {
-    let mut settings = Settings::of_folder(options.programs.as_deref())?;
+    let mut settings = Settings::from_directory(options.programs.as_deref())?;
     settings.under = options.data.clone();
     if let Some(rate) = options.changes_per_s {
         settings.shares.changes_per_s = rate;

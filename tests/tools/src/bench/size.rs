@@ -48,7 +48,7 @@ type Figure = (&'static str, f64, &'static str);
 pub async fn run(options: Options) -> Result<(), String> {
     let settings = Settings {
         under: options.data.clone(),
-        ..Settings::of_folder(options.programs.as_deref())?
+        ..Settings::from_directory(options.programs.as_deref())?
     };
     let cluster = Cluster::start(settings).await;
     let node = &cluster.node(1).caller;
@@ -166,7 +166,7 @@ fn files(cluster: &Cluster, count: usize) -> Result<(PathBuf, PathBuf), String> 
         fits.map_err(|why| why.to_string())?;
     }
     let put = |name: &str, text: &str| {
-        let path = cluster.folder().join(name);
+        let path = cluster.directory().join(name);
         std::fs::write(&path, text).map(|()| path).map_err(|why| why.to_string())
     };
     Ok((put("stores.csv", &stores)?, put("tills.csv", &tills)?))

@@ -40,7 +40,7 @@ const CALLS: [(&str, &str); 4] = [
 ];
 
 pub async fn run(options: Options) -> Result<(), String> {
-    let mut settings = Settings::of_folder(None)?;
+    let mut settings = Settings::from_directory(None)?;
     if let Some(node) = options.node {
         settings.node_program = node;
     }

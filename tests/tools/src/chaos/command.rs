@@ -48,7 +48,7 @@ pub async fn run(options: Options) -> Result<(), String> {
         return Err(reason);
     }
 
-    let settings = Settings::of_folder(None)?;
+    let settings = Settings::from_directory(None)?;
     let mixed = if old.is_some() { " --mixed" } else { "" };
     let debug = if cfg!(debug_assertions) { " --debug" } else { "" };
     let plan = Plan { lasts: Duration::from_secs(seconds), seed, nodes, old };

@@ -50,7 +50,7 @@ pub struct Options {
 pub async fn run(options: Options) -> Result<(), String> {
     let settings = Settings {
         under: options.data.clone(),
-        ..Settings::of_folder(options.programs.as_deref())?
+        ..Settings::from_directory(options.programs.as_deref())?
     };
     let listed = match &options.stores {
         Some(file) => options::listed(file, &options.maps)?,
@@ -86,7 +86,7 @@ pub async fn run(options: Options) -> Result<(), String> {
     )?;
 
     let began = Instant::now();
-    let file = cluster.folder().join("retailer.yaml").display().to_string();
+    let file = cluster.directory().join("retailer.yaml").display().to_string();
     let ran = cluster.cli(ORG).within(FILE_MAX).run(&["export", "org", &file]);
     if ran.code != 0 {
         return Err(ran.to_string());

@@ -296,7 +296,7 @@ pub async fn made_anew(cluster: &Cluster, file: &str) -> Result<String, String> 
     let nodes: Vec<u64> = cluster.nodes().iter().map(|node| node.id).collect();
     nodes.iter().for_each(|node| cluster.stop(*node));
     for node in &nodes {
-        std::fs::remove_dir_all(cluster.folder().join(format!("data-{node}")))
+        std::fs::remove_dir_all(cluster.directory().join(format!("data-{node}")))
             .map_err(|why| format!("node {node}: {why}"))?;
     }
     for node in nodes {

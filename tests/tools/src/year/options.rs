@@ -80,8 +80,8 @@ mod tests {
 
     #[test]
     fn a_list_is_read_by_its_headings() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("stores.csv");
+        let directory = tempfile::tempdir().expect("a directory");
+        let file = directory.path().join("stores.csv");
         std::fs::write(&file, "store_id,address\n1158,\"2473 Hackworth Rd, Adamsville\"\n")
             .expect("written");
         let maps =

@@ -14,7 +14,7 @@ const PACKET_HEADER_BYTES: u64 = 52;
 
 /// Starts a follower without a copy, leaves it idle, and restarts it.
 pub async fn measure(cluster: &Cluster, shell: &Shell, key: &Token) -> Value {
-    std::fs::write(cluster.folder().join("shop.token"), key.reveal()).expect("a file");
+    std::fs::write(cluster.directory().join("shop.token"), key.reveal()).expect("a file");
     let address = format!("127.0.0.1:{}", ports::free(1)[0]);
     let (follower, first_start) = start(cluster, shell, &address).await;
     let pid = follower.pid();

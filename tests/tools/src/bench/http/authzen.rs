@@ -92,7 +92,7 @@ pub async fn compare(
         }
     }
 
-    let body = cluster.folder().join("evaluation.json");
+    let body = cluster.directory().join("evaluation.json");
     let loads = [node, &cerbos.address, &nginx.address].map(|address| {
         Load::new(format!("https://{address}/access/v1/evaluation"))
             .http1()

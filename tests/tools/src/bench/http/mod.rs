@@ -68,7 +68,7 @@ const CALL: Asked<'static> = Asked {
 };
 
 pub async fn run(options: Options) -> Result<(), String> {
-    let mut settings = Settings { nodes: 1, ..Settings::of_folder(None)? };
+    let mut settings = Settings { nodes: 1, ..Settings::from_directory(None)? };
     if let Some(node) = &options.node {
         settings.node_program = node.clone();
     }
@@ -125,7 +125,7 @@ fn forward_auth(node: &str, key: &Token) -> Load {
 /// Restarts the node for each measurement, in turn without and with the log.
 async fn compare_logging(options: &Options, cluster: &Cluster, key: &Token) -> Result<Row, String> {
     let text = |why: std::io::Error| why.to_string();
-    let (config, file) = (cluster.config(1), cluster.folder().join("decisions.json"));
+    let (config, file) = (cluster.config(1), cluster.directory().join("decisions.json"));
     let plain = std::fs::read_to_string(&config).map_err(text)?;
     let logging =
         format!("{plain}[decision_log]\nfile = {file:?}\nidentities = true\none_in = 1\n");
@@ -180,7 +180,7 @@ fn compare_gateways(
     let message = CheckRequest {
         attributes: Some(AttributeContext { request, context_extensions, source: None }),
     };
-    let body = cluster.folder().join("check.grpc");
+    let body = cluster.directory().join("check.grpc");
     std::fs::write(&body, frame(&message)).map_err(|why| why.to_string())?;
     let ext_authz = Load::new(format!("https://{node}/envoy.service.auth.v3.Authorization/Check"))
         .header("content-type", "application/grpc")

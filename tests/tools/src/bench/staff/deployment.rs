@@ -40,7 +40,7 @@ impl Deployment {
         node.caller.change(&seed::org(ORG)).await;
         node.caller.change(&seed::credential(ORG, "ada", &token)).await;
 
-        let cli = Cli::bare(&program, cluster.folder())
+        let cli = Cli::bare(&program, cluster.directory())
             .with_flag("--nodes", &node.client_addr)
             .with_flag("--ca", &cluster.ca().display().to_string())
             .with_flag("--token-file", &write_file(&cluster, "ada.token", token.reveal())?)
@@ -133,7 +133,7 @@ pub fn count(value: &Value) -> Result<usize, String> {
 
 /// Writes a file into the cluster's directory, and returns its path.
 fn write_file(cluster: &Cluster, name: &str, text: &str) -> Result<String, String> {
-    let path = cluster.folder().join(name).display().to_string();
+    let path = cluster.directory().join(name).display().to_string();
     std::fs::write(&path, text).map_err(|error| format!("cannot write {path}: {error}"))?;
     Ok(path)
 }

@@ -64,7 +64,7 @@ pub async fn run(options: Options) -> Result<(), String> {
     };
     let retailers = [Retailer::new(options.stores, small)?, Retailer::new(options.stores, large)?];
 
-    let mut settings = Settings::of_folder(options.programs.as_deref())?;
+    let mut settings = Settings::from_directory(options.programs.as_deref())?;
     settings.nodes = 1;
     settings.under = options.data.clone();
 

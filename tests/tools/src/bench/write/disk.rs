@@ -23,9 +23,9 @@ pub struct Fsync {
     pub p99_us: u64,
 }
 
-/// Appends to a file in this folder and syncs it, `SYNCS` times.
-pub fn measure(folder: &Path) -> std::io::Result<Fsync> {
-    let path = folder.join("fsync");
+/// Appends to a file in this directory and syncs it, `SYNCS` times.
+pub fn measure(directory: &Path) -> std::io::Result<Fsync> {
+    let path = directory.join("fsync");
     let mut file = File::create(&path)?;
     let mut took = Vec::with_capacity(SYNCS);
     for _ in 0..SYNCS {

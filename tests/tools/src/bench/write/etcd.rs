@@ -54,9 +54,9 @@ pub struct Etcd {
 }
 
 impl Etcd {
-    /// Starts them with their data in `folder`, and waits for a leader. The certificates `n1.pem…`
+    /// Starts them with their data in `directory`, and waits for a leader. The certificates `n1.pem…`
     /// and their keys lie beside `ca`.
-    pub async fn start(folder: &Path, ca: &Path) -> Result<Self, String> {
+    pub async fn start(directory: &Path, ca: &Path) -> Result<Self, String> {
         let addresses: Vec<String> =
             ports::free(2 * NODES).iter().map(|port| format!("127.0.0.1:{port}")).collect();
         let (clients, peers) = addresses.split_at(NODES);
@@ -94,9 +94,9 @@ impl Etcd {
                 .arg("--peer-trusted-ca-file")
                 .arg(ca)
                 .arg("--data-dir")
-                .arg(folder.join(format!("etcd-{name}")));
+                .arg(directory.join(format!("etcd-{name}")));
             command.stderr(
-                File::create(folder.join(format!("etcd-{name}.log")))
+                File::create(directory.join(format!("etcd-{name}.log")))
                     .map_err(|why| why.to_string())?,
             );
             process::prepare(&mut command);

@@ -71,7 +71,7 @@ pub async fn run(options: Options) -> Result<(), String> {
     let failed = |why: CallFailed| why.to_string();
 
     let cluster = Cluster::start(settings).await;
-    let fsync = disk::measure(cluster.folder())
+    let fsync = disk::measure(cluster.directory())
         .map_err(|why| format!("cannot measure fsync latency: {why}"))?;
     let revision = seed::retailer(&cluster.node(1).caller, ORG, options.stores).await;
     cluster.reached(revision).await;
@@ -96,7 +96,7 @@ pub async fn run(options: Options) -> Result<(), String> {
     let mut failovers = vec![failover::measure("bailiwick", &survivor, kill_leader).await?];
     if options.etcd {
         cluster.nodes().iter().for_each(|node| node.process.kill());
-        let etcd = Etcd::start(cluster.folder(), &cluster.ca()).await?;
+        let etcd = Etcd::start(cluster.directory(), &cluster.ca()).await?;
         for load in loads {
             rows.push(etcd.run(load).await);
         }
