@@ -24,7 +24,7 @@ fn text(path: &Path) -> String {
 }
 
 /// The reason of a check with an old receipt, or the error.
-async fn told_of(cluster: &Cluster, node: u64, receipt: &Receipt) -> String {
+async fn check_with_receipt(cluster: &Cluster, node: u64, receipt: &Receipt) -> String {
     let check = check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", At::AtLeast(receipt.clone()));
     match cluster.node(node).caller.check(check).await {
         Ok(reply) => reply.reason,
@@ -169,7 +169,7 @@ async fn restore_and_start(cluster: &Cluster) {
 
 async fn older_receipts_are_refused(cluster: &Cluster, lost: &Receipt) {
     for node in 1..=3 {
-        let error = told_of(cluster, node, lost).await;
+        let error = check_with_receipt(cluster, node, lost).await;
         assert!(
             error.contains(ApiError::BAD_REQUEST)
                 && error.contains("issued before the cluster was restored"),
@@ -200,7 +200,7 @@ async fn change_and_verify_audit_logs(cluster: &Cluster) -> Revision {
     let (receipt, changed) =
         cluster.node(3).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
     cluster.reached(changed).await;
-    assert_eq!(told_of(cluster, 2, &receipt).await, "permit_group");
+    assert_eq!(check_with_receipt(cluster, 2, &receipt).await, "permit_group");
 
     for node in 1..=3 {
         cluster.stop(node);
@@ -256,7 +256,9 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     let status = cluster.node(3).caller.status(true).await.expect("its status");
     assert_eq!((status.revision.0, status.content_hash), (revision.0 + 1, Some(content)));
     assert!(
-        told_of(&cluster, 3, &receipt).await.contains("issued before the cluster was restored")
+        check_with_receipt(&cluster, 3, &receipt)
+            .await
+            .contains("issued before the cluster was restored")
     );
     let (_, changed) =
         cluster.node(3).caller.change(&seed::allocate(ORG, &["s2"], Some("Instore"))).await;
@@ -264,7 +266,7 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     progress.phase("nodes that were left over are refused, and mix nothing in");
     cluster.start_node(1).await;
     cluster.start_node(2).await;
-    until("node 1 is told", BOUND, async || {
+    until("node 1 reports the other incarnation", BOUND, async || {
         let seen =
             cluster.node(1).caller.cluster_status(false).await.map_err(|why| why.to_string())?;
         let error = seen.nodes.iter().find(|node| node.id == 3).and_then(|node| node.error.clone());
@@ -508,8 +510,8 @@ async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
         cluster.node(2).process.ended().map(drop).ok_or("it runs".to_owned())
     })
     .await;
-    let told = cluster.node(2).process.log_text();
-    assert!(told.contains("If a backup was restored, stop the old nodes first"), "{told}");
+    let log = cluster.node(2).process.log_text();
+    assert!(log.contains("If a backup was restored, stop the old nodes first"), "{log}");
 
     progress.phase("once that one is gone, all nodes are one cluster");
     cluster.node(3).process.kill();

@@ -155,7 +155,7 @@ async fn replace(cluster: &Cluster, ca: &str) {
 /// Sends SIGHUP, and waits for the line in the log that reports the result.
 async fn reread(cluster: &Cluster, node: u64) {
     let process = &cluster.node(node).process;
-    let told = || {
+    let reloads = || {
         process
             .log_text()
             .lines()
@@ -164,9 +164,9 @@ async fn reread(cluster: &Cluster, node: u64) {
             })
             .count()
     };
-    let before = told();
+    let before = reloads();
     signal(process.pid().expect("it runs"), libc::SIGHUP);
-    until("the files are read", BOUND, async || enough(told(), before + 1)).await;
+    until("the files are read", BOUND, async || enough(reloads(), before + 1)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -185,11 +185,12 @@ async fn an_operator_is_let_in_again_with_a_nodes_key() {
         })
         .await;
         let seen = caller.audit(AuditQuery::default()).await.expect("the audit");
-        let told = format!("made by `bailiwick-node operator` on node {node}");
+        let expected = format!("made by `bailiwick-node operator` on node {node}");
         assert!(
-            seen.entries
-                .iter()
-                .any(|entry| entry.reason.as_ref().is_some_and(|reason| reason.contains(&told))),
+            seen.entries.iter().any(|entry| entry
+                .reason
+                .as_ref()
+                .is_some_and(|reason| reason.contains(&expected))),
             "{seen:#?}"
         );
     }

@@ -70,8 +70,9 @@ async fn a_leader_with_a_wrong_clock_stops_no_changes() {
         until("an alarm", BOUND, async || {
             let status =
                 cluster.node(leader).caller.status(false).await.map_err(|why| why.to_string())?;
-            let told = status.alarms.iter().any(|one| one.contains(&alarm) && one.contains(words));
-            if told { Ok(()) } else { Err(format!("{:?}", status.alarms)) }
+            let has_alarm =
+                status.alarms.iter().any(|one| one.contains(&alarm) && one.contains(words));
+            if has_alarm { Ok(()) } else { Err(format!("{:?}", status.alarms)) }
         })
         .await;
         cluster.node(1).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
@@ -108,10 +109,10 @@ async fn a_node_that_lost_its_directory_costs_no_acknowledged_change() {
         cluster.node(2).process.ended().map(|_| ()).ok_or("it runs".to_owned())
     })
     .await;
-    let told = cluster.node(2).process.log_text();
+    let log = cluster.node(2).process.log_text();
     assert!(
-        told.contains("has lost writes that it acknowledged") && told.contains("cluster remove 2"),
-        "{told}"
+        log.contains("has lost writes that it acknowledged") && log.contains("cluster remove 2"),
+        "{log}"
     );
 
     progress.phase("with node 1 back, the change is there");
@@ -238,7 +239,7 @@ async fn a_log_that_nobody_reads_stops_no_node() {
     // The harness prints the log of a test that fails, and would wait for the pipe.
     std::fs::remove_file(process.log()).expect("removed");
 
-    progress.phase("it answers, and ends when it is told to");
+    progress.phase("it answers, and stops on request");
     cluster.fresh_node(1).await;
     cluster.stop(1);
 }

@@ -325,11 +325,11 @@ async fn stops_answering(progress: &Progress, node: &Node, removed: Instant) {
     assert!(took <= bound + Duration::from_secs(3) + SLACK, "{took:?}");
     until(&format!("node {} knows that it was removed", node.id), BOUND, async || {
         let status = node.caller.status(false).await.map_err(|why| why.to_string())?;
-        let told = status
+        let has_alarm = status
             .alarms
             .iter()
             .any(|alarm| alarm.contains("this node was removed from the cluster"));
-        if status.role == "removed" && told {
+        if status.role == "removed" && has_alarm {
             Ok(())
         } else {
             Err(format!("role {}, alarms {:?}", status.role, status.alarms))

@@ -88,9 +88,9 @@ impl Office {
 }
 
 #[track_caller]
-fn assert_told(messages: &[String], users: &[&str], subject: &str) {
-    let told: Vec<&str> = messages.iter().filter_map(|line| line.split(' ').next()).collect();
-    assert!(told == users && messages.iter().all(|it| it.contains(subject)), "{messages:#?}");
+fn assert_notified(messages: &[String], users: &[&str], subject: &str) {
+    let recipients: Vec<&str> = messages.iter().filter_map(|line| line.split(' ').next()).collect();
+    assert!(recipients == users && messages.iter().all(|it| it.contains(subject)), "{messages:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -125,30 +125,38 @@ async fn a_mailed_invitation_signs_its_user_in() {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_matter_is_mailed_once_to_those_who_can_act_on_it() {
     let office = Office::start().await;
-    assert_told(
+    assert_notified(
         &office.notify_after("acme user sets add kit Care --place store:s1 --until 30d"),
         &[],
         "",
     );
-    let told = office.notify_after("acme user sets add kit Care --place store:s1 --until 3d");
-    assert_told(&told, &["kit", "max"], "Müller expires at");
-    let told = office.notify_after("acme credential create enforcement-point gate --ttl 2d");
-    assert_told(&told, &["ada", "cleo"], "Credential gate");
-    let told = office.notify_after("operator credential create backup nightly --ttl 2d");
-    assert_told(&told, &["it"], "[platform] Credential nightly");
-    assert_told(&office.notify_after("acme user invite sam --ttl 1d"), &[], "");
+    let mails = office.notify_after("acme user sets add kit Care --place store:s1 --until 3d");
+    assert_notified(&mails, &["kit", "max"], "Müller expires at");
+    let mails = office.notify_after("acme credential create enforcement-point gate --ttl 2d");
+    assert_notified(&mails, &["ada", "cleo"], "Credential gate");
+    let mails = office.notify_after("operator credential create backup nightly --ttl 2d");
+    assert_notified(&mails, &["it"], "[platform] Credential nightly");
+    assert_notified(&office.notify_after("acme user invite sam --ttl 1d"), &[], "");
 
-    let told = office.notify_after("acme review create q4 --place store:s1 --due 30d");
-    assert!(told.iter().any(|it| it == "max [acme] Access review q4 is open"), "{told:?}");
-    assert!(told.iter().all(|it| !it.starts_with("sam") && !it.starts_with("kit")), "{told:?}");
-    let told = office.notify_after("acme review create q5 --place store:s1 --due 2d");
-    assert!(told.iter().any(|it| it == "max [acme] Access review q5 is due soon"), "{told:?}");
+    let mails = office.notify_after("acme review create q4 --place store:s1 --due 30d");
+    assert!(mails.iter().any(|it| it == "max [acme] Access review q4 is open"), "{mails:?}");
+    assert!(mails.iter().all(|it| !it.starts_with("sam") && !it.starts_with("kit")), "{mails:?}");
+    let mails = office.notify_after("acme review create q5 --place store:s1 --due 2d");
+    assert!(mails.iter().any(|it| it == "max [acme] Access review q5 is due soon"), "{mails:?}");
 
     let propose = "bailiwick --token-file ada propose user sets remove kit Care --reason 'a =?b'";
-    assert_told(&office.notify_after(propose), &["cleo", "max"], "asks for approval to take Care");
+    assert_notified(
+        &office.notify_after(propose),
+        &["cleo", "max"],
+        "asks for approval to take Care",
+    );
     let fail = "bailiwick --token-file max schedule --when 2d user sets remove kit Care; acme credential revoke max-1";
-    assert_told(&office.notify_after(fail), &["ada", "cleo", "max"], "A scheduled change failed");
-    assert_told(&office.notify_after("true"), &[], "");
+    assert_notified(
+        &office.notify_after(fail),
+        &["ada", "cleo", "max"],
+        "A scheduled change failed",
+    );
+    assert_notified(&office.notify_after("true"), &[], "");
 
     // Neither an outage nor one refused address loses a notice or holds up the others.
     let notify = "bailiwick --token-file token notify --once --state sent";
@@ -161,7 +169,7 @@ async fn each_matter_is_mailed_once_to_those_who_can_act_on_it() {
         ),
     );
     assert_eq!(office.run(1, notify).stdout.split_whitespace().nth(1), Some("cleo"));
-    assert_told(
+    assert_notified(
         &office.notify_after("acme user edit ada --email ada@acme.example"),
         &["ada"],
         "edge",
@@ -196,7 +204,7 @@ END"#,
         ),
     );
     let _notify = office.shell.spawn("bash unit >/dev/null");
-    // The holder and the other owner are told in the order of their IDs, but a failure comes last.
+    // The holder and the other owner are mailed in the order of their IDs, but a failure comes last.
     for (key, users) in [("first", &["ada", "cleo", "ada"][..]), ("second", &["ada", "cleo"])] {
         office.run(0, &format!("acme credential create user {key} --user cleo --ttl 1d"));
         for user in users {

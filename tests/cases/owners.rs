@@ -58,7 +58,7 @@ async fn lets_in(operator: &Caller, who: &str) -> Credential {
 }
 
 /// The outcome of a request, as this node reports it to the user who made it.
-async fn told_by(cluster: &Cluster, node: u64, who: &Credential, id: RequestId) -> SubmitReply {
+async fn outcome_at(cluster: &Cluster, node: u64, who: &Credential, id: RequestId) -> SubmitReply {
     match cluster.caller(node, who).outcome(id).await {
         Ok(OutcomeReply::Known(reply)) => reply,
         other => panic!("node {node} knows nothing of `{id}`: {other:?}"),
@@ -66,18 +66,23 @@ async fn told_by(cluster: &Cluster, node: u64, who: &Credential, id: RequestId) 
 }
 
 /// Asserts that all nodes report the same outcome of a request as was answered.
-async fn told_alike(cluster: &Cluster, who: &Credential, id: RequestId, answered: &SubmitReply) {
+async fn assert_same_outcome(
+    cluster: &Cluster,
+    who: &Credential,
+    id: RequestId,
+    answered: &SubmitReply,
+) {
     for node in 1..=3 {
-        match (told_by(cluster, node, who, id).await, answered) {
+        match (outcome_at(cluster, node, who, id).await, answered) {
             (
                 SubmitReply::Committed { revision, .. },
                 SubmitReply::Committed { revision: expected, .. },
             ) => assert_eq!(revision, *expected),
-            (SubmitReply::Rejected(told), SubmitReply::Rejected(expected)) => {
-                assert_eq!(told, *expected, "node {node}")
+            (SubmitReply::Rejected(reported), SubmitReply::Rejected(expected)) => {
+                assert_eq!(reported, *expected, "node {node}")
             }
-            (told, _) => {
-                panic!("node {node} tells {told:?} of `{id}`, and {answered:?} was answered")
+            (reported, _) => {
+                panic!("node {node} reports {reported:?} of `{id}`, and {answered:?} was answered")
             }
         }
     }
@@ -130,7 +135,7 @@ async fn two_owners_who_demote_each_other_at_once_leave_exactly_one() {
         won[winner] += 1;
         cluster.equal().await;
         for ((who, id), reply) in [&ada, &bob].into_iter().zip(ids).zip(&replies) {
-            told_alike(&cluster, who, id, reply).await;
+            assert_same_outcome(&cluster, who, id, reply).await;
         }
         let types = owners(&cluster).await;
         assert_eq!(types, [["ada"], ["bob"]][winner], "duel {duel}");
@@ -240,7 +245,7 @@ async fn a_right_lost_between_asking_and_applying_is_refused_at_apply_on_all_nod
         assert_eq!(cluster.equal().await.0, taken, "nothing was applied after the right went");
         assert_eq!(taken, Revision(given.0 + changed_something + 1), "{given}, {refused} refused");
         for ((id, _), reply) in asked.iter().zip(&replies) {
-            told_alike(&cluster, &eve, *id, reply).await;
+            assert_same_outcome(&cluster, &eve, *id, reply).await;
         }
         // Changes that were submitted before the loss of the right was acknowledged, and were
         // refused when they were applied.

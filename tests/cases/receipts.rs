@@ -97,13 +97,13 @@ async fn a_revision_is_answered_as_it_was() {
     progress.phase("a revision that nobody has reached");
     let ahead = Revision(after.0 + 1_000);
     for at in [At::AtExactly(ahead), At::AtLeast(Receipt::new("tests", 1, ahead))] {
-        let mut told = tasks(&cluster.node(2).caller, "s1", at.clone()).await;
-        if told == "error lost" {
+        let mut reason = tasks(&cluster.node(2).caller, "s1", at.clone()).await;
+        if reason == "error lost" {
             // The node waits until just before the deadline. On a busy machine its answer can miss
             // that.
-            told = tasks(&cluster.node(2).caller, "s1", at).await;
+            reason = tasks(&cluster.node(2).caller, "s1", at).await;
         }
-        assert_eq!(told, "behind");
+        assert_eq!(reason, "behind");
     }
 
     progress.phase("receipts that are none of this cluster's");

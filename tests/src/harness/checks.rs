@@ -16,7 +16,7 @@ use super::wait::{BOUND, enough, until};
 /// Between calls: a loop at full speed would take the processor from the nodes it asks.
 const PACE: Duration = Duration::from_millis(2);
 /// The number of failures that are printed; of the rest only the count is.
-const TOLD: usize = 20;
+const PRINTED_MAX: usize = 20;
 
 /// A loop that asks one node.
 #[derive(Debug)]
@@ -73,10 +73,10 @@ impl CheckLoop {
         self.stop.store(true, Ordering::Relaxed);
         let failures = self.task.await.expect("the loop ended");
         let count = self.count.load(Ordering::Relaxed);
-        let told = &failures[..failures.len().min(TOLD)];
+        let printed = &failures[..failures.len().min(PRINTED_MAX)];
         assert!(
             failures.is_empty(),
-            "of {count} checks on node {}, {} calls failed: {told:#?}",
+            "of {count} checks on node {}, {} calls failed: {printed:#?}",
             self.node,
             failures.len()
         );

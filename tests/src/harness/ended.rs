@@ -14,7 +14,7 @@ pub fn ended(pid: u32, within: Duration) -> bool {
         // Rounded up: a wait that ends a little early would be asked for again, and again.
         let millis = i32::try_from(left.as_micros().div_ceil(1_000)).unwrap_or(i32::MAX);
         match poll(&process, millis) {
-            Ok(told) => return told,
+            Ok(has_ended) => return has_ended,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => panic!("process {pid} can't be waited for: {error}"),
         }

@@ -280,7 +280,7 @@ impl Attack {
 /// bytes that are ready, and decodes no answer.
 pub struct Flood {
     process: Child,
-    told: Lines<BufReader<ChildStdout>>,
+    output: Lines<BufReader<ChildStdout>>,
 }
 
 impl Flood {
@@ -312,14 +312,14 @@ impl Flood {
             .kill_on_drop(true)
             .spawn()
             .expect("`chrt` of util-linux");
-        let told = BufReader::new(process.stdout.take().expect("its output")).lines();
-        let mut flood = Self { process, told };
+        let output = BufReader::new(process.stdout.take().expect("its output")).lines();
+        let mut flood = Self { process, output };
         flood.line().await;
         flood
     }
 
     async fn line(&mut self) -> String {
-        let line = tokio::time::timeout(BOUND, self.told.next_line())
+        let line = tokio::time::timeout(BOUND, self.output.next_line())
             .await
             .expect("the flood tells something in time");
         line.expect("text").expect("the flood goes on")
