@@ -10,7 +10,7 @@ use bailiwick_tests::harness::{Cluster, Settings};
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::{FILE_MAX, Lived, made_anew, options};
+use super::{FILE_MAX, MirroredYear, made_anew, options};
 
 /// Build a retailer, apply random valid changes, and verify that the audit log has every change,
 /// that undoing them all restores the initial content hash, and that export, wipe and apply
@@ -60,8 +60,9 @@ pub async fn run(options: Options) -> Result<(), String> {
 
     let cluster = Cluster::start(settings).await;
     let began = Instant::now();
-    let (mut lived, commands) = Lived::build(&cluster, options.size, &listed, options.seed).await?;
-    let first = lived.agreed("before the changes").await;
+    let (mut year, commands) =
+        MirroredYear::build(&cluster, options.size, &listed, options.seed).await?;
+    let first = year.agreed("before the changes").await;
     told(
         "build",
         began,
@@ -69,8 +70,8 @@ pub async fn run(options: Options) -> Result<(), String> {
     )?;
 
     let began = Instant::now();
-    let refused = lived.live(options.changes).await?;
-    let last = lived.agreed("after the changes").await;
+    let refused = year.live(options.changes).await?;
+    let last = year.agreed("after the changes").await;
     told(
         "changes",
         began,
@@ -78,7 +79,7 @@ pub async fn run(options: Options) -> Result<(), String> {
     )?;
 
     let began = Instant::now();
-    let audited = lived.audited().await?;
+    let audited = year.audited().await?;
     told(
         "audit",
         began,
@@ -95,8 +96,8 @@ pub async fn run(options: Options) -> Result<(), String> {
     told("export", began, json!({"bytes": bytes}))?;
 
     let began = Instant::now();
-    let undone = lived.undo().await?;
-    let back = lived.agreed("after undoing all changes").await;
+    let undone = year.undo().await?;
+    let back = year.agreed("after undoing all changes").await;
     if back != first {
         return Err(format!("content hash after undo is {back}, expected {first}"));
     }

@@ -31,7 +31,7 @@ const BREAK_GLASS_MS: (u64, u64) = (8_000, 12_000);
 const BREAK_GLASS_PART: u64 = 4;
 
 /// The nodes, and the year that they live through.
-pub struct Lived<'a> {
+pub struct MirroredYear<'a> {
     cluster: &'a Cluster,
     client: Client,
     year: Year,
@@ -68,7 +68,7 @@ fn hash_of(mirror: &Mirror) -> String {
     content_hash(&mirror.state).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-impl<'a> Lived<'a> {
+impl<'a> MirroredYear<'a> {
     /// Builds the org on a new cluster; returns it with the number of commands.
     pub async fn build(
         cluster: &'a Cluster,
