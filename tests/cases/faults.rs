@@ -147,7 +147,8 @@ async fn a_copy_of_a_disk_beside_its_node_does_not_take_its_place() {
         .expect("`cp` runs");
     node.process.resume();
     assert!(copied.success());
-    // On a copied disk the directory has the same inode. Here it has another, as if it had been moved.
+    // On a copied disk the directory has the same inode. Here it has another, as if it had been
+    // moved.
     drop(Folders::start(&copy, true).expect("a data directory"));
 
     progress.phase("a node that is started on the copy, at another address, is refused and ends");

@@ -76,7 +76,8 @@ impl Office {
         );
     }
 
-    /// Runs a change and `notify --once`. Returns the recipient and the subject of each new message.
+    /// Runs a change and `notify --once`. Returns the recipient and the subject of each new
+    /// message.
     fn notify_after(&self, change: &str) -> Vec<String> {
         let script = format!(
             "mail messages -X DELETE >/dev/null; ({change}) >/dev/null
@@ -204,7 +205,8 @@ END"#,
         ),
     );
     let _notify = office.shell.spawn("bash unit >/dev/null");
-    // The holder and the other owner are mailed in the order of their IDs, but a failure comes last.
+    // The holder and the other owner are mailed in the order of their IDs, but a failure comes
+    // last.
     for (key, users) in [("first", &["ada", "cleo", "ada"][..]), ("second", &["ada", "cleo"])] {
         office.run(0, &format!("acme credential create user {key} --user cleo --ttl 1d"));
         for user in users {

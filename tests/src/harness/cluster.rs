@@ -89,8 +89,8 @@ impl Settings {
         }
     }
 
-    /// Like [`shipped`](Self::shipped), with the programs from a directory. The default is the directory
-    /// of the running program.
+    /// Like [`shipped`](Self::shipped), with the programs from a directory. The default is the
+    /// directory of the running program.
     ///
     /// # Errors
     /// Returns which of the programs is missing, and how to build it.

@@ -12,8 +12,8 @@ const SHUTDOWN: libc::c_ulong = 0x8004_587d;
 const WITHOUT_JOURNAL: u32 = 2;
 /// The name of the file that fills the disk.
 const FILLER: &str = "filler";
-/// The start of the names of all directories where disks are mounted. The process id of the test and
-/// the node's id follow.
+/// The start of the names of all directories where disks are mounted. The process id of the test
+/// and the node's id follow.
 const PREFIX: &str = "bwt-disk-";
 
 /// A mounted ext4 file system, which is unmounted on drop. What a killed test has left mounted is

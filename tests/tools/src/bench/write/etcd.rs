@@ -54,8 +54,8 @@ pub struct Etcd {
 }
 
 impl Etcd {
-    /// Starts them with their data in `directory`, and waits for a leader. The certificates `n1.pem…`
-    /// and their keys lie beside `ca`.
+    /// Starts them with their data in `directory`, and waits for a leader. The certificates
+    /// `n1.pem…` and their keys lie beside `ca`.
     pub async fn start(directory: &Path, ca: &Path) -> Result<Self, String> {
         let addresses: Vec<String> =
             ports::free(2 * NODES).iter().map(|port| format!("127.0.0.1:{port}")).collect();
