@@ -32,8 +32,7 @@ use bailiwick_policy::stored::Delta;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 
-use crate::ac::controls;
-use crate::ac::create_entity;
+use crate::ac::{controls, create_entity};
 use crate::chain;
 use crate::credential_terms::bind;
 use crate::deferred::rename_user_group;
