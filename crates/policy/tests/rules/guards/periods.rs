@@ -1,4 +1,6 @@
-//! In random histories, the report of a period agrees with `holders` at each of its revisions.
+//! The report of a period lists tenures: who held a right, where, and between which revisions. It
+//! is computed backwards from the audit log. These tests compare it with `holders`, which answers
+//! for one state, at each revision of written and random histories.
 
 use std::collections::BTreeSet;
 
@@ -56,26 +58,71 @@ fn world() -> World {
     world
 }
 
-fn grant(subject: &str, place: &NamedPlace, through: &[Source], obligations: &[String]) -> String {
-    let through: Vec<_> = through.iter().map(|source| (&source.kind, &source.id)).collect();
-    format!("{subject} {} {through:?} {obligations:?}", place.id)
+/// The changes that were made to a world, and its state before and after each.
+struct History {
+    rows: Vec<AuditRow>,
+    /// One more than `rows`: the first is the state before any change.
+    views: Vec<PolicyView>,
 }
 
-/// All pages, or nothing if the place does not exist at the end.
+impl History {
+    fn new(world: &World) -> Self {
+        Self { rows: Vec::new(), views: vec![PolicyView::new(world.state.clone())] }
+    }
+
+    /// Records a change that has just been made to the world.
+    fn push(&mut self, row: AuditRow, world: &World) {
+        self.rows.push(row);
+        self.views.push(PolicyView::new(world.state.clone()));
+    }
+
+    fn random(mut world: World, rng: &mut SeededRng) -> Self {
+        let mut history = Self::new(&world);
+        for number in 0..STEPS {
+            // Drawing may execute a tick, whose audit row would be lost. So draw on a copy, and
+            // send the tick instead of the drawn command in that case.
+            let mut copy = world.clone();
+            let (mut actor, mut command) = draw::next(rng, &mut copy, &history.rows, number as u64);
+            world.now = copy.now;
+            if copy.state.revision != world.state.revision {
+                actor = Actor::System;
+                command = Command::Tick { to: Tick(world.now) };
+            }
+
+            if let Some(row) = world.try_as(actor, command).row {
+                history.push(row, &world);
+            }
+        }
+        history
+    }
+}
+
+fn request_for<'a>(
+    (action, resource): (&'a str, &'a str),
+    place: Option<&'a str>,
+) -> SubjectlessRequest<'a> {
+    let ask = Ask::parse(action, resource).expect("a right");
+    SubjectlessRequest { org: "acme", ask, context: Context { place, ..Context::default() } }
+}
+
+/// Reads all pages of the report from `start` to `end`. Returns `None` if the requested place does
+/// not exist at the end.
 fn report(
     end: &PolicyView,
     rows: &[AuditRow],
     start: Revision,
     request: SubjectlessRequest<'_>,
-    size: usize,
+    page_size: usize,
 ) -> Option<Vec<Tenure>> {
-    let (mut all, mut page) = (Vec::new(), PageOf { kind: None, after: None, rows: size });
     let sought = request.into();
+    let mut page = PageOf { kind: None, after: None, rows: page_size };
+    let mut all = Vec::new();
     loop {
         let mut search = PeriodSearch::new(end, &sought, &page).ok()?;
         for row in rows.iter().rev().filter(|row| row.revision <= end.revision) {
             search.undo(row, row.revision > start);
         }
+
         let (tenures, next) = search.finish();
         all.extend(tenures);
         let Some(next) = next else { return Some(all) };
@@ -83,42 +130,80 @@ fn report(
     }
 }
 
-/// Compares tenures with the holders in each view. The period begins with the view `start`.
+/// Compares tenures with the holders in each view. The period runs from `views[start]` to the last
+/// view, and `label` names the history in a failure.
 fn assert_agrees(
     tenures: &[Tenure],
     views: &[PolicyView],
     start: usize,
     viewer: &Viewer,
     request: SubjectlessRequest<'_>,
-    history: &str,
+    label: &str,
 ) {
-    let holds_at = |it: &Tenure, revision| {
-        it.granted.as_ref().is_none_or(|it| it.revision <= revision)
-            && it.ended.as_ref().is_none_or(|it| revision < it.revision)
-    };
     for (at, view) in views.iter().enumerate() {
-        let page = PageOf { kind: None, after: None, rows: 1_000 };
-        let mut expected = BTreeSet::new();
-        for holder in
-            holders(&view.state, &view.index, viewer, &request, &page).unwrap_or_default().rows
-        {
-            for it in &holder.grants {
-                expected.extend(
-                    it.places
-                        .iter()
-                        .map(|place| grant(&holder.subject, place, &it.through, &it.obligations)),
-                );
-            }
-        }
-        let held = tenures.iter().filter(|it| holds_at(it, view.revision));
-        let held: BTreeSet<_> =
-            held.map(|it| grant(&it.subject, &it.place, &it.through, &it.obligations)).collect();
+        let expected = grants_of_holders(view, viewer, request);
+        let held = grants_of_tenures(tenures, view.revision);
         // Before the period, only what lasts into it is listed.
         let agrees = if at < start { held.is_subset(&expected) } else { held == expected };
-        assert!(agrees, "{history}, {request:?} at {}: {held:#?} {expected:#?}", view.revision);
+        assert!(agrees, "{label}, {request:?} at {}: {held:#?} {expected:#?}", view.revision);
     }
-    let is_in_period = |it: &Tenure| views[start..].iter().any(|view| holds_at(it, view.revision));
-    assert!(tenures.iter().all(is_in_period), "{history}, {request:?}: {tenures:#?}");
+
+    // Every tenure overlaps the period.
+    for tenure in tenures {
+        let overlaps = views[start..].iter().any(|view| is_held_at(tenure, view.revision));
+        assert!(overlaps, "{label}, {request:?}: {tenure:#?}");
+    }
+}
+
+/// The grants that `holders` lists for one state.
+fn grants_of_holders(
+    view: &PolicyView,
+    viewer: &Viewer,
+    request: SubjectlessRequest<'_>,
+) -> BTreeSet<String> {
+    let page = PageOf { kind: None, after: None, rows: 1_000 };
+    let found = holders(&view.state, &view.index, viewer, &request, &page).unwrap_or_default();
+
+    let mut grants = BTreeSet::new();
+    for holder in &found.rows {
+        for grant in &holder.grants {
+            for place in &grant.places {
+                grants.insert(describe(&holder.subject, place, &grant.through, &grant.obligations));
+            }
+        }
+    }
+    grants
+}
+
+/// The grants that were held at a revision, according to the report.
+fn grants_of_tenures(tenures: &[Tenure], revision: Revision) -> BTreeSet<String> {
+    tenures
+        .iter()
+        .filter(|tenure| is_held_at(tenure, revision))
+        .map(|tenure| {
+            describe(&tenure.subject, &tenure.place, &tenure.through, &tenure.obligations)
+        })
+        .collect()
+}
+
+fn is_held_at(tenure: &Tenure, revision: Revision) -> bool {
+    tenure.granted.as_ref().is_none_or(|granted| granted.revision <= revision)
+        && tenure.ended.as_ref().is_none_or(|ended| revision < ended.revision)
+}
+
+/// Describes a grant by the fields that both reports have.
+fn describe(
+    subject: &str,
+    place: &NamedPlace,
+    through: &[Source],
+    obligations: &[String],
+) -> String {
+    let through: Vec<_> = through.iter().map(|source| (&source.kind, &source.id)).collect();
+    format!("{subject} {} {through:?} {obligations:?}", place.id)
+}
+
+fn count_ended(tenures: &[Tenure]) -> usize {
+    tenures.iter().filter(|tenure| tenure.ended.is_some()).count()
 }
 
 #[test]
@@ -128,8 +213,7 @@ fn a_period_follows_implied_scopes_and_places_that_move_or_cross() {
     let south = || ObjectId::Zone(id("acme"), id("South"));
     let outlet = StoreRow { concept: Field::To(id("Outlet")), ..StoreRow::new(id("north-1")) };
 
-    let mut views = vec![PolicyView::new(world.state.clone())];
-    let mut rows = Vec::new();
+    let mut history = History::new(&world);
     for command in [
         join("keepers", &["kim", "lee", "max"]),
         give_at("keepers", "orders", &["zone:North"]),
@@ -144,21 +228,20 @@ fn a_period_follows_implied_scopes_and_places_that_move_or_cross() {
         move_store("south-1", "North-a"),
         suspend(store_id("north-1")),
     ] {
-        rows.push(world.ok_row(command));
-        views.push(PolicyView::new(world.state.clone()));
+        let row = world.ok_row(command);
+        history.push(row, &world);
     }
 
+    let History { rows, views } = history;
     let mut ended = 0;
-    for (action, resource) in RIGHTS {
+    for right in RIGHTS {
         for place in [None, Some("zone:North"), Some("concept:Outlet"), Some("store:south-1")] {
-            let ask = Ask::parse(action, resource).expect("a right");
-            let context = Context { place, ..Context::default() };
-            let request = SubjectlessRequest { org: "acme", ask, context };
+            let request = request_for(right, place);
             let tenures = report(&views[rows.len()], &rows, views[0].revision, request, 1_000);
             let tenures = tenures.expect("the place exists");
 
             assert_agrees(&tenures, &views, 0, &viewer, request, "moves");
-            ended += tenures.iter().filter(|it| it.ended.is_some()).count();
+            ended += count_ended(&tenures);
         }
     }
     assert!(ended > 0, "no change ended a tenure");
@@ -184,6 +267,7 @@ fn a_change_that_alters_no_grant_of_the_scope_checks_nobody() {
     let page = PageOf { kind: None, after: None, rows: 1_000 };
     let end = PolicyView::new(world.state);
     let mut search = PeriodSearch::new(&end, &sought, &page).expect("a search");
+    // Undoing a row costs one unit of work, one for each change, and one for each subject checked.
     let mut subjects_checked = |row: &AuditRow| {
         let before = search.work();
         search.undo(row, true);
@@ -222,9 +306,7 @@ fn an_owner_is_listed_for_a_store_that_closes_outside_their_places() {
     let start = world.ok(put_users(PutMode::Edit, vec![row])).revision;
     let rows = [world.ok_row(suspend(store_id("south-1")))];
 
-    let ask = Ask::parse(RIGHTS[0].0, RIGHTS[0].1).expect("a right");
-    let context = Context { place: Some("store:south-1"), ..Context::default() };
-    let request = SubjectlessRequest { org: "acme", ask, context };
+    let request = request_for(RIGHTS[0], Some("store:south-1"));
     let tenures = report(&PolicyView::new(world.state), &rows, start, request, 1_000);
 
     let tenure = tenures.into_iter().flatten().find(|it| it.subject == "user:bob");
@@ -233,51 +315,31 @@ fn an_owner_is_listed_for_a_store_that_closes_outside_their_places() {
 
 #[test]
 fn a_period_lists_what_who_can_lists_at_each_revision() {
-    let ((changes, first), mut ended) = (run_length(200), 0);
-    for seed in (first..).take(changes.div_ceil(STEPS)) {
-        let (mut world, mut rng, mut rows) = (world(), SeededRng::new(seed), Vec::new());
+    let (changes, first_seed) = run_length(200);
+    let mut ended = 0;
+    for seed in (first_seed..).take(changes.div_ceil(STEPS)) {
+        let world = world();
         let viewer = world.viewer("sid");
-        let mut views = vec![PolicyView::new(world.state.clone())];
-        for number in 0..STEPS {
-            let mut drawn = world.clone();
-            let (mut actor, mut command) = draw::next(&mut rng, &mut drawn, &rows, number as u64);
-            world.now = drawn.now;
-            if drawn.state.revision != world.state.revision {
-                // The draw has let time pass. That entry is needed too.
-                (actor, command) = (Actor::System, Command::Tick { to: Tick(world.now) });
-            }
-            if let Some(row) = world.try_as(actor, command).row {
-                rows.push(row);
-                views.push(PolicyView::new(world.state.clone()));
-            }
-        }
-        for (number, (action, resource)) in
-            RIGHTS.into_iter().cycle().take(2 * RIGHTS.len()).enumerate()
-        {
-            let place = if number < RIGHTS.len() { None } else { PLACES[rng.below(PLACES.len())] };
-            let ask = Ask::parse(action, resource).expect("a right");
-            let request = SubjectlessRequest {
-                org: "acme",
-                ask,
-                context: Context { place, ..Context::default() },
-            };
-            let (start, end) =
-                (rng.below(views.len() / 3), views.len() - 1 - rng.below(views.len() / 3));
-            let size = if rng.one_in(2) { 5 } else { 1_000 };
-            let Some(tenures) = report(&views[end], &rows, views[start].revision, request, size)
-            else {
-                continue;
-            };
-            ended += tenures.iter().filter(|it| it.ended.is_some()).count();
+        let mut rng = SeededRng::new(seed);
+        let History { rows, views } = History::random(world, &mut rng);
 
-            assert_agrees(
-                &tenures,
-                &views[..=end],
-                start,
-                &viewer,
-                request,
-                &format!("seed {seed}"),
-            );
+        // Ask for each right without a place, and then at a random one.
+        for has_place in [false, true] {
+            for right in RIGHTS {
+                let place = if has_place { PLACES[rng.below(PLACES.len())] } else { None };
+                let request = request_for(right, place);
+
+                // The period begins in the first third of the history, and ends in the last.
+                let start = rng.below(views.len() / 3);
+                let end = views.len() - 1 - rng.below(views.len() / 3);
+                let page_size = if rng.one_in(2) { 5 } else { 1_000 };
+                let tenures = report(&views[end], &rows, views[start].revision, request, page_size);
+                let Some(tenures) = tenures else { continue };
+
+                let label = format!("seed {seed}");
+                assert_agrees(&tenures, &views[..=end], start, &viewer, request, &label);
+                ended += count_ended(&tenures);
+            }
         }
     }
     assert!(ended > 0, "no history ended a tenure");
