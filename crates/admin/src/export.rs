@@ -22,7 +22,7 @@ use self::user_sets::{GroupSets, SET_COLUMNS};
 use crate::cell;
 use crate::import::{
     EXTERNAL_ID_SEPARATORS, GROUP_SEPARATORS, PERMISSION_SEPARATORS, VIA_DEFAULT, VIA_EXPLICIT,
-    hours,
+    WEEKLY_HOURS, hours,
 };
 use crate::parse::SCOPE_SEPARATORS;
 
@@ -226,7 +226,7 @@ impl ExportTable {
             return self;
         }
 
-        self.columns.push(hours::COLUMN.to_owned());
+        self.columns.push(WEEKLY_HOURS.to_owned());
         for (row, own) in self.rows.iter_mut().zip(own_hours) {
             row.push(Value::Text(hours::format_cell(own)));
         }

@@ -12,7 +12,7 @@ use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::api::encode_command;
 
 use super::error::ImportError;
-use super::parse::{ParsedFile, Rows};
+use super::parsed::{ParsedFile, Rows};
 use super::users::{self, status};
 use super::{openapi, openings};
 use crate::submit::BATCH_BYTES_MAX;

@@ -5,7 +5,7 @@ use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::layout::OptionSyntax;
+use super::syntax::OptionSyntax;
 
 /// A day with the name of its month, for `strptime`.
 const MONTH_NAME_FORMATS: [&str; 4] = ["%d %b", "%d %B", "%b %d", "%B %d"];

@@ -2,15 +2,16 @@
 
 use bailiwick_policy::name::abbreviate;
 
-use super::error::{RowError, RowErrorCode};
-use super::layout::{Layout, OptionSyntax};
-use super::providers::{self, FOREIGN, OBJECT_ID, Provider};
-use super::rows::users::{
-    ACTIVE, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME, START_DATE, is_user_file,
+use super::columns::{
+    ACCESS_GROUP, ACTIVE, Column, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME, START_DATE,
+    WEEKLY_HOURS, is_user_file, lists_inherited_groups,
 };
+use super::error::{RowError, RowErrorCode};
+use super::guess::guess_column;
+use super::layout::Layout;
+use super::providers::{self, FOREIGN, OBJECT_ID, Provider};
 use super::spelling::{closest, did_you_mean, have_same_letters, letters};
-use super::survey;
-use super::table::Column;
+use super::syntax::OptionSyntax;
 use crate::export::user_sets::SET_COLUMNS;
 
 /// Headers that probably hold a user's status.
@@ -119,10 +120,7 @@ impl Header {
             .map(|column| column.name)
             .filter(|name| self.index_of(name).is_none() && !layout.ignores(name))
             .filter(|name| self.provider.is_none() || !FOREIGN.contains(name))
-            .filter(|name| {
-                *name != super::openings::GROUP
-                    || !super::openings::lists_inherited_groups(&self.names)
-            })
+            .filter(|name| *name != ACCESS_GROUP || !lists_inherited_groups(&self.names))
             .collect();
         let hint = |name: &String| {
             if is_user_file(columns) && SET_COLUMNS.contains(&name.as_str()) {
@@ -140,7 +138,7 @@ impl Header {
             } else if STATUS_HEADERS.contains(&letters(name).as_str()) {
                 ACTIVE
             } else if HOURS_HEADERS.contains(&letters(name).as_str()) {
-                super::hours::COLUMN
+                WEEKLY_HOURS
             } else {
                 closest(name, missing.iter().copied())?
             };
@@ -206,7 +204,7 @@ impl Header {
         let names = [column.name].into_iter().chain(column.alias).filter(|_| !column.needs_mapping);
         let names = names.chain(usual.iter().copied());
         let guess =
-            layout.survey.map(|kind| Vec::from_iter(survey::guess(kind, column.name, &self.names)));
+            layout.survey.map(|kind| Vec::from_iter(guess_column(kind, column.name, &self.names)));
         first_readable(names.map(|name| find_column(&self.names, name)).chain(guess), ignored)
     }
 

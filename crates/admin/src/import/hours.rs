@@ -6,7 +6,7 @@ mod tests;
 
 use std::collections::HashMap;
 
-use bailiwick_policy::command::Command;
+use bailiwick_policy::command::{Command, StoreRow};
 use bailiwick_policy::condition::Window;
 use bailiwick_policy::ids::{OrgCode, StoreCode};
 use bailiwick_policy::limits::HOURS_WINDOWS_MAX;
@@ -17,13 +17,11 @@ use bailiwick_policy::object::Meta;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::stored::{Delta, Stored};
 
+use super::columns::WEEKLY_HOURS;
 use super::error::{ImportError, RowError, RowErrorCode};
-use super::parse::{ParsedFile, Rows};
 use super::table::Table;
 use crate::backend::Reader;
 
-/// Many sheets have free text under a header such as `hours`, which released versions ignore.
-pub(crate) const COLUMN: &str = "hours.weekly";
 /// The cell of a store that never opens.
 const CLOSED: &str = "closed";
 /// The cell of a store without weekly hours of its own.
@@ -77,17 +75,20 @@ impl StoreHours {
     }
 }
 
-/// Adds the hours of each row to a store file, with their errors.
-pub(super) fn read(table: &Table, file: &mut ParsedFile) {
-    let Rows::Stores(stores) = &file.rows else { return };
-
+/// Reads the hours of the stores, which are on these lines.
+pub(super) fn read(
+    table: &Table,
+    stores: &[StoreRow],
+    lines: &[u64],
+    errors: &mut Vec<RowError>,
+) -> StoreHours {
     let mut by_line = HashMap::new();
     let mut first_rows = HashMap::new();
     for record in &table.records {
         let code = table.cell(record, "code");
-        let cell = table.cell(record, COLUMN);
+        let cell = table.cell(record, WEEKLY_HOURS);
         let mut report = |column: &str, kind, message: String| {
-            file.errors.push(RowError::new(record.line, column, kind, message));
+            errors.push(RowError::new(record.line, column, kind, message));
         };
 
         let (line, first) = *first_rows.entry(code).or_insert((record.line, cell));
@@ -100,13 +101,15 @@ pub(super) fn read(table: &Table, file: &mut ParsedFile) {
         }
         match parse_cell(cell) {
             Ok(opening) => _ = by_line.insert(record.line, opening),
-            Err(message) => report(COLUMN, RowErrorCode::InvalidValue, message),
+            Err(message) => report(WEEKLY_HOURS, RowErrorCode::InvalidValue, message),
         }
     }
 
-    for (store, line) in stores.iter().zip(&file.lines) {
-        file.hours.wanted.extend(by_line.remove(line).map(|opening| (store.code.clone(), opening)));
+    let mut hours = StoreHours::default();
+    for (store, line) in stores.iter().zip(lines) {
+        hours.wanted.extend(by_line.remove(line).map(|opening| (store.code.clone(), opening)));
     }
+    hours
 }
 
 /// The weekly hours that are set on stores themselves.

@@ -10,44 +10,15 @@ use std::collections::HashMap;
 use bailiwick_policy::labels::{LabelEdits, LabelValue, Labels, edited, size_in_bytes};
 use bailiwick_policy::limits::LABELS_BYTES_MAX;
 use bailiwick_policy::name::abbreviate;
-use serde::{Deserialize, Serialize};
 
 use self::columns::LabelColumn;
 use super::error::{ImportError, RowError, RowErrorCode};
-use super::parse::ParsedFile;
+use super::kind::ImportKind;
+use super::layout::Layout;
+use super::parsed::ParsedFile;
 use super::table::{Record, Table};
-use super::{ImportKind, Layout};
 use crate::backend::Reader;
 use crate::cell::{self, Damage};
-
-/// Which columns of a store file become labels. A header `label.KEY` always does.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct LabelOptions {
-    /// Each is `HEADER` or `KEY=HEADER`.
-    pub named: Vec<String>,
-    /// Whether to keep every column that is neither read nor ignored.
-    pub all: bool,
-}
-
-impl LabelOptions {
-    pub fn is_empty(&self) -> bool {
-        self.named.is_empty() && !self.all
-    }
-
-    /// The flag that an error about these options names.
-    fn flag(&self) -> &'static str {
-        if self.named.is_empty() { "all-labels" } else { "label" }
-    }
-
-    pub(super) fn check(&self, kind: ImportKind) -> Result<(), ImportError> {
-        if kind == ImportKind::Stores || self.is_empty() {
-            return Ok(());
-        }
-        let message = format!("applies only to stores, not to {}", kind.noun());
-        Err(ImportError::InvalidOption { option: self.flag(), message })
-    }
-}
 
 /// Adds the labels of each row to a store file, with their notes and errors.
 pub(super) fn read(table: &Table, layout: &Layout, file: &mut ParsedFile) {

@@ -1,19 +1,18 @@
-//! The options that say how a file is read, and how messages name them.
+//! The options that say how a file is read.
 
-use bailiwick_policy::name::abbreviate;
+pub(super) mod openapi;
+
 use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
 
-use super::ImportKind;
+use super::columns::{Column, PLACES, is_user_file};
 use super::dates::DateOrder;
 use super::error::ImportError;
-use super::labels::LabelOptions;
+use super::kind::ImportKind;
 use super::limits::Limits;
-use super::openapi;
 use super::providers::Provider;
-use super::rows::users::{PLACES, is_user_file};
 use super::spelling::{did_you_mean, have_same_letters, is_password, letters};
-use super::table::Column;
+use super::syntax::OptionSyntax;
 use crate::parse::{ColumnDefault, ColumnMapping};
 
 /// How a file is read.
@@ -59,61 +58,34 @@ pub struct UserOptions {
     pub staff_list: bool,
 }
 
-/// How the caller passes options, so that a message can show the remedy in that form.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum OptionSyntax {
-    #[default]
-    Flags,
-    QueryParameters,
-    /// The fields of the console's form.
-    Form,
+/// Which columns of a store file become labels. A header `label.KEY` always does.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LabelOptions {
+    /// Each is `HEADER` or `KEY=HEADER`.
+    pub named: Vec<String>,
+    /// Whether to keep every column that is neither read nor ignored.
+    pub all: bool,
 }
 
-impl OptionSyntax {
-    /// `--base-path` or `base_path`.
-    pub(super) fn name(self, flag: &str) -> String {
-        match self {
-            Self::Flags => format!("--{flag}"),
-            Self::QueryParameters => flag.replace('-', "_"),
-            Self::Form => match flag {
-                "map" | "ignore" | "label" => "Columns".to_owned(),
-                "date-order" => "Date order".to_owned(),
-                "default" => "Defaults".to_owned(),
-                _ => {
-                    flag.get(..1).unwrap_or_default().to_uppercase()
-                        + flag.get(1..).unwrap_or_default()
-                }
-            },
-        }
+impl LabelOptions {
+    pub fn is_empty(&self) -> bool {
+        self.named.is_empty() && !self.all
     }
 
-    /// An option that is turned on, in backticks.
-    pub(super) fn switch(self, flag: &str) -> String {
-        match self {
-            Self::QueryParameters => self.option(flag, "true"),
-            Self::Flags | Self::Form => format!("`{}`", self.name(flag)),
-        }
+    /// The flag that an error about these options names.
+    pub(super) fn flag(&self) -> &'static str {
+        if self.named.is_empty() { "all-labels" } else { "label" }
     }
 
-    /// An option with its value, in backticks. The value is quoted for a shell or encoded for a
-    /// URL.
-    pub(super) fn option(self, flag: &str, value: &str) -> String {
-        let (name, value) = (self.name(flag), abbreviate(value));
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || "=:._-".contains(c);
-        match self {
-            Self::Flags if value.chars().all(is_plain) => format!("`{name} {value}`"),
-            Self::Flags => format!("`{name} '{}'`", value.replace('\'', "'\\''")),
-            Self::Form => format!("`{value}` under {name}"),
-            Self::QueryParameters => {
-                let value = percent_encoding::utf8_percent_encode(&value, QUERY_VALUE);
-                format!("`{name}={value}`")
-            }
+    pub(super) fn check(&self, kind: ImportKind) -> Result<(), ImportError> {
+        if kind == ImportKind::Stores || self.is_empty() {
+            return Ok(());
         }
+        let message = format!("applies only to stores, not to {}", kind.noun());
+        Err(ImportError::InvalidOption { option: self.flag(), message })
     }
 }
-
-const QUERY_VALUE: &percent_encoding::AsciiSet =
-    &percent_encoding::NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b':');
 
 impl Layout {
     /// Checks that the options suit a file with these columns. `noun` is the plural for its rows.

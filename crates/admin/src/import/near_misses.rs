@@ -7,7 +7,7 @@ use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::list::{Item, List};
 
-use super::parse::{ParsedFile, Rows};
+use super::parsed::{ParsedFile, Rows};
 use crate::backend::{CallError, Reader};
 
 /// The existing codes by their simplified form, for each kind of place that a row has missed.

@@ -1,6 +1,9 @@
 //! Observations about a file that are not errors, such as duplicate rows, normalised path templates
 //! and similar resource names.
 
+pub(super) mod openapi;
+pub(super) mod values;
+
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,8 +14,8 @@ use bailiwick_policy::path::TemplateNote;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Serialize, Serializer};
 
-use super::locales::{self, ValueNote};
-use super::openapi::{self, Note};
+use self::openapi::Note;
+use self::values::ValueNote;
 use super::providers::Provider;
 
 /// Maximum number of groups of similar names in the text form.
@@ -218,7 +221,7 @@ impl Notes {
                 self.collapsed
             ));
         }
-        lines.extend(locales::describe(&self.values).iter().map(|line| format!("  {line}")));
+        lines.extend(values::describe(&self.values).iter().map(|line| format!("  {line}")));
         lines.extend(
             self.templates.iter().map(|(note, count)| format!("  {count} × {}", note.text())),
         );

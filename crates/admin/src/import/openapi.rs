@@ -10,7 +10,6 @@ mod convert;
 mod document;
 mod dropped;
 mod existing;
-mod notes;
 mod security;
 mod servers;
 mod shape;
@@ -23,17 +22,19 @@ use std::collections::HashSet;
 
 use bailiwick_policy::ids::ResourceId;
 use bailiwick_policy::path;
-use serde::{Deserialize, Serialize};
 
 use self::document::Document;
 pub(super) use self::dropped::removals;
 pub(super) use self::existing::keep_existing_settings;
-pub(super) use self::notes::describe;
-pub use self::notes::{Note, NoteCode};
 pub use self::tree::{DOCUMENT_DEPTH_MAX, DOCUMENT_VALUES_MAX};
 use super::error::{RowError, RowErrorCode};
-use super::parse::{ParsedFile, Rows};
-use super::{ImportKind, Layout, Notes, OptionSyntax};
+use super::kind::ImportKind;
+use super::layout::Layout;
+pub use super::layout::openapi::Options;
+use super::notes::Notes;
+pub use super::notes::openapi::{Note, NoteCode};
+use super::parsed::{ParsedFile, Rows};
+use super::syntax::OptionSyntax;
 use crate::sniff::{Content, sniff};
 
 /// Maximum size of a document for `import openapi`.
@@ -47,23 +48,6 @@ pub const DOCUMENT_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// References can multiply the operations that it spells out.
 // limits.md: requests
 pub const OPERATIONS_MAX: usize = 50_000;
-
-/// How operations are mapped to endpoints.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Options {
-    /// Replaces the path of `servers`, or `basePath`.
-    pub base_path: Option<String>,
-    /// POST operations at or below these paths of the document get the level Read.
-    pub read_prefixes: Vec<String>,
-    /// Precedes the name of every resource.
-    pub resource_prefix: Option<String>,
-    /// Whether to open the operations that need no credentials, and close those that need some.
-    pub open_anonymous: bool,
-    /// Whether to remove the endpoints of this API that the document no longer has.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub prune: bool,
-}
 
 /// Parses a base path or a read prefix.
 pub fn parse_path(text: &str) -> Result<String, &'static str> {

@@ -2,7 +2,9 @@
 
 use std::collections::HashMap;
 
-use bailiwick_policy::command::{AllocationRow, Command, Field, GroupRef, PutMode, TillRow};
+use bailiwick_policy::command::{
+    AllocationRow, Command, Field, GroupRef, PutMode, StoreRow, TillRow,
+};
 use bailiwick_policy::ids::{OrgCode, StoreCode, TillCode};
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_policy::name::{abbreviate, fold};
@@ -10,15 +12,13 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::list::{Item, List};
 
 use super::allocations::find_group;
+use super::columns::{ACCESS_GROUP, TILLS};
 use super::error::{ImportError, RowError, RowErrorCode};
-use super::parse::{ParsedFile, Rows};
 use super::spelling::did_you_mean;
 use super::table::Table;
 use crate::backend::Reader;
 use crate::cell;
 
-pub(super) const GROUP: &str = "access_group";
-pub(super) const TILLS: &str = "tills";
 /// The most tills that a number stands for. A larger one is more likely a code.
 const COUNT_MAX: usize = 99;
 
@@ -30,17 +30,18 @@ pub(super) struct Opening {
     tills: Vec<TillCode>,
 }
 
-/// Whether a header is that of an export, whose access groups include inherited ones.
-pub(super) fn lists_inherited_groups(header: &[String]) -> bool {
-    header.iter().any(|name| name == "via")
-}
-
-/// Adds the access group and the tills of each row to a store file, with their errors.
-pub(super) fn read(table: &Table, file: &mut ParsedFile) {
-    let Rows::Stores(stores) = &file.rows else { return };
-    let (mut by_line, mut first_rows) = (HashMap::new(), HashMap::new());
+/// Reads the access group and the tills of the stores, which are on these lines. The result is
+/// empty if no store has either.
+pub(super) fn read(
+    table: &Table,
+    stores: &[StoreRow],
+    lines: &[u64],
+    errors: &mut Vec<RowError>,
+) -> Vec<Opening> {
+    let mut by_line = HashMap::new();
+    let mut first_rows = HashMap::new();
     for record in &table.records {
-        let cells @ [group, tills] = [GROUP, TILLS].map(|column| table.cell(record, column));
+        let cells @ [group, tills] = [ACCESS_GROUP, TILLS].map(|column| table.cell(record, column));
         let code = table.cell(record, "code");
         let (line, first) = *first_rows.entry(code).or_insert((record.line, cells));
         if !code.is_empty() && first != cells {
@@ -48,33 +49,28 @@ pub(super) fn read(table: &Table, file: &mut ParsedFile) {
                 "duplicate `{}`: line {line} has another access group or other tills",
                 abbreviate(code)
             );
-            file.errors.push(RowError::new(
-                record.line,
-                "code",
-                RowErrorCode::ConflictingRows,
-                message,
-            ));
+            errors.push(RowError::new(record.line, "code", RowErrorCode::ConflictingRows, message));
         }
         match parse_tills(tills) {
             Ok(tills) if group.is_empty() && tills.is_empty() => {}
             Ok(tills) => {
                 _ = by_line.insert(record.line, ((!group.is_empty()).then(|| group.into()), tills))
             }
-            Err(message) => file.errors.push(RowError::new(
-                record.line,
-                TILLS,
-                RowErrorCode::InvalidValue,
-                message,
-            )),
+            Err(message) => {
+                errors.push(RowError::new(record.line, TILLS, RowErrorCode::InvalidValue, message))
+            }
         }
     }
     if by_line.is_empty() {
-        return;
+        return Vec::new();
     }
-    for (store, line) in stores.iter().zip(&file.lines) {
+
+    let mut openings = Vec::new();
+    for (store, line) in stores.iter().zip(lines) {
         let (group, tills) = by_line.remove(line).unwrap_or_default();
-        file.openings.push(Opening { store: store.code.clone(), group, tills });
+        openings.push(Opening { store: store.code.clone(), group, tills });
     }
+    openings
 }
 
 /// Parses a number, which stands for `t1`, `t2` and so on, or a list of codes.
@@ -106,14 +102,17 @@ fn parse_tills(text: &str) -> Result<Vec<TillCode>, String> {
 pub(super) async fn check_groups(
     reader: &impl Reader,
     org: &OrgCode,
-    file: &mut ParsedFile,
+    openings: &[Opening],
+    lines: &[u64],
+    errors: &mut Vec<RowError>,
 ) -> Result<(), ImportError> {
-    if file.openings.iter().all(|opening| opening.group.is_none()) {
+    if openings.iter().all(|opening| opening.group.is_none()) {
         return Ok(());
     }
     if !reader.has_version_2().await? {
         let message = format!(
-            "{GROUP}: requires cluster version 2: import the stores first, and then their allocations"
+            "{ACCESS_GROUP}: requires cluster version 2: import the stores first, and then their \
+             allocations"
         );
         return Err(ImportError::InvalidOption { option: "map", message });
     }
@@ -124,7 +123,7 @@ pub(super) async fn check_groups(
             names.push(group.name.clone());
         }
     }
-    for (opening, line) in file.openings.iter().zip(&file.lines) {
+    for (opening, line) in openings.iter().zip(lines) {
         let Some(GroupRef(name)) =
             opening.group.as_ref().filter(|it| find_group(&groups, &it.0).is_none())
         else {
@@ -133,7 +132,7 @@ pub(super) async fn check_groups(
         let guess = did_you_mean(name, names.iter().map(|name| name.as_str()));
         let message = format!("no active access group is called `{}`{guess}", abbreviate(name));
         let code = RowErrorCode::Rejected(RejectionCode::GroupUnknown.as_str().to_owned());
-        file.errors.push(RowError::new(*line, GROUP, code, message));
+        errors.push(RowError::new(*line, ACCESS_GROUP, code, message));
     }
     Ok(())
 }

@@ -1,97 +1,21 @@
 //! Parses a whole file into rows, collecting every error and note (AG-40).
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
 
-use bailiwick_policy::command::{ConceptRow, EndpointRow, StoreRow, TillRow, ZoneRow};
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::labels::LabelEdits;
 use bailiwick_policy::name::abbreviate;
-use bailiwick_policy::object::Endpoint;
 
+use super::columns::{ACTIVE, Column, GROUPS, PLACES};
 use super::error::{RowError, RowErrorCode};
-use super::hours::StoreHours;
+use super::hours::{self, StoreHours};
+use super::kind::ImportKind;
+use super::layout::Layout;
 use super::notes::{DefaultNote, Notes};
-use super::openings::Opening;
+use super::parsed::{ParsedFile, Rows};
 use super::providers::{self, FOREIGN};
-use super::rows::users::{ACTIVE, GROUPS, PLACES, UserImport};
-use super::rows::{AllocationImport, Cells, Row};
-use super::table::{self, Column, Origin, Record, Table};
-use super::users::status;
-use super::{ImportKind, Layout, OptionSyntax, openapi};
-
-/// The rows of a file, one for each key.
-#[derive(Clone, Debug)]
-pub enum Rows {
-    Endpoints(Vec<EndpointRow>),
-    Zones(Vec<ZoneRow>),
-    Concepts(Vec<ConceptRow>),
-    Stores(Vec<StoreRow>),
-    Tills(Vec<TillRow>),
-    Allocations(Vec<AllocationImport>),
-    Users(Vec<UserImport>),
-}
-
-impl Rows {
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-
-    pub fn len(&self) -> usize {
-        match self {
-            Self::Endpoints(rows) => rows.len(),
-            Self::Zones(rows) => rows.len(),
-            Self::Concepts(rows) => rows.len(),
-            Self::Stores(rows) => rows.len(),
-            Self::Tills(rows) => rows.len(),
-            Self::Allocations(rows) => rows.len(),
-            Self::Users(rows) => rows.len(),
-        }
-    }
-}
-
-/// The result of reading a file.
-#[derive(Clone, Debug)]
-pub struct ParsedFile {
-    pub kind: ImportKind,
-    /// The valid rows. Of several with the same key, only the first.
-    pub rows: Rows,
-    /// The line of each row.
-    pub lines: Vec<u64>,
-    /// The labels of each row of a store file; empty if the file has none.
-    pub(super) labels: Vec<LabelEdits>,
-    /// The access group and the tills of each row of a store file; empty if it has neither.
-    pub(super) openings: Vec<Opening>,
-    pub(super) hours: StoreHours,
-    /// The operation of each row of an OpenAPI document, such as `GET /orders`.
-    pub operations: Vec<String>,
-    /// The endpoints that the import removes, because their document no longer has them.
-    pub(super) pruned: Vec<Arc<Endpoint>>,
-    /// Every key in a CSV file, including those of invalid rows.
-    pub keys: HashSet<String>,
-    /// The errors that were found without validating the rows against the state.
-    pub errors: Vec<RowError>,
-    pub notes: Notes,
-    /// The lines and columns of the cells that have their column's default.
-    pub(super) defaulted: HashSet<(u64, &'static str)>,
-    pub(super) syntax: OptionSyntax,
-    /// The sheet, if the file is a workbook.
-    pub(super) origin: Option<Origin>,
-}
-
-/// The columns that a kind of file can have.
-pub fn columns(kind: ImportKind) -> &'static [Column] {
-    match kind {
-        ImportKind::Endpoints => EndpointRow::COLUMNS,
-        ImportKind::Zones => ZoneRow::COLUMNS,
-        ImportKind::Concepts => ConceptRow::COLUMNS,
-        ImportKind::Stores => StoreRow::COLUMNS,
-        ImportKind::Tills => TillRow::COLUMNS,
-        ImportKind::Allocations => AllocationImport::COLUMNS,
-        ImportKind::Users => UserImport::COLUMNS,
-        ImportKind::OpenApi => &[],
-    }
-}
+use super::rows::{Cells, Row, status};
+use super::table::{self, Record, Table};
+use super::{labels, openapi, openings};
 
 /// Parses a file without consulting the state.
 pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> ParsedFile {
@@ -110,7 +34,7 @@ pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> ParsedFile {
 /// Sorts errors by line and column, and removes duplicates.
 pub fn sort_errors(errors: &mut Vec<RowError>, kind: ImportKind) {
     let index = |error: &RowError| {
-        columns(kind).iter().position(|c| c.name == error.column).unwrap_or(usize::MAX)
+        kind.columns().iter().position(|c| c.name == error.column).unwrap_or(usize::MAX)
     };
     errors.sort_by_key(|error| (error.line, index(error)));
     errors.dedup();
@@ -160,9 +84,12 @@ fn parse_as<R: Row>(
         syntax: layout.syntax,
         origin: table.origin.clone(),
     };
-    super::labels::read(&table, layout, &mut file);
-    super::openings::read(&table, &mut file);
-    super::hours::read(&table, &mut file);
+
+    labels::read(&table, layout, &mut file);
+    if let Rows::Stores(stores) = &file.rows {
+        file.openings = openings::read(&table, stores, &file.lines, &mut file.errors);
+        file.hours = hours::read(&table, stores, &file.lines, &mut file.errors);
+    }
     file
 }
 

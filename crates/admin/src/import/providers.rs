@@ -4,7 +4,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::rows::users::{ACTIVE, PLACES, SIGN_IN_NAME};
+use super::columns::{ACTIVE, PLACES, SIGN_IN_NAME};
 use super::spelling::have_same_letters;
 
 /// The system that wrote a list of users.

@@ -2,6 +2,7 @@
 //! record, not only the first.
 
 mod cells;
+pub mod status;
 pub mod users;
 
 use std::str::FromStr;
@@ -17,9 +18,11 @@ use bailiwick_policy::path;
 
 pub use self::cells::Cells;
 use self::cells::check_short;
+use super::columns::{
+    ALLOCATION_COLUMNS, Column, ENDPOINT_COLUMNS, STORE_COLUMNS, TILL_COLUMNS, TREE_COLUMNS,
+};
 use super::degrees;
 use super::notes::Notes;
-use super::table::Column;
 use crate::cell;
 use crate::parse::{parse_scopes, parse_switch};
 
@@ -59,14 +62,6 @@ pub trait Row: Sized + Clone {
     fn note(&self, _notes: &mut Notes) {}
 }
 
-const fn required(name: &'static str) -> Column {
-    Column::required(name)
-}
-
-const fn optional(name: &'static str) -> Column {
-    Column::optional(name)
-}
-
 fn differing_columns(pairs: impl IntoIterator<Item = (&'static str, bool)>) -> Vec<&'static str> {
     pairs.into_iter().filter(|(_, equal)| !equal).map(|(name, _)| name).collect()
 }
@@ -75,8 +70,7 @@ fn differing_columns(pairs: impl IntoIterator<Item = (&'static str, bool)>) -> V
 macro_rules! tree_row {
     ($row:ty, $code:ty) => {
         impl Row for $row {
-            const COLUMNS: &'static [Column] =
-                &[required("code"), required("name"), optional("parent")];
+            const COLUMNS: &'static [Column] = TREE_COLUMNS;
             const KEY: &'static [&'static str] = &["code"];
             const KEY_COLUMN: &'static str = "code";
 
@@ -104,21 +98,7 @@ tree_row!(ZoneRow, ZoneCode);
 tree_row!(ConceptRow, ConceptCode);
 
 impl Row for StoreRow {
-    const COLUMNS: &'static [Column] = &[
-        required("code"),
-        required("name"),
-        optional("external_ids"),
-        optional("zone"),
-        optional("concept"),
-        Column::numeric("latitude"),
-        Column::numeric("longitude"),
-        optional("time_zone"),
-        optional("language"),
-        optional("currency"),
-        Column { needs_mapping: true, ..optional(super::openings::GROUP) },
-        Column { needs_mapping: true, ..optional(super::openings::TILLS) },
-        optional(super::hours::COLUMN),
-    ];
+    const COLUMNS: &'static [Column] = STORE_COLUMNS;
     const KEY: &'static [&'static str] = &["code"];
     const KEY_COLUMN: &'static str = "code";
 
@@ -171,7 +151,7 @@ impl Row for StoreRow {
 }
 
 impl Row for TillRow {
-    const COLUMNS: &'static [Column] = &[required("store"), required("code"), optional("name")];
+    const COLUMNS: &'static [Column] = TILL_COLUMNS;
     const KEY: &'static [&'static str] = &["store", "code"];
     const KEY_COLUMN: &'static str = "code";
 
@@ -201,11 +181,7 @@ pub struct AllocationImport {
 }
 
 impl Row for AllocationImport {
-    const COLUMNS: &'static [Column] = &[
-        Column { alias: Some("code"), ..required("store") },
-        required("access_group"),
-        optional("via"),
-    ];
+    const COLUMNS: &'static [Column] = ALLOCATION_COLUMNS;
     const KEY: &'static [&'static str] = &["store"];
     const KEY_COLUMN: &'static str = "store";
 
@@ -247,19 +223,7 @@ fn false_if_blank(cell: &Field<bool>) -> Option<bool> {
 }
 
 impl Row for EndpointRow {
-    const COLUMNS: &'static [Column] = &[
-        required("method"),
-        required("path"),
-        optional("resource"),
-        optional("class"),
-        optional("level"),
-        optional("name"),
-        optional("scopes"),
-        optional("all_scopes"),
-        optional("permissions"),
-        optional("open"),
-        optional("instance"),
-    ];
+    const COLUMNS: &'static [Column] = ENDPOINT_COLUMNS;
     const KEY: &'static [&'static str] = &["method", "path"];
     const KEY_COLUMN: &'static str = "path";
 

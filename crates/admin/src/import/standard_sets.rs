@@ -15,7 +15,11 @@ use bailiwick_policy::object::Platform;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::platform::{Module, StandardSet};
 
-use super::{Column, ImportError, Layout, RowError, RowErrorCode, names, read_table};
+use super::columns::Column;
+use super::error::{ImportError, RowError, RowErrorCode};
+use super::layout::Layout;
+use super::names;
+use super::table::read_table;
 use crate::parse::id_text;
 
 /// The module for sub-modules that the file lists under no module.

@@ -4,9 +4,10 @@ use bailiwick_policy::labels::LABEL_PREFIX;
 
 use super::error::RowError;
 use super::header::Header;
-use super::spelling::{is_password, letters};
+use super::kind::ImportKind;
+use super::layout::Layout;
+use super::spelling::is_password;
 use super::table::{self, Table};
-use super::{ImportKind, Layout, openings};
 use crate::parse::ColumnMapping;
 
 /// What an import does with a column of a file.
@@ -112,51 +113,6 @@ fn uses(kind: ImportKind, header: &Header) -> Vec<(String, ColumnUse)> {
         (name.clone(), field.unwrap_or(if is_label { ColumnUse::Label } else { ColumnUse::Skip }))
     };
     header.names.iter().enumerate().map(column_use).collect()
-}
-
-/// The header that probably holds a field, although it has another name.
-pub(super) fn guess(kind: ImportKind, field: &str, header: &[String]) -> Option<usize> {
-    const STORE: &[&str] = &["store", "shop", "branch", "site", "location", ""];
-    const NUMBER: &[&str] = &["code", "no", "nr", "number", "id", ""];
-    const NAME: &[&str] = &["name"];
-    const ZONE: &[&str] = &["zone", "region", "area", "district"];
-    const TILL: &[&str] = &["till", "register", "lane", "terminal", ""];
-    let own = match kind {
-        ImportKind::Zones => &["zone", "region", "area", "district", ""],
-        ImportKind::Concepts => &["concept", "format", "brand", "banner", ""][..],
-        ImportKind::Tills => TILL,
-        ImportKind::Stores | ImportKind::Allocations => STORE,
-        ImportKind::Users | ImportKind::Endpoints | ImportKind::OpenApi => &[""],
-    };
-    let (nouns, endings): (&[&str], &[&str]) = match (field, kind) {
-        ("code", _) => (own, NUMBER),
-        ("name", _) => (own, NAME),
-        ("store", ImportKind::Tills) => (STORE.split_last()?.1, NUMBER),
-        ("store", _) => (STORE, NUMBER),
-        ("zone", _) => (ZONE, &["code", "id", ""]),
-        ("concept", _) => (&["concept", "format", "brand", "banner"], &["code", "id", ""]),
-        ("parent", _) => (&["parent"], &["code", "id", "zone", "region"]),
-        (openings::GROUP, ImportKind::Stores) if openings::lists_inherited_groups(header) => {
-            return None;
-        }
-        (openings::GROUP, _) => (&["access", ""], &["group"]),
-        (openings::TILLS, _) => (&["", "numberof"], &["tills", "registers", "lanes", "checkouts"]),
-        ("latitude", _) => (&[""], &["lat"]),
-        ("longitude", _) => (&[""], &["lon", "lng", "long"]),
-        ("time_zone", _) => (&[""], &["tz"]),
-        ("email", _) => (&["", "work"], &["email", "emailaddress", "mail"]),
-        ("firstName", _) => (&[""], &["givenname", "forename"]),
-        ("lastName", _) => (&[""], &["surname", "familyname"]),
-        ("path", _) => (&[""], &["url", "uri", "route", "endpoint"]),
-        ("method", _) => (&["http", ""], &["method", "verb"]),
-        _ => return None,
-    };
-    let names: Vec<String> = header.iter().map(|name| letters(name)).collect();
-    let candidates =
-        endings.iter().flat_map(|ending| nouns.iter().map(move |noun| format!("{noun}{ending}")));
-    candidates
-        .filter(|it| !it.is_empty())
-        .find_map(|wanted| names.iter().position(|name| *name == wanted))
 }
 
 #[cfg(test)]

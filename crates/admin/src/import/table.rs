@@ -10,50 +10,13 @@ use csv::StringRecord;
 
 use self::search::Candidate;
 pub(super) use self::sheets::Origin;
-use super::error::{RowError, RowErrorCode};
+use super::columns::Column;
+use super::error::{ImportError, RowError, RowErrorCode};
 use super::header::Header;
+use super::layout::Layout;
 use super::spelling::is_password;
-use super::{Layout, limits, workbook};
+use super::{limits, workbook};
 use crate::cell::{self, DamagedCell};
-
-/// A column that Bailiwick reads.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Column {
-    pub name: &'static str,
-    pub required: bool,
-    /// A column whose presence makes this one optional.
-    pub alternative: Option<&'static str>,
-    /// Another name that the header may use.
-    pub alias: Option<&'static str>,
-    /// Whether its cells are numbers or dates, which a spreadsheet may reformat without harm.
-    pub numeric: bool,
-    /// Whether it is read only if it is mapped. Released versions ignore a header of this name.
-    pub needs_mapping: bool,
-}
-
-impl Column {
-    /// A column that every file must have.
-    pub const fn required(name: &'static str) -> Self {
-        Self {
-            name,
-            required: true,
-            alternative: None,
-            alias: None,
-            numeric: false,
-            needs_mapping: false,
-        }
-    }
-
-    /// A column that a file may omit.
-    pub const fn optional(name: &'static str) -> Self {
-        Self { required: false, ..Self::required(name) }
-    }
-
-    /// An optional column of numbers or dates.
-    pub const fn numeric(name: &'static str) -> Self {
-        Self { numeric: true, ..Self::optional(name) }
-    }
-}
 
 /// A row of the file.
 #[derive(Clone, Debug)]
@@ -238,6 +201,21 @@ impl Table {
         }
         self.records.push(Record { line, cells, damaged, failed_formulas: Vec::new() });
     }
+}
+
+/// Reads a table without interpreting its cells. Fails on an invalid header or a damaged cell.
+/// `noun` is the plural for the file's rows.
+pub fn read_table(
+    bytes: &[u8],
+    columns: &'static [Column],
+    noun: &'static str,
+    layout: &Layout,
+) -> Result<Table, ImportError> {
+    layout.check(columns, noun)?;
+    let table = read(bytes, columns, layout).map_err(ImportError::InvalidRows)?;
+    let errors: Vec<RowError> =
+        table.records.iter().flat_map(|record| table.damaged_cells(record)).collect();
+    if errors.is_empty() { Ok(table) } else { Err(ImportError::InvalidRows(table.locate(errors))) }
 }
 
 /// Reads a CSV file or a workbook, whichever the content is.

@@ -7,7 +7,7 @@ use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 use super::error::{RowError, RowErrorCode};
-use super::layout::OptionSyntax;
+use super::syntax::OptionSyntax;
 
 /// Decodes a file by its byte order mark, else in the given encoding, else as UTF-8. The encoding
 /// is never guessed, since a wrong guess would alter names; the error suggests the likely one.

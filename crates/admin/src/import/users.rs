@@ -25,7 +25,7 @@ pub(super) use self::groups::membership_commands;
 use super::error::{RowError, RowErrorCode};
 use super::layout::Layout;
 use super::notes::{Notes, UserNote};
-use super::parse::{ParsedFile, Rows};
+use super::parsed::{ParsedFile, Rows};
 use super::rows::users::UserImport;
 use crate::backend::{CallError, Reader};
 

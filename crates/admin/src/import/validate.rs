@@ -8,10 +8,11 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::{RowFault, encode_command};
 
 use super::batch::{Batch, row_batches};
+use super::columns::PLACES;
 use super::error::{ImportError, RowError, RowErrorCode};
 use super::near_misses::NearMisses;
-use super::parse::{ParsedFile, Rows, sort_errors};
-use super::rows::users::PLACES;
+use super::parse::sort_errors;
+use super::parsed::{ParsedFile, Rows};
 use crate::backend::Reader;
 
 /// Maximum size of the rows in one validation request: a message holds 8 MiB.

@@ -2,9 +2,11 @@
 
 use bailiwick_policy::name::abbreviate;
 
+use super::columns::Column;
 use super::error::{RowError, RowErrorCode};
 use super::header::Header;
-use super::{Column, ImportKind, Layout};
+use super::kind::ImportKind;
+use super::layout::Layout;
 use crate::locale::Setting;
 use crate::sniff::{Content, sniff};
 

@@ -7,9 +7,12 @@ use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::selector::FIELD_KEYS;
 
 use crate::import::header::Header;
+use crate::import::kind::ImportKind;
+use crate::import::layout::Layout;
+use crate::import::notes::Notes;
 use crate::import::spelling::{did_you_mean, have_same_letters, is_password, letters};
+use crate::import::syntax::OptionSyntax;
 use crate::import::table::Table;
-use crate::import::{ImportKind, Layout, Notes, OptionSyntax};
 
 /// The columns of a store export that describe the store's state, which no label should copy.
 const STATE_COLUMNS: [&str; 5] = ["active", "access_group", "via", "observing", "break_glass"];

@@ -5,10 +5,9 @@ use bailiwick_policy::limits::{IMPORT_ROWS_MAX, SCHEDULE_BYTES_MAX};
 use bailiwick_policy::version::ClusterVersion;
 use futures::executor::block_on;
 
-use super::LabelOptions;
 use crate::backend::Reader;
 use crate::export::{ExportKind, ExportTable};
-use crate::import::{self, ImportKind, Layout};
+use crate::import::{self, ImportKind, LabelOptions, Layout};
 use crate::testing::{TestBackend, acme};
 
 const FILE: &str = "code,name,Postal Code,Franchisee,Password\n\

@@ -9,14 +9,14 @@ use bailiwick_policy::name::{Name, abbreviate};
 use bailiwick_policy::path;
 
 use super::document::{Document, Object, RefError};
-use super::notes::{Note, NoteCode, Remarks};
 use super::security::{self, Security};
 use super::servers::{self, BasePath};
 use super::shape::is_method;
 use super::tree::{Node, TOO_COMPLEX, TREE_BYTES_MAX};
 use super::{OPERATIONS_MAX, Options, Problem, template};
 use crate::import::error::RowErrorCode;
-use crate::import::parse::{ParsedFile, Rows};
+use crate::import::notes::openapi::{Note, NoteCode, Remarks};
+use crate::import::parsed::{ParsedFile, Rows};
 use crate::import::rows::Row;
 
 /// The fields of a path item, other than its operations.

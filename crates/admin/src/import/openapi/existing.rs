@@ -13,11 +13,11 @@ use bailiwick_policy::object::Endpoint;
 use bailiwick_policy::path;
 use bailiwick_policy::report::list::{Item, List};
 
-use super::notes::{Note, NoteCode, Remarks};
 use super::security::describe_scopes;
 use super::{Options, dropped};
 use crate::backend::{CallError, Reader};
-use crate::import::parse::{ParsedFile, Rows};
+use crate::import::notes::openapi::{Note, NoteCode, Remarks};
+use crate::import::parsed::{ParsedFile, Rows};
 
 /// Keeps the resources and names of existing endpoints, and notes how the rest is affected.
 /// Does nothing for a file that is not an OpenAPI document.

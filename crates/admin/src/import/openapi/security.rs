@@ -12,8 +12,8 @@ use bailiwick_policy::name::abbreviate;
 
 use super::Problem;
 use super::document::Document;
-use super::notes::{NoteCode, Remarks};
 use super::tree::Node;
+use crate::import::notes::openapi::{NoteCode, Remarks};
 
 /// What the document requires for an operation.
 #[derive(Clone, Debug, Default)]

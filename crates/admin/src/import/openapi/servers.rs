@@ -5,7 +5,7 @@ use bailiwick_policy::name::abbreviate;
 
 use super::Problem;
 use super::tree::Node;
-use crate::import::OptionSyntax;
+use crate::import::syntax::OptionSyntax;
 
 /// A base path, which is empty or starts with a slash, and does not end with one.
 #[derive(Clone, Debug, Default)]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::path::{self, Part, Template};
 
-use super::notes::{NoteCode, Remarks};
+use crate::import::notes::openapi::{NoteCode, Remarks};
 
 /// Joins the base path and the path. `multi_segment` names the parameters whose values may contain
 /// slashes.

@@ -207,7 +207,7 @@ proptest! {
     #[test]
     fn random_cells_are_parsed_or_reported(cells in proptest::collection::vec("[ -~é,\"\\n]{0,12}", 0..40), kind in 0usize..7) {
         let kind = ImportKind::ALL.get(kind).copied().unwrap_or(ImportKind::Stores);
-        let header: Vec<&str> = columns(kind).iter().map(|c| c.name).collect();
+        let header: Vec<&str> = kind.columns().iter().map(|c| c.name).collect();
         let mut text = header.join(",");
         for (at, cell) in cells.iter().enumerate() {
             text.push(if at % header.len() == 0 { '\n' } else { ',' });

@@ -8,7 +8,10 @@ use bailiwick_policy::command::Field;
 use bailiwick_policy::limits::NAME_CHARS_MAX;
 use bailiwick_policy::name::{Name, abbreviate, check_text};
 
-use crate::import::{Layout, Record, RowError, RowErrorCode, Table, names};
+use crate::import::error::{RowError, RowErrorCode};
+use crate::import::layout::Layout;
+use crate::import::names;
+use crate::import::table::{Record, Table};
 
 /// The cells of one record, with the errors found so far.
 pub struct Cells<'a> {

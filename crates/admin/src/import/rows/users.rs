@@ -10,20 +10,14 @@ use bailiwick_policy::object::{Designation, Profile, UserType};
 use bailiwick_policy::place::{Bounds, Place};
 use sha2::{Digest, Sha256};
 
-use super::{Cells, Row, differing_columns, optional, required};
+use super::status::{self, Status, StatusChange};
+use super::{Cells, Row, differing_columns};
 use crate::cell;
-use crate::import::users::status::{self, Status, StatusChange};
-use crate::import::{Column, RowErrorCode};
+use crate::import::columns::{
+    ACTIVE, Column, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME, START_DATE, USER_COLUMNS,
+};
+use crate::import::error::RowErrorCode;
 use crate::parse::{ParseError, parse_audience, parse_designation, parse_places};
-
-pub const PLACES: &str = "accessibleEntities";
-pub const GROUPS: &str = "groupName";
-pub const ACTIVE: &str = "active";
-pub const EXTERNAL_ID: &str = "externalId";
-pub const START_DATE: &str = "startDate";
-pub const END_DATE: &str = "endDate";
-/// A column of providers only. It is the user's address if the row has no other.
-pub const SIGN_IN_NAME: &str = "sign-in name";
 
 /// The columns for the parts of a name and for the mobile number, in the order of `Profile`.
 pub const PROFILE_COLUMNS: [&str; 5] = ["title", "firstName", "middleName", "lastName", "mobile"];
@@ -34,11 +28,6 @@ const DEFAULTS_OF_NEW_USERS: [&str; 4] = [PLACES, "userType", "userRole", "audie
 
 /// Separate the user groups of a user.
 pub const GROUP_SEPARATORS: &[char] = &[';', '|'];
-
-/// Whether these are the columns of a user import.
-pub fn is_user_file(columns: &[Column]) -> bool {
-    columns == UserImport::COLUMNS
-}
 
 /// One user of an import.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -149,25 +138,7 @@ pub fn numbered_id(email: &str, number: usize) -> Option<UserId> {
 }
 
 impl Row for UserImport {
-    const COLUMNS: &'static [Column] = &[
-        Column { alternative: Some("id"), ..required("email") },
-        optional("id"),
-        optional("name"),
-        optional("userRole"),
-        optional(GROUPS),
-        optional("title"),
-        optional("firstName"),
-        optional("middleName"),
-        optional("lastName"),
-        optional("mobile"),
-        optional(PLACES),
-        optional("userType"),
-        optional("audience"),
-        optional(ACTIVE),
-        optional(EXTERNAL_ID),
-        Column { needs_mapping: true, ..Column::numeric(START_DATE) },
-        Column { needs_mapping: true, ..Column::numeric(END_DATE) },
-    ];
+    const COLUMNS: &'static [Column] = USER_COLUMNS;
     const KEY: &'static [&'static str] = &["email"];
     const KEY_COLUMN: &'static str = "email";
 

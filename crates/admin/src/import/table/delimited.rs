@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use csv::{ReaderBuilder, StringRecord};
 
+use super::Table;
 use super::search::HeaderSearch;
-use super::{Column, Table};
 use crate::cell::{self, DamagedCell};
+use crate::import::columns::Column;
 use crate::import::error::{RowError, RowErrorCode};
+use crate::import::layout::Layout;
 use crate::import::limits::{self, COLUMNS_MAX, ROW_BYTES_MAX};
 use crate::import::text::{self, LineCounter};
-use crate::import::{Layout, wrong_file};
+use crate::import::wrong_file;
 
 /// The delimiters to try if neither the caller nor the file specifies one.
 const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];

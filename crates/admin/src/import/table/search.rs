@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 
 use csv::StringRecord;
 
-use super::Column;
-use crate::import::Layout;
+use crate::import::columns::Column;
 use crate::import::header::Header;
+use crate::import::layout::Layout;
 use crate::import::limits::{COLUMNS_MAX, ROW_BYTES_MAX};
 
 /// How many rows are searched, since reports often have a title above the header.

@@ -4,13 +4,15 @@ use bailiwick_policy::impact::counted;
 use bailiwick_policy::name::{abbreviate, fold};
 use csv::StringRecord;
 
+use super::Table;
 use super::search::{Candidate, HeaderSearch};
-use super::{Column, Table};
 use crate::cell::{self, Damage, DamagedCell};
+use crate::import::columns::Column;
 use crate::import::error::{RowError, RowErrorCode};
+use crate::import::layout::Layout;
 use crate::import::limits::{self, ROW_BYTES_MAX};
 use crate::import::workbook::{self, Budget, Cell, CellType, Sheet, WorkbookError, cell_name};
-use crate::import::{Layout, wrong_file};
+use crate::import::wrong_file;
 
 /// The columns that identify an object. A date in one of them is a code, such as `10-12`, that the
 /// spreadsheet has converted.

@@ -8,8 +8,9 @@ use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::{Existing, Findings};
+use crate::import::columns::EXTERNAL_ID;
 use crate::import::notes::UserNote;
-use crate::import::rows::users::{EXTERNAL_ID, UserImport};
+use crate::import::rows::users::UserImport;
 
 /// Reports external IDs that would identify two users, and drops those that change nothing.
 pub(super) fn compare(rows: &mut [UserImport], existing: &Existing, findings: &mut Findings<'_>) {

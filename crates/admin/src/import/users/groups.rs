@@ -17,9 +17,10 @@ use super::linked::DIRECTORY_OWNED;
 use super::periods::{self, Membership};
 use super::{Existing, Findings};
 use crate::cell;
-use crate::import::layout::OptionSyntax;
-use crate::import::rows::users::{GROUP_SEPARATORS, GROUPS, UserImport};
+use crate::import::columns::GROUPS;
+use crate::import::rows::users::{GROUP_SEPARATORS, UserImport};
 use crate::import::spelling::closest;
+use crate::import::syntax::OptionSyntax;
 
 /// Separate groups if [`GROUP_SEPARATORS`] alone do not give known ones.
 const ALL_SEPARATORS: &[char] = &[';', '|', ',', '\n'];

@@ -5,7 +5,8 @@ use bailiwick_policy::directory::Link;
 use bailiwick_policy::object::Profile;
 
 use super::{Existing, Findings};
-use crate::import::rows::users::{ACTIVE, PROFILE_COLUMNS, UserImport};
+use crate::import::columns::ACTIVE;
+use crate::import::rows::users::{PROFILE_COLUMNS, UserImport};
 
 pub(super) const DIRECTORY_OWNED: &str = "directory_owned";
 

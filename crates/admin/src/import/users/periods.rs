@@ -6,10 +6,11 @@ use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::place::Bounds;
 
 use super::Findings;
+use crate::import::columns::{END_DATE, START_DATE};
 use crate::import::dates::{DateOrder, DateParser};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::notes::UserNote;
-use crate::import::rows::users::{END_DATE, START_DATE, UserImport};
+use crate::import::rows::users::UserImport;
 
 /// Sets the period of each row that names a group.
 pub(super) fn resolve(rows: &mut [UserImport], now: Tick, findings: &mut Findings<'_>) {

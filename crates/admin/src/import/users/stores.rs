@@ -10,9 +10,10 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::Item;
 
 use super::Findings;
+use crate::import::columns::PLACES;
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::near_misses::simplified;
-use crate::import::rows::users::{PLACES, UserImport};
+use crate::import::rows::users::UserImport;
 use crate::import::spelling::closest;
 
 /// How many errors get a suggestion, for which every store is compared.

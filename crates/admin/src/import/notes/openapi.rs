@@ -93,7 +93,7 @@ impl NoteCode {
 }
 
 /// Formats notes as text, grouped by code.
-pub fn describe(notes: &[Note]) -> Vec<String> {
+pub(super) fn describe(notes: &[Note]) -> Vec<String> {
     let mut groups: BTreeMap<NoteCode, Vec<&Note>> = BTreeMap::new();
     for note in notes {
         groups.entry(note.code).or_default().push(note);
@@ -115,4 +115,4 @@ pub fn describe(notes: &[Note]) -> Vec<String> {
 }
 
 /// The codes and details of the notes on one place.
-pub(super) type Remarks = Vec<(NoteCode, String)>;
+pub type Remarks = Vec<(NoteCode, String)>;
