@@ -1,0 +1,66 @@
+//! Converts a table or an OpenAPI document to rows, compares them with the organisation, and turns
+//! them into batches of commands.
+
+mod allocations;
+pub(super) mod batch;
+pub mod degrees;
+pub(crate) mod hours;
+mod labels;
+mod locales;
+mod names;
+mod near_misses;
+pub(super) mod notes;
+pub mod openapi;
+mod openings;
+pub(super) mod parse;
+pub(super) mod parsed;
+pub(super) mod rows;
+pub mod standard_sets;
+mod users;
+pub(super) mod validate;
+
+use bailiwick_policy::ids::OrgCode;
+
+use self::parsed::{ParsedFile, Rows};
+use super::error::ImportError;
+use super::recognising::kind::ImportKind;
+use super::recognising::layout::Layout;
+use crate::backend::Reader;
+
+/// Parses a file, orders its rows, and matches them with the organisation's users and groups.
+/// Errors in the file's content are collected for [`validate::validate`] to return.
+pub async fn read(
+    reader: &impl Reader,
+    org: &OrgCode,
+    kind: ImportKind,
+    bytes: &[u8],
+    layout: &Layout,
+) -> Result<ParsedFile, ImportError> {
+    layout.check(kind.columns(), kind.name())?;
+    layout.labels.check(kind)?;
+    let mut file = parse::parse(kind, bytes, layout);
+    batch::sort_parents_first(&mut file.rows, &mut file.lines);
+    openapi::keep_existing_settings(reader, org, &mut file, &layout.openapi).await?;
+    labels::fall_back(reader, &mut file, layout).await?;
+    openings::check_groups(reader, org, &file.openings, &file.lines, &mut file.errors).await?;
+    file.hours.compare(reader, org).await?;
+    locales::normalize(reader, org, &mut file).await?;
+    users::resolve(reader, org, &mut file, layout).await?;
+    let errors = match &mut file.rows {
+        Rows::Allocations(rows) => {
+            allocations::check_inherited(reader, org, rows, &file.lines).await?
+        }
+        Rows::Endpoints(_)
+        | Rows::Zones(_)
+        | Rows::Concepts(_)
+        | Rows::Stores(_)
+        | Rows::Tills(_)
+        | Rows::Users(_) => Vec::new(),
+    };
+    file.errors.extend(errors);
+    for default in &mut file.notes.defaults {
+        let uses = file.defaulted.iter().filter(|(_, column)| *column == default.column);
+        default.rows = uses.count() as u64;
+    }
+    Ok(file)
+}

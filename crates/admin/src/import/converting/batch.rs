@@ -1,0 +1,259 @@
+//! Splits rows into batches of at most 2,000 rows and 1 MiB. The same rows always give the same
+//! batches.
+
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
+
+use bailiwick_policy::codec::Compound;
+use bailiwick_policy::command::{Command, Field, PutMode};
+use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::limits::{IMPORT_ROWS_MAX, SCHEDULE_BYTES_MAX};
+use bailiwick_policy::stored::AttachmentEdit;
+use bailiwick_rpc::api::encode_command;
+
+use super::parsed::{ParsedFile, Rows};
+use super::users::{self, status};
+use super::{openapi, openings};
+use crate::import::error::ImportError;
+use crate::submit::BATCH_BYTES_MAX;
+
+/// One atomic part of an import.
+#[derive(Clone, Debug)]
+pub struct Batch {
+    pub command: Command,
+    /// The indexes of its rows.
+    pub rows: Range<usize>,
+}
+
+impl ParsedFile {
+    /// The batches that import the file, in order. A store, its labels and its access group are in
+    /// the same one.
+    pub fn batches(&self, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
+        let end = self.rows.len();
+        let last = openapi::removals(&self.pruned, org)
+            .into_iter()
+            .chain(self.hours.commands(org))
+            .chain(openings::till_commands(&self.openings, org));
+        let last = last.map(|command| Batch { command, rows: end..end });
+        let (Rows::Stores(rows), false) =
+            (&self.rows, self.labels.is_empty() && self.openings.is_empty())
+        else {
+            return Ok(batches(&self.rows, org)?.into_iter().chain(last).collect());
+        };
+        let command = |range: Range<usize>| {
+            let labelled = rows.iter().zip(&self.labels).skip(range.start).take(range.len());
+            let attachments = labelled
+                .map(|(row, edits)| AttachmentEdit::Labels {
+                    target: ObjectId::Store(org.clone(), row.code.clone()),
+                    edits: edits.clone(),
+                })
+                .collect();
+            let allocation =
+                openings::allocation(self.openings.get(range.clone()).unwrap_or_default(), org);
+            let commands = [self.rows.command(org, range)].into_iter().chain(allocation).collect();
+            Compound { org: org.clone(), commands, attachments }.into_command()
+        };
+        // A batch can then be scheduled, although its JSON form escapes every quote.
+        Ok(split(rows.len(), SCHEDULE_BYTES_MAX / 2, &command)?.into_iter().chain(last).collect())
+    }
+}
+
+/// Returns the batches in order. Fails only if a single row is too large.
+pub fn batches(rows: &Rows, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
+    let Rows::Users(users) = rows else { return row_batches(rows, org) };
+    let command =
+        |range: Range<usize>| users::batch_command(users.get(range).unwrap_or_default(), org);
+    let without_rows = |commands: Vec<Command>, at: usize| {
+        commands.into_iter().map(move |command| Batch { command, rows: at..at })
+    };
+    // Leavers lose their access before a row can extend it, and users exist before they join
+    // groups.
+    Ok(without_rows(status::separate_commands(users, org, false), 0)
+        .chain(split(users.len(), BATCH_BYTES_MAX, &command)?)
+        .chain(without_rows(status::separate_commands(users, org, true), users.len()))
+        .chain(without_rows(users::membership_commands(users, org), users.len()))
+        .collect())
+}
+
+/// Like [`batches`], with only the commands whose rows can be validated.
+pub(super) fn row_batches(rows: &Rows, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
+    split(rows.len(), BATCH_BYTES_MAX, &|range| rows.command(org, range))
+}
+
+/// Splits a number of rows into batches, given the command for a range of them.
+pub(super) fn split(
+    count: usize,
+    bytes_max: usize,
+    command_for: &dyn Fn(Range<usize>) -> Command,
+) -> Result<Vec<Batch>, ImportError> {
+    let mut batches = Vec::new();
+    for start in (0..count).step_by(IMPORT_ROWS_MAX) {
+        push_batches(
+            command_for,
+            start..count.min(start + IMPORT_ROWS_MAX),
+            bytes_max,
+            &mut batches,
+        )?;
+    }
+    Ok(batches)
+}
+
+/// Halves a range until each encoded command has at most `bytes_max` bytes.
+fn push_batches(
+    command_for: &dyn Fn(Range<usize>) -> Command,
+    range: Range<usize>,
+    bytes_max: usize,
+    batches: &mut Vec<Batch>,
+) -> Result<(), ImportError> {
+    let command = command_for(range.clone());
+    let bytes = encode_command(&command).map_err(ImportError::Encode)?.len();
+    if bytes <= bytes_max {
+        batches.push(Batch { command, rows: range });
+        return Ok(());
+    }
+    let middle = range.start + range.len() / 2;
+    if middle == range.start {
+        return Err(ImportError::RowTooLarge(range.start + 1));
+    }
+    push_batches(command_for, range.start..middle, bytes_max, batches)?;
+    push_batches(command_for, middle..range.end, bytes_max, batches)
+}
+
+impl Rows {
+    /// The command that imports a range of rows.
+    pub(super) fn command(&self, org: &OrgCode, range: Range<usize>) -> Command {
+        fn slice<T: Clone>(rows: &[T], range: Range<usize>) -> Vec<T> {
+            rows.get(range).unwrap_or_default().to_vec()
+        }
+        let (org, mode) = (org.clone(), PutMode::Import);
+        match self {
+            Self::Endpoints(rows) => Command::PutEndpoints { org, mode, rows: slice(rows, range) },
+            Self::Zones(rows) => Command::PutZones { org, mode, rows: slice(rows, range) },
+            Self::Concepts(rows) => Command::PutConcepts { org, mode, rows: slice(rows, range) },
+            Self::Stores(rows) => Command::PutStores { org, mode, rows: slice(rows, range) },
+            Self::Tills(rows) => Command::PutTills { org, mode, rows: slice(rows, range) },
+            Self::Allocations(rows) => Command::PutAllocations {
+                org,
+                rows: slice(rows, range).into_iter().map(|store| store.row).collect(),
+            },
+            Self::Users(rows) => users::put_command(rows.get(range).unwrap_or_default(), &org),
+        }
+    }
+
+    /// The parent that a row names, if it names one.
+    pub(super) fn parent(&self, row: usize) -> Option<&str> {
+        match self {
+            Self::Zones(rows) => rows.get(row).and_then(|r| r.parent.value()).map(|p| p.as_str()),
+            Self::Concepts(rows) => {
+                rows.get(row).and_then(|r| r.parent.value()).map(|p| p.as_str())
+            }
+            Self::Endpoints(_)
+            | Self::Stores(_)
+            | Self::Tills(_)
+            | Self::Allocations(_)
+            | Self::Users(_) => None,
+        }
+    }
+}
+
+/// Sorts zones or concepts, and their lines, so that each follows its parent: a batch must not
+/// refer to one that a later batch creates.
+pub fn sort_parents_first(rows: &mut Rows, lines: &mut [u64]) {
+    match rows {
+        Rows::Zones(rows) => {
+            sort_by_ancestry(rows, lines, |r| r.code.to_string(), |r| field_text(&r.parent))
+        }
+        Rows::Concepts(rows) => {
+            sort_by_ancestry(rows, lines, |r| r.code.to_string(), |r| field_text(&r.parent))
+        }
+        Rows::Endpoints(_)
+        | Rows::Stores(_)
+        | Rows::Tills(_)
+        | Rows::Allocations(_)
+        | Rows::Users(_) => {}
+    }
+}
+
+fn field_text<T: ToString>(field_text: &Field<T>) -> Option<String> {
+    field_text.value().map(ToString::to_string)
+}
+
+fn sort_by_ancestry<R: Clone>(
+    rows: &mut [R],
+    lines: &mut [u64],
+    key: fn(&R) -> String,
+    parent: fn(&R) -> Option<String>,
+) {
+    let indexes: HashMap<String, usize> =
+        rows.iter().enumerate().map(|(at, row)| (key(row), at)).collect();
+    let (mut placed, mut sequence) = (HashSet::new(), Vec::with_capacity(rows.len()));
+    for start in 0..rows.len() {
+        // Walk up to an ancestor that is already placed. Cycles are left for validation.
+        let (mut chain, mut at) = (Vec::new(), Some(start));
+        while let Some(index) = at.filter(|at| placed.insert(*at)) {
+            chain.push(index);
+            at = rows.get(index).and_then(parent).and_then(|p| indexes.get(&p).copied());
+        }
+        sequence.extend(chain.into_iter().rev());
+    }
+    let old: Vec<(R, u64)> = rows.iter().cloned().zip(lines.iter().copied()).collect();
+    for (to, from) in sequence.into_iter().enumerate() {
+        if let (Some((row, line)), Some(slot), Some(number)) =
+            (old.get(from), rows.get_mut(to), lines.get_mut(to))
+        {
+            *slot = row.clone();
+            *number = *line;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::parse::parse;
+    use super::*;
+    use crate::import::{ImportKind, Layout};
+
+    fn rows(kind: ImportKind, text: &str) -> (Rows, Vec<u64>) {
+        let parsed = parse(kind, text.as_bytes(), &Layout::default());
+        assert_eq!(parsed.errors, []);
+        (parsed.rows, parsed.lines)
+    }
+
+    fn org() -> OrgCode {
+        "acme".parse().expect("a code")
+    }
+
+    #[test]
+    fn batches_are_bounded_by_rows_and_by_bytes() {
+        let short: String = (0..4_640).map(|n| format!("s{n},Store {n}\n")).collect();
+        let (short, _) = rows(ImportKind::Stores, &format!("code,name\n{short}"));
+        let sizes: Vec<usize> =
+            batches(&short, &org()).expect("fits").iter().map(|b| b.rows.len()).collect();
+        assert_eq!(sizes, [2_000, 2_000, 640]);
+
+        let ids = vec!["x".repeat(100); 10].join(";");
+        let long: String = (0..2_000).map(|n| format!("s{n},Store {n},{ids}\n")).collect();
+        let (long, _) = rows(ImportKind::Stores, &format!("code,name,external_ids\n{long}"));
+        let parts = batches(&long, &org()).expect("fits");
+        assert!(parts.len() > 1);
+        for part in &parts {
+            assert!(
+                encode_command(&part.command).is_ok_and(|bytes| bytes.len() <= BATCH_BYTES_MAX)
+            );
+        }
+        assert_eq!(parts.iter().map(|b| b.rows.len()).sum::<usize>(), 2_000);
+    }
+
+    #[test]
+    fn ag_37_a_zone_follows_its_parent() {
+        let (mut zones, mut lines) =
+            rows(ImportKind::Zones, "code,name,parent\na1,A1,a\nb,B,\na11,A11,a1\na,A,\n");
+        sort_parents_first(&mut zones, &mut lines);
+        assert_eq!(lines, [5, 2, 3, 4]);
+        // A cycle is left for the cluster to refuse.
+        let (mut cycle, mut lines) = rows(ImportKind::Zones, "code,name,parent\nx,X,y\ny,Y,x\n");
+        sort_parents_first(&mut cycle, &mut lines);
+        lines.sort_unstable();
+        assert_eq!((cycle.len(), lines), (2, vec![2, 3]));
+    }
+}

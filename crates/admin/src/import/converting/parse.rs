@@ -1,0 +1,263 @@
+//! Parses a whole file into rows, collecting every error and note (AG-40).
+
+use std::collections::{HashMap, HashSet};
+
+use bailiwick_policy::impact::counted;
+use bailiwick_policy::name::abbreviate;
+
+use super::hours::{self, StoreHours};
+use super::notes::{DefaultNote, Notes};
+use super::parsed::{ParsedFile, Rows};
+use super::rows::{Cells, Row, status};
+use super::{labels, openapi, openings};
+use crate::import::error::{RowError, RowErrorCode};
+use crate::import::reading::table::{self, Record, Table};
+use crate::import::recognising::columns::{ACTIVE, Column, GROUPS, PLACES};
+use crate::import::recognising::kind::ImportKind;
+use crate::import::recognising::layout::Layout;
+use crate::import::recognising::providers::{self, FOREIGN};
+
+/// Parses a file without consulting the state.
+pub fn parse(kind: ImportKind, bytes: &[u8], layout: &Layout) -> ParsedFile {
+    match kind {
+        ImportKind::Endpoints => parse_as(kind, bytes, layout, Rows::Endpoints),
+        ImportKind::Zones => parse_as(kind, bytes, layout, Rows::Zones),
+        ImportKind::Concepts => parse_as(kind, bytes, layout, Rows::Concepts),
+        ImportKind::Stores => parse_as(kind, bytes, layout, Rows::Stores),
+        ImportKind::Tills => parse_as(kind, bytes, layout, Rows::Tills),
+        ImportKind::Allocations => parse_as(kind, bytes, layout, Rows::Allocations),
+        ImportKind::Users => parse_as(kind, bytes, layout, Rows::Users),
+        ImportKind::OpenApi => openapi::parse(bytes, layout),
+    }
+}
+
+/// Sorts errors by line and column, and removes duplicates.
+pub fn sort_errors(errors: &mut Vec<RowError>, kind: ImportKind) {
+    let index = |error: &RowError| {
+        kind.columns().iter().position(|c| c.name == error.column).unwrap_or(usize::MAX)
+    };
+    errors.sort_by_key(|error| (error.line, index(error)));
+    errors.dedup();
+}
+
+fn parse_as<R: Row>(
+    kind: ImportKind,
+    bytes: &[u8],
+    layout: &Layout,
+    wrap: fn(Vec<R>) -> Rows,
+) -> ParsedFile {
+    let (table, errors) = match table::read(bytes, R::COLUMNS, layout) {
+        Ok(table) => (table, Vec::new()),
+        Err(errors) => (Table::default(), errors),
+    };
+    let mut collector = Collector::new(errors);
+    note_header(&mut collector.notes, &table, R::COLUMNS, layout);
+    let mut defaulted = HashSet::new();
+    for record in &table.records {
+        if is_example(&table, record) {
+            let note = format!("line {}: skipped the template's example", record.line);
+            collector.notes.assumed.push(note);
+            continue;
+        }
+        let columns = table.defaults.iter().map(|(column, _)| *column);
+        let blank = columns.filter(|column| table.default_for(record, column).is_some());
+        defaulted.extend(blank.map(|column| (record.line, column)));
+        collector.add(&table, record, layout);
+    }
+    collector.notes.keys = collector.rows.len() as u64;
+    (collector.notes.lines_above_header, collector.notes.nulls, collector.notes.unused_columns) =
+        (table.lines_above_header, table.nulls, table.unused_columns());
+    let keys = collector.by_key.into_keys().collect();
+    let mut file = ParsedFile {
+        kind,
+        labels: Vec::new(),
+        openings: Vec::new(),
+        hours: StoreHours::default(),
+        rows: wrap(collector.rows),
+        lines: collector.lines,
+        operations: Vec::new(),
+        pruned: Vec::new(),
+        keys,
+        errors: collector.errors,
+        notes: collector.notes,
+        defaulted,
+        syntax: layout.syntax,
+        origin: table.origin.clone(),
+    };
+
+    labels::read(&table, layout, &mut file);
+    if let Rows::Stores(stores) = &file.rows {
+        file.openings = openings::read(&table, stores, &file.lines, &mut file.errors);
+        file.hours = hours::read(&table, stores, &file.lines, &mut file.errors);
+    }
+    file
+}
+
+/// Notes how the header was understood.
+fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &Layout) {
+    let header = &table.header;
+    notes.assumed.extend(table.assumed.iter().cloned());
+    if table.repeated_headers > 0 {
+        let rows = counted(table.repeated_headers, "repeated header");
+        notes.assumed.push(format!("skipped {rows}"));
+    }
+    if table.blank_rows > 0 {
+        let rows = counted(table.blank_rows, "row");
+        notes.assumed.push(format!("skipped {rows} with values only in columns that are not read"));
+    }
+    notes.provider = header.provider;
+    notes.hints = header.hints(columns, layout);
+    notes.has_unread_staff_columns = !header.unread_staff_headers(columns, layout).is_empty();
+    let read = header.indexes.iter().map(|(column, _)| *column);
+    notes.columns = read.filter_map(|it| Some((it, header.name_of(it)?.to_owned()))).collect();
+    for (column, name) in &notes.columns {
+        if header.is_from_staff_list(column) && layout.mapping(column).is_none() {
+            notes.assumed.push(format!("`{}` is read as {column}", abbreviate(name)));
+        }
+    }
+    let default = |(column, value): &(&'static str, String)| DefaultNote {
+        column,
+        value: value.clone(),
+        rows: 0,
+    };
+    notes.defaults = table.defaults.iter().map(default).collect();
+    if let Some(provider) = header.provider {
+        let is_foreign = |name: &&String| FOREIGN.iter().any(|it| providers::is_named(name, it));
+        let product = provider.product();
+        notes.assumed.extend(header.unused().filter(is_foreign).map(|name| {
+            format!(
+                "`{}` is not read, because it means something else in {product}",
+                abbreviate(name)
+            )
+        }));
+    }
+    if let Some(name) = header.name_of(ACTIVE).filter(|name| status::is_negated(name)) {
+        notes.assumed.push(format!("a yes under `{}` means suspended", abbreviate(name)));
+    }
+}
+
+/// Whether a row is the example that Entra ID's templates have below their header.
+fn is_example(table: &Table, record: &Record) -> bool {
+    let is_template = table.header.name_of("email").is_some_and(|name| name.contains('['));
+    is_template && record.cells.get(0).is_some_and(|cell| cell.starts_with("Example:"))
+}
+
+/// Collects the rows of a file and detects duplicate keys.
+struct Collector<'a, R> {
+    rows: Vec<R>,
+    lines: Vec<u64>,
+    by_key: HashMap<String, FirstRow<'a>>,
+    raw_keys: HashSet<Vec<&'a str>>,
+    errors: Vec<RowError>,
+    notes: Notes,
+}
+
+/// The first row with a key.
+struct FirstRow<'a> {
+    record: &'a Record,
+    /// Its index among the valid rows; `None` if it is invalid.
+    row: Option<usize>,
+}
+
+impl<'a, R: Row> Collector<'a, R> {
+    fn new(errors: Vec<RowError>) -> Self {
+        Self {
+            rows: Vec::new(),
+            lines: Vec::new(),
+            by_key: HashMap::new(),
+            raw_keys: HashSet::new(),
+            errors,
+            notes: Notes::default(),
+        }
+    }
+
+    fn add(&mut self, table: &'a Table, record: &'a Record, layout: &Layout) {
+        self.notes.rows += 1;
+        let mut cells = Cells::new(table, record, layout);
+        let read = R::read(&mut cells).filter(|_| cells.errors.is_empty());
+        if read.is_none() && table.may_expose_password(record) {
+            let (actual, expected) = (record.cells.len(), table.header.names.len());
+            let message = format!(
+                "the row has {}, but the header has {expected}: add the missing \
+                 cells, or quote those that contain the delimiter",
+                counted(actual as u64, "column")
+            );
+            let code = RowErrorCode::WrongCellCount;
+            return self.errors.push(RowError::new(record.line, "row", code, message));
+        }
+        let key = R::key(&cells);
+        self.notes.collapsed += cells.collapsed;
+        if let Some(row) = &read {
+            row.note(&mut self.notes);
+        }
+        let exact = !self.raw_keys.insert(cell_texts(table, record, R::KEY));
+        let Some(key) = key else { return self.errors.append(&mut cells.errors) };
+        match self.by_key.get(&key) {
+            None => {
+                let index = read.is_some().then_some(self.rows.len());
+                if let Some(row) = read {
+                    self.rows.push(row);
+                    self.lines.push(record.line);
+                }
+                self.by_key.insert(key, FirstRow { record, row: index });
+            }
+            Some(first) => {
+                // A user's rows may differ in their groups and places.
+                let names = R::COLUMNS.iter().map(|column| column.name);
+                let all_columns: Vec<&str> =
+                    names.filter(|name| ![GROUPS, PLACES].contains(name)).collect();
+                let differing = match (first.row.and_then(|index| self.rows.get(index)), &read) {
+                    (Some(one), Some(other)) => one.conflicts_with(other),
+                    // One of the rows is invalid, so only their text can be compared.
+                    _ if cell_texts(table, first.record, &all_columns)
+                        == cell_texts(table, record, &all_columns) =>
+                    {
+                        Vec::new()
+                    }
+                    _ => differing_cells(table, first.record, record, &all_columns, R::KEY),
+                };
+                if differing.is_empty() {
+                    let earlier = first.row.and_then(|index| self.rows.get_mut(index));
+                    if earlier.zip(read).is_some_and(|(earlier, later)| earlier.merge(later)) {
+                        self.notes.merged += 1;
+                    } else {
+                        self.notes.repeats += 1;
+                        self.notes.repeats_exact += u64::from(exact);
+                    }
+                } else {
+                    let line = first.record.line;
+                    let what = differing.join(", ");
+                    cells.report(
+                        R::KEY_COLUMN,
+                        RowErrorCode::ConflictingRows,
+                        format!("duplicate `{key}`: line {line} has a different {what}"),
+                    );
+                }
+            }
+        }
+        self.errors.append(&mut cells.errors);
+    }
+}
+
+fn cell_texts<'a>(table: &'a Table, record: &'a Record, columns: &[&str]) -> Vec<&'a str> {
+    columns.iter().map(|column| table.cell(record, column)).collect()
+}
+
+fn differing_cells<'c>(
+    table: &Table,
+    one: &Record,
+    other: &Record,
+    columns: &[&'c str],
+    key: &[&str],
+) -> Vec<&'c str> {
+    let pairs = cell_texts(table, one, columns).into_iter().zip(cell_texts(table, other, columns));
+    columns
+        .iter()
+        .zip(pairs)
+        .filter(|(c, (a, b))| a != b && !key.contains(c))
+        .map(|(c, _)| *c)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests;

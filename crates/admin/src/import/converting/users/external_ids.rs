@@ -1,0 +1,71 @@
+//! Turns the column `externalId` into edits of attachments.
+
+use std::collections::HashMap;
+
+use bailiwick_policy::command::Field;
+use bailiwick_policy::ids::{ObjectId, OrgCode};
+use bailiwick_policy::name::abbreviate;
+use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
+
+use super::{Existing, Findings};
+use crate::import::converting::notes::UserNote;
+use crate::import::converting::rows::users::UserImport;
+use crate::import::recognising::columns::EXTERNAL_ID;
+
+/// Reports external IDs that would identify two users, and drops those that change nothing.
+pub(super) fn compare(rows: &mut [UserImport], existing: &Existing, findings: &mut Findings<'_>) {
+    let mut lines = HashMap::new();
+    for row in rows {
+        let user = &row.row.id;
+        let is_unchanged = match &row.external_id {
+            Field::Keep => true,
+            Field::Clear => !existing.external_ids.contains_key(user),
+            Field::To(id) => {
+                let first = *lines.entry(id.clone()).or_insert(row.line);
+                let holder = existing.by_external_id.get(id);
+                let other = match holder {
+                    Some(holder) if holder != user => Some(format!("`user:{holder}`")),
+                    None if first != row.line => Some(format!("the user on line {first}")),
+                    Some(_) | None => None,
+                };
+                if let Some(other) = other {
+                    let message = format!(
+                        "`{}` already identifies {other}: correct the row, or clear that user's \
+                         external ID first",
+                        abbreviate(id.as_str())
+                    );
+                    findings.reject(row.line, EXTERNAL_ID, "external_id_taken", message);
+                }
+                holder == Some(user)
+            }
+        };
+        if is_unchanged {
+            row.external_id = Field::Keep;
+        }
+    }
+}
+
+/// Adapts a row to cluster version 1, which has no external IDs. A file that merely has such a
+/// column is imported without it.
+pub(super) fn fall_back(row: &mut UserImport, findings: &mut Findings<'_>) {
+    if std::mem::replace(&mut row.external_id, Field::Keep).is_keep() {
+        return;
+    }
+    if findings.layout.mapping(EXTERNAL_ID).is_none() {
+        return findings.note(UserNote::ExternalIdSkipped, row);
+    }
+    let message = "an external ID requires cluster version 2: upgrade every node and raise the \
+                   cluster version, or do not map this column";
+    findings.reject(row.line, EXTERNAL_ID, "version_required", message.to_owned());
+}
+
+pub(super) fn edit(row: &UserImport, org: &OrgCode) -> Option<AttachmentEdit> {
+    let target = ObjectId::User(org.clone(), row.row.id.clone());
+    match &row.external_id {
+        Field::Keep => None,
+        Field::Clear => Some(AttachmentEdit::Clear { target, kind: AttachmentKind::ExternalId }),
+        Field::To(id) => {
+            Some(AttachmentEdit::Set { target, value: AttachmentValue::ExternalId(id.clone()) })
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Matches rows with existing users, and derives IDs for new users (UM-18).
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
+use bailiwick_policy::ids::{OrgCode, UserId};
+use bailiwick_policy::limits::IMPORT_ROWS_MAX;
+use bailiwick_policy::name::fold;
+use bailiwick_policy::object::{Profile, User};
+use bailiwick_policy::outcome::RejectionCode;
+
+use super::{Existing, Findings};
+use crate::backend::{CallError, Reader};
+use crate::import::converting::notes::UserNote;
+use crate::import::converting::rows::users::{UserImport, numbered_id};
+use crate::import::error::{RowError, RowErrorCode};
+
+/// The highest numeric suffix that is tried for a derived ID.
+const ID_NUMBER_MAX: usize = 100;
+
+/// Sets the ID of each row, and reports derived IDs that belong to somebody else.
+pub(super) async fn identify(
+    reader: &impl Reader,
+    org: &OrgCode,
+    rows: &mut [UserImport],
+    existing: &Existing,
+    findings: &mut Findings<'_>,
+) -> Result<(), CallError> {
+    let is_id_mapped = findings.layout.mapping("id").is_some();
+    let claimed = claimed_users(rows, existing);
+    for row in rows.iter_mut() {
+        let holder = row.email.as_deref().and_then(|email| existing.by_email.get(&fold(email)));
+        match holder {
+            Some(user) if row.by_email => row.row.id = user.clone(),
+            // An ID from another system names only new users.
+            Some(user)
+                if is_id_mapped
+                    && !existing.users.contains_key(&row.row.id)
+                    && !claimed.by_id.contains(user) =>
+            {
+                row.row.id = user.clone();
+                findings.note(UserNote::IdKept, row);
+            }
+            None if row.by_email => match_without_address(row, existing, &claimed, findings),
+            Some(_) | None => {}
+        }
+    }
+    let is_new = |row: &&mut UserImport| row.by_email && !existing.users.contains_key(&row.row.id);
+    let new: Vec<&mut UserImport> = rows.iter_mut().filter(is_new).collect();
+    skip_retired_ids(reader, org, new).await?;
+    findings.errors.extend(id_conflicts(rows, &existing.users));
+    Ok(())
+}
+
+/// The users that rows name directly.
+struct Claimed {
+    by_id: HashSet<UserId>,
+    by_email: HashSet<UserId>,
+}
+
+fn claimed_users(rows: &[UserImport], existing: &Existing) -> Claimed {
+    let holder = |row: &UserImport| existing.by_email.get(&fold(row.email.as_deref()?)).cloned();
+    Claimed {
+        by_id: rows.iter().filter(|row| !row.by_email).map(|row| row.row.id.clone()).collect(),
+        by_email: rows.iter().filter_map(holder).collect(),
+    }
+}
+
+/// Matches a row whose address is unknown by its external ID, or else by its sign-in name.
+fn match_without_address(
+    row: &mut UserImport,
+    existing: &Existing,
+    claimed: &Claimed,
+    findings: &mut Findings<'_>,
+) {
+    let is_free =
+        |user: &&UserId| !claimed.by_id.contains(*user) && !claimed.by_email.contains(*user);
+    let by_external_id = row.external_id.value().and_then(|id| existing.by_external_id.get(id));
+    let by_name = row.sign_in_name.as_deref().and_then(|name| existing.by_email.get(&fold(name)));
+    let (user, note) = match (by_name.filter(is_free), by_external_id.filter(is_free)) {
+        (Some(user), _) => {
+            // Tokens may name the user by this address.
+            row.row.email = Field::Keep;
+            (user, UserNote::AddressKept)
+        }
+        (None, Some(user)) => (user, UserNote::AddressChanged),
+        (None, None) => return,
+    };
+    (row.row.id, row.by_email) = (user.clone(), false);
+    findings.note(note, row);
+}
+
+/// Adds a numeric suffix to derived IDs that belonged to removed users. IDs are never reused, and
+/// this lets a removed user be imported again.
+async fn skip_retired_ids(
+    reader: &impl Reader,
+    org: &OrgCode,
+    mut rows: Vec<&mut UserImport>,
+) -> Result<(), CallError> {
+    for number in 2..=ID_NUMBER_MAX {
+        let mut retired = Vec::new();
+        for chunk in rows.chunks(IMPORT_ROWS_MAX) {
+            let users = chunk.iter().map(|row| UserRow::new(row.row.id.clone())).collect();
+            let command =
+                Command::PutUsers { org: org.clone(), mode: PutMode::Import, rows: users };
+            let rejections = reader.validate_rows(&command).await?;
+            let retired_rows: HashSet<u64> = rejections
+                .iter()
+                .filter(|rejection| rejection.code == RejectionCode::IdRetired.as_str())
+                .map(|rejection| rejection.row)
+                .collect();
+            retired.extend((0..chunk.len() as u64).map(|row| retired_rows.contains(&row)));
+        }
+        let mut retired = retired.into_iter();
+        rows.retain(|_| retired.next().unwrap_or_default());
+        if rows.is_empty() {
+            break;
+        }
+        for row in &mut rows {
+            if let Some(id) = row.email.as_deref().and_then(|email| numbered_id(email, number)) {
+                row.row.id = id;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Reports rows whose derived ID belongs to a user with another email address, in the organisation
+/// or in the file.
+fn id_conflicts<'a>(
+    rows: &'a [UserImport],
+    by_id: &'a HashMap<UserId, Arc<User>>,
+) -> Vec<RowError> {
+    let name = |row: &'a UserImport| row.email.as_deref().unwrap_or(row.row.id.as_str());
+    let mut holders: HashMap<&UserId, &str> =
+        rows.iter().filter(|row| !row.by_email).map(|row| (&row.row.id, name(row))).collect();
+    let mut errors = Vec::new();
+    for row in rows.iter().filter(|row| row.by_email) {
+        let (id, email) = (&row.row.id, name(row));
+        let holder = match by_id.get(id) {
+            Some(user) => user.more().email.as_deref().unwrap_or(user.name.as_str()),
+            None => *holders.entry(id).or_insert(email),
+        };
+        if fold(holder) != fold(email) {
+            let message = format!(
+                "the ID `{id}` derived from `{email}` is already used by `{holder}`: add an `id` \
+                 column with a unique ID for each user"
+            );
+            errors.push(RowError::new(row.line, "email", RowErrorCode::IdConflict, message));
+        }
+    }
+    errors
+}
+
+/// Completes the name and profile of a row. A new user without a name is named after the address.
+pub(super) fn complete(row: &mut UserImport, existing: Option<&User>) {
+    let before = existing.map(|user| user.more().profile.clone()).unwrap_or_default();
+    let after = row.profile(before.clone());
+    row.row.name = row.row.name.take().or_else(|| row.name_of_parts(&after, existing.is_none()));
+    row.row.profile =
+        (after != before || (existing.is_none() && after != Profile::default())).then_some(after);
+    if existing.is_none() && row.row.name.is_none() {
+        row.row.name = row.email.as_deref().and_then(|email| email.parse().ok());
+    }
+}

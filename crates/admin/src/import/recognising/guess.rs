@@ -1,0 +1,50 @@
+//! Guesses which header holds a field, for a survey of a file's columns.
+
+use super::columns::{ACCESS_GROUP, TILLS, lists_inherited_groups};
+use super::kind::ImportKind;
+use crate::import::spelling::letters;
+
+/// The header that probably holds a field, although it has another name.
+pub(crate) fn guess_column(kind: ImportKind, field: &str, header: &[String]) -> Option<usize> {
+    const STORE: &[&str] = &["store", "shop", "branch", "site", "location", ""];
+    const NUMBER: &[&str] = &["code", "no", "nr", "number", "id", ""];
+    const NAME: &[&str] = &["name"];
+    const ZONE: &[&str] = &["zone", "region", "area", "district"];
+    const TILL: &[&str] = &["till", "register", "lane", "terminal", ""];
+    let own = match kind {
+        ImportKind::Zones => &["zone", "region", "area", "district", ""],
+        ImportKind::Concepts => &["concept", "format", "brand", "banner", ""][..],
+        ImportKind::Tills => TILL,
+        ImportKind::Stores | ImportKind::Allocations => STORE,
+        ImportKind::Users | ImportKind::Endpoints | ImportKind::OpenApi => &[""],
+    };
+    let (nouns, endings): (&[&str], &[&str]) = match (field, kind) {
+        ("code", _) => (own, NUMBER),
+        ("name", _) => (own, NAME),
+        ("store", ImportKind::Tills) => (STORE.split_last()?.1, NUMBER),
+        ("store", _) => (STORE, NUMBER),
+        ("zone", _) => (ZONE, &["code", "id", ""]),
+        ("concept", _) => (&["concept", "format", "brand", "banner"], &["code", "id", ""]),
+        ("parent", _) => (&["parent"], &["code", "id", "zone", "region"]),
+        (ACCESS_GROUP, ImportKind::Stores) if lists_inherited_groups(header) => {
+            return None;
+        }
+        (ACCESS_GROUP, _) => (&["access", ""], &["group"]),
+        (TILLS, _) => (&["", "numberof"], &["tills", "registers", "lanes", "checkouts"]),
+        ("latitude", _) => (&[""], &["lat"]),
+        ("longitude", _) => (&[""], &["lon", "lng", "long"]),
+        ("time_zone", _) => (&[""], &["tz"]),
+        ("email", _) => (&["", "work"], &["email", "emailaddress", "mail"]),
+        ("firstName", _) => (&[""], &["givenname", "forename"]),
+        ("lastName", _) => (&[""], &["surname", "familyname"]),
+        ("path", _) => (&[""], &["url", "uri", "route", "endpoint"]),
+        ("method", _) => (&["http", ""], &["method", "verb"]),
+        _ => return None,
+    };
+    let names: Vec<String> = header.iter().map(|name| letters(name)).collect();
+    let candidates =
+        endings.iter().flat_map(|ending| nouns.iter().map(move |noun| format!("{noun}{ending}")));
+    candidates
+        .filter(|it| !it.is_empty())
+        .find_map(|wanted| names.iter().position(|name| *name == wanted))
+}

@@ -1,0 +1,175 @@
+//! The options that say how a file is read.
+
+pub(crate) mod openapi;
+
+use encoding_rs::Encoding;
+use serde::{Deserialize, Serialize};
+
+use super::columns::{Column, PLACES, is_user_file};
+use super::dates::DateOrder;
+use super::kind::ImportKind;
+use super::providers::Provider;
+use super::syntax::OptionSyntax;
+use crate::import::error::ImportError;
+use crate::import::limits::Limits;
+use crate::import::spelling::{did_you_mean, have_same_letters, is_password, letters};
+use crate::parse::{ColumnDefault, ColumnMapping};
+
+/// How a file is read.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Layout {
+    /// The columns that have another name in the file.
+    pub maps: Vec<ColumnMapping>,
+    /// The headers or columns that are read only if they are mapped.
+    pub ignored: Vec<String>,
+    /// The values of blank cells and missing columns.
+    pub defaults: Vec<ColumnDefault>,
+    /// Detected from the header if absent.
+    pub delimiter: Option<u8>,
+    /// UTF-8 if absent. A byte order mark takes precedence.
+    pub encoding: Option<&'static Encoding>,
+    /// The name of a workbook's sheet. By default, the only visible one with the required columns.
+    pub sheet: Option<String>,
+    pub limits: Limits,
+    /// Applies only to OpenAPI documents.
+    pub openapi: openapi::Options,
+    /// Applies only to users.
+    pub users: UserOptions,
+    /// Applies only to stores.
+    pub labels: LabelOptions,
+    pub syntax: OptionSyntax,
+    /// Guesses the columns of this kind of file, and reads it even if some are missing.
+    pub survey: Option<ImportKind>,
+}
+
+/// The options of a user import.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct UserOptions {
+    /// Detected from the header if absent.
+    pub provider: Option<Provider>,
+    /// Whether to resume the suspended users that the file lists as active.
+    pub reactivate: bool,
+    /// Inferred from the dates if absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub date_order: Option<DateOrder>,
+    /// Whether to read headers such as `Store` and `Group`, which released versions ignore.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub staff_list: bool,
+}
+
+/// Which columns of a store file become labels. A header `label.KEY` always does.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LabelOptions {
+    /// Each is `HEADER` or `KEY=HEADER`.
+    pub named: Vec<String>,
+    /// Whether to keep every column that is neither read nor ignored.
+    pub all: bool,
+}
+
+impl LabelOptions {
+    pub fn is_empty(&self) -> bool {
+        self.named.is_empty() && !self.all
+    }
+
+    /// The flag that an error about these options names.
+    pub(crate) fn flag(&self) -> &'static str {
+        if self.named.is_empty() { "all-labels" } else { "label" }
+    }
+
+    pub(crate) fn check(&self, kind: ImportKind) -> Result<(), ImportError> {
+        if kind == ImportKind::Stores || self.is_empty() {
+            return Ok(());
+        }
+        let message = format!("applies only to stores, not to {}", kind.noun());
+        Err(ImportError::InvalidOption { option: self.flag(), message })
+    }
+}
+
+impl Layout {
+    /// Checks that the options suit a file with these columns. `noun` is the plural for its rows.
+    pub fn check(&self, columns: &[Column], noun: &'static str) -> Result<(), ImportError> {
+        let maps = self.maps.iter().map(|map| (map.ours.as_str(), map.theirs.as_str()));
+        check_columns("map", maps, columns, noun, "is mapped more than once")?;
+        let defaults = self.defaults.iter().map(|it| (default_column(it), it.value.as_str()));
+        check_columns("default", defaults, columns, noun, "has more than one default")?;
+        let invalid = |option, message| Err(ImportError::InvalidOption { option, message });
+        if is_user_file(columns) {
+            return match self.maps.iter().find(|map| is_password(&map.theirs)) {
+                Some(ColumnMapping { ours, theirs }) => invalid(
+                    "map",
+                    format!("{ours}={theirs}: passwords are never imported: map another column"),
+                ),
+                None => Ok(()),
+            };
+        }
+        let only_users = || format!("applies only to users, not to {noun}");
+        match self.users {
+            UserOptions { provider: Some(_), .. } => invalid("provider", only_users()),
+            UserOptions { reactivate: true, .. } => invalid("reactivate", only_users()),
+            UserOptions { date_order: Some(_), .. } => invalid("date-order", only_users()),
+            UserOptions { staff_list: true, .. } => invalid("staff-list", only_users()),
+            UserOptions {
+                provider: None,
+                reactivate: false,
+                date_order: None,
+                staff_list: false,
+            } => Ok(()),
+        }
+    }
+
+    /// The header that a column is mapped to.
+    pub(crate) fn mapping(&self, column: &str) -> Option<&str> {
+        let map = self.maps.iter().find(|map| have_same_letters(&map.ours, column));
+        map.map(|map| map.theirs.as_str())
+    }
+
+    /// The value for a column's blank cells.
+    pub(crate) fn default_of(&self, column: &str) -> Option<&str> {
+        let default = self.defaults.iter().find(|it| have_same_letters(default_column(it), column));
+        default.map(|default| default.value.as_str())
+    }
+
+    /// Whether a column is ignored by Bailiwick's name for it.
+    pub(crate) fn ignores(&self, column: &str) -> bool {
+        self.ignored.iter().any(|name| have_same_letters(name, column))
+    }
+}
+
+/// Everything else calls a user's `accessibleEntities` places, so a default may too.
+fn default_column(default: &ColumnDefault) -> &str {
+    if matches!(letters(&default.column).as_str(), "place" | "places") {
+        PLACES
+    } else {
+        &default.column
+    }
+}
+
+/// Checks that the values of an option, each `COLUMN=TEXT`, name different known columns.
+fn check_columns<'a>(
+    option: &'static str,
+    values: impl Iterator<Item = (&'a str, &'a str)>,
+    columns: &[Column],
+    noun: &str,
+    repeated: &str,
+) -> Result<(), ImportError> {
+    let known: Vec<&str> = columns.iter().map(|column| column.name).collect();
+    let mut seen = Vec::new();
+    for (column, text) in values {
+        let message = match known.iter().find(|name| have_same_letters(name, column)) {
+            None => format!(
+                "{column}={text}: unknown column; the columns for {noun} are {}{}",
+                known.join(", "),
+                did_you_mean(column, known.iter().copied())
+            ),
+            Some(name) if seen.contains(name) => format!("{column}=…: the column {repeated}"),
+            Some(name) => {
+                seen.push(*name);
+                continue;
+            }
+        };
+        return Err(ImportError::InvalidOption { option, message });
+    }
+    Ok(())
+}
