@@ -13,7 +13,7 @@ use bailiwick_rpc::token::Token;
 
 use crate::action::{Action, Download, Plan};
 use crate::api::{Api, CallError};
-use crate::args::{Common, Import, ReviewVerb, Subcommand};
+use crate::args::{Common, Import, Replace, ReviewVerb, Subcommand};
 use crate::context::Context;
 use crate::document::reads_stdin;
 use crate::exit::{CliError, Exit};
@@ -132,22 +132,13 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
         let message = "the console cannot read from standard input (`-`): specify a file";
         return Err(CliError::Usage(message.to_owned()));
     }
-    let (common, notes) = match as_of::pin(&context(api, request, common)?, subcommand).await? {
-        Some(pinned) => (pinned.common, pinned.notes),
-        None => {
-            let at = Some(common.at.clone().unwrap_or_else(|| request.at.clone()));
-            (Common { at, ..(**common).clone() }, Vec::new())
-        }
-    };
-    if let Subcommand::Review(ReviewVerb::Export { to, .. }) = &**subcommand {
-        refuse_overwrite(to.file.as_deref())?;
-    }
-    if let Subcommand::WhoCan(args) = &**subcommand {
-        refuse_overwrite(args.out.as_deref())?;
-    }
+
+    let (common, notes) = select_state(api, request).await?;
+    refuse_overwrite(report_file(subcommand))?;
     let context = context(api, request, &common)?;
 
-    let (content, notes) = (RefCell::new(Vec::new()), RefCell::new(notes));
+    let content = RefCell::new(Vec::new());
+    let notes = RefCell::new(notes);
     let mut content_writer = LineWriter::new(|line| content.borrow_mut().push(line));
     let mut notes_writer = LineWriter::new(|line| notes.borrow_mut().push(line));
     let mut out = progress(&mut content_writer, &mut notes_writer, request, common.json);
@@ -164,11 +155,7 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
         Action::Query(query) => (render(query.await?.as_ref())?, None),
         Action::Change(_) => return plan_change(api, request).await.map(Answer::Change),
         Action::Import(args) => {
-            refuse_overwrite(args.errors.as_deref())?;
-            if args.file.as_deref().is_some_and(crate::input::is_stdin) {
-                let message = "the console cannot read standard input: specify a file";
-                return Err(CliError::Usage(message.to_owned()));
-            }
+            check_import_files(args)?;
             if args.corrections.is_some() {
                 return Ok(Answer::Trial(Box::new(trial::run(&context, args, &mut out).await?)));
             }
@@ -187,11 +174,7 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
         Action::Replace(args) if args.sure.dry_run => {
             (render(&replace::replace(&context, args, true, &mut out).await?)?, None)
         }
-        Action::Replace(args) => {
-            let lines = replace::plan(&context, &args.member).await?.lines;
-            let tried = Tried { typed: Some(args.member.to_string()), ..Tried::default() };
-            return Ok(Answer::Tried(lines, Exit::Done, tried));
-        }
+        Action::Replace(args) => return try_replacement(&context, args).await,
         Action::Upgrade(sure) => match versions::send(&context, versions::dry_run(&context)).await?
         {
             UpgradeOutcome::DryRun(preview) if !sure.dry_run => {
@@ -215,17 +198,44 @@ async fn evaluate<A: Api>(api: &A, request: &Request) -> Result<Answer, CliError
         }
         Action::Login => return Err(run::nested_login()),
     };
-    // The notes of a dry run are its summary.
-    let (first, second) = if tried.is_some() {
-        (notes.take(), content.take())
-    } else {
-        (content.take(), notes.take())
-    };
-    let lines = [first, second].concat();
+
     Ok(match tried {
-        Some(tried) => Answer::Tried(lines, exit, tried),
-        None => Answer::Lines(lines, exit),
+        // The notes of a dry run are its summary, so they come first.
+        Some(tried) => Answer::Tried([notes.take(), content.take()].concat(), exit, tried),
+        None => Answer::Lines([content.take(), notes.take()].concat(), exit),
     })
+}
+
+/// Returns the flags with the state to read, and any notes about that state. The command's own
+/// choice takes precedence over the console's.
+async fn select_state<A: Api>(
+    api: &A,
+    request: &Request,
+) -> Result<(Common, Vec<String>), CliError> {
+    let Invocation { subcommand, common, .. } = &request.command;
+    if let Some(pinned) = as_of::pin(&context(api, request, common)?, subcommand).await? {
+        return Ok((pinned.common, pinned.notes));
+    }
+    let at = Some(common.at.clone().unwrap_or_else(|| request.at.clone()));
+    Ok((Common { at, ..(**common).clone() }, Vec::new()))
+}
+
+/// The file to which a query writes its report, if any.
+fn report_file(subcommand: &Subcommand) -> Option<&Path> {
+    match subcommand {
+        Subcommand::Review(ReviewVerb::Export { to, .. }) => to.file.as_deref(),
+        Subcommand::WhoCan(args) => args.out.as_deref(),
+        _ => None,
+    }
+}
+
+fn check_import_files(args: &Import) -> Result<(), CliError> {
+    refuse_overwrite(args.errors.as_deref())?;
+    if args.file.as_deref().is_some_and(crate::input::is_stdin) {
+        let message = "the console cannot read standard input: specify a file";
+        return Err(CliError::Usage(message.to_owned()));
+    }
+    Ok(())
 }
 
 /// Builds a change from the newest state, not from the one that the console shows.
@@ -263,6 +273,16 @@ async fn try_membership<A: Api>(
     lines.push(format!("before  {}", show::members(&preview.before)));
     lines.push(format!("after   {}", show::members(&preview.after)));
     let tried = Tried { typed: Some(preview.node.to_string()), ..Tried::default() };
+    Ok(Answer::Tried(lines, Exit::Done, tried))
+}
+
+/// Previews the replacement of a member, which the user then confirms by typing its name.
+async fn try_replacement<A: Api>(
+    context: &Context<'_, A>,
+    args: &Replace,
+) -> Result<Answer, CliError> {
+    let lines = replace::plan(context, &args.member).await?.lines;
+    let tried = Tried { typed: Some(args.member.to_string()), ..Tried::default() };
     Ok(Answer::Tried(lines, Exit::Done, tried))
 }
 

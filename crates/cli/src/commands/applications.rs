@@ -1,5 +1,7 @@
 //! The `application` commands: applications, their roles and their keys (APP-1, APP-12 to APP-19).
 
+use std::time::Duration;
+
 use bailiwick_admin::keys::{self, Lifetime, Rotation};
 use bailiwick_admin::results::item::{ApplicationKey, ItemView, Related};
 use bailiwick_admin::rights::read_rights;
@@ -69,18 +71,9 @@ pub(crate) fn action<'a, A: Api>(
                 Ok((register(Some(key)).await?, secret))
             })
         }
-        ApplicationVerb::RotateKey { id, overlap, key, key_for_ever } => Action::secret(async {
-            let (org, application) = (context.org().await?, application_id(id)?);
-            let (NewKey { id: key_id, secret, lasts_ms }, new_secret) = generate_key(id, key)?;
-            let lifetime = match lasts_ms {
-                Some(ms) => Lifetime::Millis(ms),
-                None if *key_for_ever => Lifetime::Unlimited,
-                None => Lifetime::Inherited,
-            };
-            let overlap_ms = overlap.map(ms);
-            let rotation = Rotation { org, application, key_id, secret, lifetime, overlap_ms };
-            Ok((keys::rotate(context, rotation).await?, new_secret))
-        }),
+        ApplicationVerb::RotateKey { id, overlap, key, key_for_ever } => {
+            Action::secret(rotate_key(context, id, *overlap, key, *key_for_ever))
+        }
         ApplicationVerb::Edit {
             id,
             name,
@@ -96,11 +89,7 @@ pub(crate) fn action<'a, A: Api>(
             let command = Command::EditApplication {
                 application: application_id(id)?,
                 name: build::optional("--name", name.as_deref())?,
-                group: match group.as_deref().map(str::trim) {
-                    None => Field::Keep,
-                    Some("") => Field::Clear,
-                    Some(text) => Field::To(GroupRef::from(text)),
-                },
+                group: group_field(group.as_deref()),
                 scopes: if sets_scopes { Some(values("--scope", scopes)?) } else { None },
                 source: text_field(source.as_deref()),
                 external: *external,
@@ -111,7 +100,7 @@ pub(crate) fn action<'a, A: Api>(
             if !changes_application && external_id.is_none() {
                 return Err(nothing_to_change(
                     "--name, --group, --scope, --no-scopes, --source, --external or \
-                         --external-id",
+                     --external-id",
                 ));
             }
             let target = ObjectId::Application(org.clone(), application_id(id)?);
@@ -164,6 +153,36 @@ pub(crate) async fn default_role_note<A: Api>(
 
 fn application_id(id: &str) -> Result<ApplicationId, CliError> {
     build::value("application", id.trim_start_matches("application:"))
+}
+
+/// An empty `--group` clears the access group.
+fn group_field(flag: Option<&str>) -> Field<GroupRef> {
+    match flag.map(str::trim) {
+        None => Field::Keep,
+        Some("") => Field::Clear,
+        Some(text) => Field::To(GroupRef::from(text)),
+    }
+}
+
+async fn rotate_key<A: Api>(
+    context: &Context<'_, A>,
+    id: &str,
+    overlap: Option<Duration>,
+    flags: &KeyFlags,
+    is_unlimited: bool,
+) -> Result<(Command, NewSecret), CliError> {
+    let org = context.org().await?;
+    let application = application_id(id)?;
+    let (NewKey { id: key_id, secret, lasts_ms }, new_secret) = generate_key(id, flags)?;
+
+    let lifetime = match lasts_ms {
+        Some(ms) => Lifetime::Millis(ms),
+        None if is_unlimited => Lifetime::Unlimited,
+        None => Lifetime::Inherited,
+    };
+    let overlap_ms = overlap.map(ms);
+    let rotation = Rotation { org, application, key_id, secret, lifetime, overlap_ms };
+    Ok((keys::rotate(context, rotation).await?, new_secret))
 }
 
 /// Generates a key. Returns its hash for the command, and the secret for the caller (APP-12).
