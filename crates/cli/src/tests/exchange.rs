@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bailiwick_policy::command::{
     AllocationRow, Command, EndpointRow, Field, PutMode, Reference, StoreRow, TillRow, UserRow,
@@ -84,39 +85,64 @@ const CODES: &[&str] = &[
 /// An org with each text where it fits, and codes for as many stores.
 fn furnished(texts: &[String], codes: &[String]) -> Fake {
     let fake = Fake::acme();
-    let org: OrgCode = "acme".parse().expect("a code");
-    let named =
-        |text: &String| -> Name { text.replace(['\t', '\n'], " ").parse().expect("a name") };
-    let lines = |text: &String| -> std::sync::Arc<str> { text.replace('\t', "\n").into() };
-    let code = |n: usize| codes.get(n).cloned().unwrap_or_else(|| format!("s{n}"));
-    let (mode, all) = (PutMode::Import, || texts.iter().enumerate());
-    let zones = all().map(|(n, text)| ZoneRow {
+    add_places(&fake, texts, codes);
+    add_endpoints(&fake, texts);
+    add_users(&fake, texts, codes);
+    add_fragile_details(&fake, codes);
+    fake
+}
+
+fn acme() -> OrgCode {
+    "acme".parse().expect("a code")
+}
+
+fn named(text: &str) -> Name {
+    text.replace(['\t', '\n'], " ").parse().expect("a name")
+}
+
+fn multiline(text: &str) -> Arc<str> {
+    text.replace('\t', "\n").into()
+}
+
+fn nth_code(codes: &[String], n: usize) -> String {
+    codes.get(n).cloned().unwrap_or_else(|| format!("s{n}"))
+}
+
+fn add_places(fake: &Fake, texts: &[String], codes: &[String]) {
+    let code = |n| nth_code(codes, n);
+
+    let zones = texts.iter().enumerate().map(|(n, text)| ZoneRow {
         code: format!("z{}", code(n)).parse().expect("a code"),
         name: Some(named(text)),
         parent: Field::Keep,
     });
-    fake.given(Command::PutZones { org: org.clone(), mode, rows: zones.collect() });
-    let stores = all().map(|(n, text)| StoreRow {
+    fake.given(Command::PutZones { org: acme(), mode: PutMode::Import, rows: zones.collect() });
+
+    let stores = texts.iter().enumerate().map(|(n, text)| StoreRow {
         name: Some(named(text)),
         zone: Field::To(format!("z{}", code(n)).parse().expect("a code")),
         external_ids: Field::To(vec![
-            lines(text),
+            multiline(text),
             "erp:1".into(),
-            lines(&texts[(n + 1) % texts.len()]),
+            multiline(&texts[(n + 1) % texts.len()]),
         ]),
         latitude_e7: Field::To(1_230_000 * (n as i32 % 7 - 3)),
         longitude_e7: if n % 3 == 0 { Field::Keep } else { Field::To(-123 - n as i32) },
-        language: Field::To(lines(text)),
+        language: Field::To(multiline(text)),
         ..StoreRow::new(code(n).parse().expect("a code"))
     });
-    fake.given(Command::PutStores { org: org.clone(), mode, rows: stores.collect() });
-    let tills = all().map(|(n, text)| TillRow {
+    fake.given(Command::PutStores { org: acme(), mode: PutMode::Import, rows: stores.collect() });
+
+    let tills = texts.iter().enumerate().map(|(n, text)| TillRow {
         store: code(n).parse().expect("a code"),
         code: code(n).parse().expect("a code"),
         name: Field::To(named(text)),
     });
-    fake.given(Command::PutTills { org: org.clone(), mode, rows: tills.collect() });
-    let endpoints = all().map(|(n, text)| EndpointRow {
+    fake.given(Command::PutTills { org: acme(), mode: PutMode::Import, rows: tills.collect() });
+}
+
+fn add_endpoints(fake: &Fake, texts: &[String]) {
+    let endpoints = texts.iter().enumerate().map(|(n, text)| EndpointRow {
         resource: if n % 4 == 0 {
             Field::Keep
         } else {
@@ -135,8 +161,15 @@ fn furnished(texts: &[String], codes: &[String]) -> Fake {
         instance: (n % 7 == 0).then_some(true),
         ..EndpointRow::new("POST", format!("/v9/e{n}/{{id}}"))
     });
-    fake.given(Command::PutEndpoints { org: org.clone(), mode, rows: endpoints.collect() });
-    let users = all().map(|(n, text)| UserRow {
+    fake.given(Command::PutEndpoints {
+        org: acme(),
+        mode: PutMode::Import,
+        rows: endpoints.collect(),
+    });
+}
+
+fn add_users(fake: &Fake, texts: &[String], codes: &[String]) {
+    let users = texts.iter().enumerate().map(|(n, text)| UserRow {
         name: Some(named(text)),
         user_type: Some(if n % 5 == 1 { UserType::Admin } else { UserType::Standard }),
         audience: Some(if n % 5 == 2 { Audience::Customer } else { Audience::Employee }),
@@ -149,25 +182,29 @@ fn furnished(texts: &[String], codes: &[String]) -> Fake {
         designation: if n % 2 == 0 {
             Field::Keep
         } else {
-            Field::To(Designation { name: lines(text), level: PlaceLevel::Org })
+            Field::To(Designation { name: multiline(text), level: PlaceLevel::Org })
         },
         profile: Some(Profile {
-            mobile: Some(lines(text)),
-            title: Some(lines(text)),
+            mobile: Some(multiline(text)),
+            title: Some(multiline(text)),
             ..Profile::default()
         }),
-        ..UserRow::new(code(n).parse().expect("an id"))
+        ..UserRow::new(nth_code(codes, n).parse().expect("an id"))
     });
-    fake.given(Command::PutUsers { org: org.clone(), mode, rows: users.collect() });
-    // Details that an export could lose: a membership with an end, a store that only observes, one
-    // under break-glass, and a suspended one.
+    fake.given(Command::PutUsers { org: acme(), mode: PutMode::Import, rows: users.collect() });
+}
+
+/// Adds details that an export could lose: a membership with an end, a store that only observes,
+/// one under break-glass, and a suspended one.
+fn add_fragile_details(fake: &Fake, codes: &[String]) {
+    let code = |n| nth_code(codes, n);
     let user = |n: usize| code(n).parse().expect("an id");
-    assert_eq!(bailiwick(&fake, "--org acme user-group create '=Desk'").exit, Exit::Done);
+    assert_eq!(bailiwick(fake, "--org acme user-group create '=Desk'").exit, Exit::Done);
     let until = Bounds { not_before: None, not_after: Some(Tick(1_800_000_000_000)) };
     for (users, bounds) in [(vec![user(0)], until), (vec![user(1)], Bounds::ALWAYS)] {
         let (group, verb, applications) = (Reference("=Desk".into()), Verb::Add, Vec::new());
         fake.given(Command::AssignMembers {
-            org: org.clone(),
+            org: acme(),
             group,
             verb,
             users,
@@ -175,9 +212,10 @@ fn furnished(texts: &[String], codes: &[String]) -> Fake {
             applications,
         });
     }
+
     let group = |name: &str| Some(bailiwick_policy::command::GroupRef(name.into()));
     fake.given(Command::PutAllocations {
-        org: org.clone(),
+        org: acme(),
         rows: vec![AllocationRow {
             store: code(0).parse().expect("a code"),
             group: group("Instore"),
@@ -188,10 +226,9 @@ fn furnished(texts: &[String], codes: &[String]) -> Fake {
         format!("break-glass {} --group Admin --for 2h --reason fire", code(2)),
         format!("suspend store {}", code(2)),
     ] {
-        let seen = bailiwick(&fake, &format!("--org acme {line}"));
+        let seen = bailiwick(fake, &format!("--org acme {line}"));
         assert_eq!(seen.exit, Exit::Done, "{line}: {}", seen.stderr);
     }
-    fake
 }
 
 /// What is exported, and what it is imported as.

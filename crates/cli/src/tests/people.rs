@@ -260,32 +260,13 @@ fn app_12_an_application_has_a_key_that_is_shown_once() {
         (Exit::Done, "permit_endpoint_privilege")
     );
     assert_eq!(call("GET", "/ccadmin/v1/sites").exit, Exit::Denied);
+
     let rotated = bailiwick(&fake, "--org acme application rotate-key erp --overlap 2h");
     let fresh =
         rotated.stdout.lines().find(|line| line.starts_with("bw_")).expect("a key").to_owned();
     assert!(fresh != key && rotated.stderr.contains("it is not stored"), "{}", rotated.stderr);
-    for line in [
-        "application list",
-        "application show erp",
-        "credential list",
-        "audit list",
-        "application list --json",
-        "application show erp --json",
-        "credential list --json",
-        "audit list --json",
-    ] {
-        let seen = bailiwick(&fake, &format!("--org acme {line}"));
-        assert!(
-            seen.exit == Exit::Done && !seen.stdout.contains(&key) && !seen.stdout.contains(&fresh),
-            "{line}: {}",
-            seen.stdout
-        );
-        assert!(
-            !seen.stdout.contains("secret") && !seen.stdout.contains("token_hash"),
-            "{line}: {}",
-            seen.stdout
-        );
-    }
+    assert_keys_are_not_listed(&fake, [&key, &fresh]);
+
     all(
         &fake,
         &[
@@ -303,10 +284,50 @@ fn app_12_an_application_has_a_key_that_is_shown_once() {
     );
     assert!(listed(&fake, "role privileges endpoint.", "id").len() >= 8);
     all(&fake, &["resume application erp"]);
+
     // APP-17: with its key it sees what it holds, and by which role.
     let credential = Secret::TokenHash(Token::parse(&fresh).expect("a token").hash());
     let of_key =
         fake.state.borrow().credential_with(&credential).cloned().expect("a key").id.clone();
+    let own = bailiwick(&fake.acting_as(of_key), "whoami");
+    assert!(
+        own.exit == Exit::Done
+            && own.stdout.contains("exporter")
+            && own.stdout.contains("endpoint.ccadmin.executeExport"),
+        "{}{}",
+        own.stdout,
+        own.stderr
+    );
+}
+
+fn assert_keys_are_not_listed(fake: &Fake, keys: [&str; 2]) {
+    for line in [
+        "application list",
+        "application show erp",
+        "credential list",
+        "audit list",
+        "application list --json",
+        "application show erp --json",
+        "credential list --json",
+        "audit list --json",
+    ] {
+        let seen = bailiwick(fake, &format!("--org acme {line}"));
+        assert!(
+            seen.exit == Exit::Done && !keys.iter().any(|key| seen.stdout.contains(key)),
+            "{line}: {}",
+            seen.stdout
+        );
+        assert!(
+            !seen.stdout.contains("secret") && !seen.stdout.contains("token_hash"),
+            "{line}: {}",
+            seen.stdout
+        );
+    }
+}
+
+#[test]
+fn app_12_a_key_is_not_printed_in_a_preview_or_if_it_goes_to_a_file() {
+    let fake = Fake::acme();
     let preview = bailiwick(&fake, "--org acme preview application register crm");
     assert!(
         preview.exit == Exit::Done && !preview.stdout.contains("bw_"),
@@ -314,6 +335,7 @@ fn app_12_an_application_has_a_key_that_is_shown_once() {
         preview.stdout,
         preview.stderr
     );
+
     let file = fake.jobs.path().join("key");
     let kept = bailiwick(
         &fake,
@@ -326,15 +348,6 @@ fn app_12_an_application_has_a_key_that_is_shown_once() {
         kept.stderr
     );
     assert!(std::fs::read_to_string(file).is_ok_and(|text| text.starts_with("bw_")));
-    let own = bailiwick(&fake.acting_as(of_key), "whoami");
-    assert!(
-        own.exit == Exit::Done
-            && own.stdout.contains("exporter")
-            && own.stdout.contains("endpoint.ccadmin.executeExport"),
-        "{}{}",
-        own.stdout,
-        own.stderr
-    );
 }
 
 #[test]

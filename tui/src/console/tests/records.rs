@@ -31,6 +31,31 @@ pub fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
 /// A retailer with people, what they hold, a program, and a change that waits for somebody.
 pub fn staffed() -> Fake {
     let world = retailer();
+    add_users(&world);
+    add_user_rights(&world);
+    add_application(&world);
+
+    world.given(Command::CreateOrg {
+        org: id("quay"),
+        name: id("Quay Books"),
+        owner: id("lena"),
+        owner_name: id("Lena Quay"),
+    });
+    world.given(Command::CreateCredential {
+        id: id("tess-1"),
+        label: id("tess"),
+        kind: CredentialKind::User { org: org(), user: id("tess") },
+        secret: Secret::TokenHash([2; 32]),
+    });
+    world.given(Command::Propose {
+        org: org(),
+        command: Command::Suspend { target: ObjectId::Store(org(), id("north-4")) }.into(),
+        lasts_ms: None,
+    });
+    world
+}
+
+fn add_users(world: &Fake) {
     let people = [
         ("mia", "Mia Hart", UserType::Standard, "zone:north"),
         ("ravi", "Ravi Sharma", UserType::Admin, "org"),
@@ -42,15 +67,17 @@ pub fn staffed() -> Fake {
         places: Field::To(vec![id::<Place>(place)]),
         ..UserRow::new(id(user))
     };
+    world.given(Command::PutUsers {
+        org: org(),
+        mode: PutMode::Create,
+        rows: people.iter().map(row).collect(),
+    });
+}
+
+fn add_user_rights(world: &Fake) {
     let grant =
         |module: &str, actions: &str| ModuleGrant { module: id(module), actions: id(actions) };
-    let kind = CredentialKind::User { org: org(), user: id("tess") };
     for command in [
-        Command::PutUsers {
-            org: org(),
-            mode: PutMode::Create,
-            rows: people.iter().map(row).collect(),
-        },
         Command::CreateScope {
             org: org(),
             id: id("notes.mine"),
@@ -100,6 +127,13 @@ pub fn staffed() -> Fake {
             sets: vec![Assign::new("store-desk").at(vec![id("zone:north")])],
             permissions: Vec::new(),
         },
+    ] {
+        world.given(command);
+    }
+}
+
+fn add_application(world: &Fake) {
+    for command in [
         Command::CreateRole {
             org: org(),
             id: id("sites"),
@@ -119,27 +153,9 @@ pub fn staffed() -> Fake {
             external: false,
             key: None,
         },
-        Command::CreateOrg {
-            org: id("quay"),
-            name: id("Quay Books"),
-            owner: id("lena"),
-            owner_name: id("Lena Quay"),
-        },
-        Command::CreateCredential {
-            id: id("tess-1"),
-            label: id("tess"),
-            kind,
-            secret: Secret::TokenHash([2; 32]),
-        },
-        Command::Propose {
-            org: org(),
-            command: Command::Suspend { target: ObjectId::Store(org(), id("north-4")) }.into(),
-            lasts_ms: None,
-        },
     ] {
         world.given(command);
     }
-    world
 }
 
 /// Screens whose pictures aren't among those of `screens`.

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{OrgCode, StoreCode};
+use bailiwick_policy::name::Name;
 
 use crate::testing::Fake;
 
@@ -12,6 +13,15 @@ use crate::testing::Fake;
 pub const WALL_MS: u64 = 1_795_323_600_000;
 /// The org.
 pub const ORG: &str = "harbour";
+
+const ZONES: [(&str, &str); 4] = [
+    ("north", "North of England"),
+    ("east", "Eastern Counties"),
+    ("south", "South and London"),
+    ("west", "Wales and the West"),
+];
+const CONCEPTS: [(&str, &str); 3] =
+    [("flagship", "Flagship"), ("high-street", "High street"), ("outlet", "Outlet")];
 
 /// A cluster with nothing in it but its first operator.
 pub fn bare() -> Fake {
@@ -21,52 +31,56 @@ pub fn bare() -> Fake {
 /// A retailer: four zones, 212 stores with three tills each, eight resources, three groups of its
 /// own.
 pub fn retailer() -> Fake {
-    static MADE: LazyLock<Fake> = LazyLock::new(made);
-    MADE.copy()
+    static RETAILER: LazyLock<Fake> = LazyLock::new(build_retailer);
+    RETAILER.copy()
 }
 
-fn made() -> Fake {
+fn build_retailer() -> Fake {
     let world = bare();
-    let org: OrgCode = ORG.parse().expect("a code");
-    let name = |text: &str| text.parse().expect("a name");
+    create_org(&world);
+    add_zones_and_concepts(&world);
+    add_endpoints(&world);
+    add_stores_and_tills(&world);
+    add_access_groups(&world);
+    allocate_access_groups(&world);
+    world
+}
+
+fn org() -> OrgCode {
+    ORG.parse().expect("a code")
+}
+
+fn name(text: &str) -> Name {
+    text.parse().expect("a name")
+}
+
+fn create_org(world: &Fake) {
     world.given(Command::CreateOrg {
-        org: org.clone(),
+        org: org(),
         name: name("Harbour & Vale"),
         owner: "ines".parse().expect("an id"),
         owner_name: name("Ines Marlow"),
     });
-    world.given(Command::SetDefault {
-        org: org.clone(),
-        group: Some("POS".into()),
-        observe: false,
-    });
-    let zones = [
-        ("north", "North of England"),
-        ("east", "Eastern Counties"),
-        ("south", "South and London"),
-        ("west", "Wales and the West"),
-    ];
-    let rows = zones.iter().map(|(code, text)| ZoneRow {
+    world.given(Command::SetDefault { org: org(), group: Some("POS".into()), observe: false });
+}
+
+fn add_zones_and_concepts(world: &Fake) {
+    let rows = ZONES.iter().map(|(code, text)| ZoneRow {
         code: code.parse().expect("a code"),
         name: Some(name(text)),
         parent: Field::Keep,
     });
-    world.given(Command::PutZones {
-        org: org.clone(),
-        mode: PutMode::Create,
-        rows: rows.collect(),
-    });
-    let concepts = [("flagship", "Flagship"), ("high-street", "High street"), ("outlet", "Outlet")];
-    let rows = concepts.iter().map(|(code, text)| ConceptRow {
+    world.given(Command::PutZones { org: org(), mode: PutMode::Create, rows: rows.collect() });
+
+    let rows = CONCEPTS.iter().map(|(code, text)| ConceptRow {
         code: code.parse().expect("a code"),
         name: Some(name(text)),
         parent: Field::Keep,
     });
-    world.given(Command::PutConcepts {
-        org: org.clone(),
-        mode: PutMode::Create,
-        rows: rows.collect(),
-    });
+    world.given(Command::PutConcepts { org: org(), mode: PutMode::Create, rows: rows.collect() });
+}
+
+fn add_endpoints(world: &Fake) {
     let endpoints = [
         ("GET", "/v2/customers/{id}", "Customer", Class::Data),
         ("POST", "/v2/customers", "Customer", Class::Data),
@@ -90,11 +104,10 @@ fn made() -> Fake {
         class: Some(*class),
         ..EndpointRow::new(*method, *path)
     });
-    world.given(Command::PutEndpoints {
-        org: org.clone(),
-        mode: PutMode::Import,
-        rows: rows.collect(),
-    });
+    world.given(Command::PutEndpoints { org: org(), mode: PutMode::Import, rows: rows.collect() });
+}
+
+fn add_stores_and_tills(world: &Fake) {
     let towns = [
         "Whitby",
         "Scarborough",
@@ -111,12 +124,12 @@ fn made() -> Fake {
     let mut stores = Vec::new();
     let mut tills = Vec::new();
     for n in 1..=212usize {
-        let zone = zones[n % 4].0;
+        let zone = ZONES[n % 4].0;
         let code: StoreCode = format!("{zone}-{n}").parse().expect("a code");
         let mut row = StoreRow::new(code.clone());
         row.name = Some(name(&format!("{} {}", towns[n % 10], streets[n % 4])));
         row.zone = Field::To(zone.parse().expect("a zone"));
-        row.concept = Field::To(concepts[n % 3].0.parse().expect("a concept"));
+        row.concept = Field::To(CONCEPTS[n % 3].0.parse().expect("a concept"));
         stores.push(row);
         for t in 1..=3 {
             tills.push(TillRow {
@@ -126,8 +139,11 @@ fn made() -> Fake {
             });
         }
     }
-    world.given(Command::PutStores { org: org.clone(), mode: PutMode::Create, rows: stores });
-    world.given(Command::PutTills { org: org.clone(), mode: PutMode::Create, rows: tills });
+    world.given(Command::PutStores { org: org(), mode: PutMode::Create, rows: stores });
+    world.given(Command::PutTills { org: org(), mode: PutMode::Create, rows: tills });
+}
+
+fn add_access_groups(world: &Fake) {
     let grant = |resource: &str, class, levels| Grant {
         resource: resource.parse().expect("a resource"),
         class,
@@ -161,30 +177,32 @@ fn made() -> Fake {
     ];
     for (title, description, grants) in groups {
         world.given(Command::CreateGroup {
-            org: org.clone(),
+            org: org(),
             name: name(title),
             description: description.into(),
             grants,
         });
     }
-    let some = |from: usize| {
+}
+
+fn allocate_access_groups(world: &Fake) {
+    let every_twentieth = |from: usize| {
         (from..=212)
             .step_by(20)
-            .map(move |n| format!("{}-{n}", zones[n % 4].0).parse().expect("a code"))
+            .map(move |n| format!("{}-{n}", ZONES[n % 4].0).parse().expect("a code"))
     };
     world.given(Command::Allocate {
-        org: org.clone(),
-        stores: some(4).collect(),
+        org: org(),
+        stores: every_twentieth(4).collect(),
         tills: Vec::new(),
         group: Some("Self-checkout".into()),
         observe: false,
     });
     world.given(Command::Allocate {
-        org,
-        stores: some(7).collect(),
+        org: org(),
+        stores: every_twentieth(7).collect(),
         tills: Vec::new(),
         group: Some("Admin".into()),
         observe: false,
     });
-    world
 }
