@@ -30,7 +30,7 @@ use tokio::signal::unix::SignalKind;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::cluster::{Cluster, PeerApi};
+use crate::cluster::{Cluster, PeerApi, Task};
 use crate::config::Config;
 use crate::error::BoxError;
 use crate::service::{Dependencies, Service};
@@ -41,6 +41,7 @@ pub(crate) use host::System;
 use signals::StopSignal;
 pub(crate) use signals::StopSignals;
 pub(crate) use supervisor::Supervisor;
+use supervisor::TaskStopped;
 
 /// Threads for Raft and the peers. They are separate so that requests cannot delay heartbeats.
 const RAFT_THREADS: usize = 2;
@@ -105,122 +106,45 @@ async fn run(
     if std::process::id() == 1 {
         signals.listen(&**host)?;
     }
+
     let Some(node) = node_id::resolve(&**host, &config, &mut signals).await? else { return Ok(()) };
     let config = Arc::new(Config { node, ..config });
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
     recovery::refuse_unfinished(&config.data)?;
+
     // Before the storage is opened, so that a port in use does not cost a recovery.
     let listeners = Listeners::bind(&**host, &config).await?;
-    let Data { opened, usage, folders } = Data::open(host.clone(), &config, moved).await?;
-    let (views, audit) = (opened.views.clone(), opened.audit.clone());
-    // Only the first entry needs this certificate, and the file may be long gone.
-    let first_operator = match views.load().state.cluster {
-        Some(_) => None,
-        None => {
-            Some(Secret::CertificateFingerprint(recovery::fingerprint_of(&config.first_operator)?))
-        }
-    };
-    let name = NodeName {
-        node: config.node,
-        cluster: config.cluster.clone(),
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        folder: folders.own().to_owned(),
-    };
+    let data = Data::open(host.clone(), &config, moved).await?;
+    let first_operator = first_operator(&config, &data)?;
+    let (layers, (proposals_name, proposals)) =
+        Layers::start(&**host, &config, &tls, data, pool, fixed_time).await?;
+    let Layers { cluster, pdp, service, .. } = &layers;
 
-    let (cluster, (proposals_name, proposals)) = Cluster::start(
-        config.clone(),
-        opened,
-        folders,
-        host.net(),
-        tls.clone(),
-        pool.clone(),
-        fixed_time,
-    )
-    .await?;
-    let pdp = decision_point(&config, cluster.reader(), pool)?;
-    record_first_operator(&pdp, &config.first_operator);
-    let (peer_stats, client_stats) = (Stats::named("peer"), Stats::named("client"));
-    for listener in [&peer_stats, &client_stats] {
-        listener.auth_log.set_observer(pdp.decision_log().clone());
-    }
-    let service = Service::new(Dependencies {
-        cluster_name: config.cluster.clone(),
-        node: config.node,
-        pdp: pdp.clone(),
-        cluster: cluster.clone(),
-        views,
-        audit,
-        usage,
-        listeners: vec![("peer", peer_stats.clone()), ("client", client_stats.clone())],
-        public_url: config.public_url.clone(),
-        signer: {
-            let tls = tls.clone();
-            Box::new(move |message| tls.sign(message))
-        },
-        client_ca: {
-            let tls = tls.clone();
-            Box::new(move || tls.client_ca())
-        },
-    });
-
-    // Each group of tasks stops at a different stage of the shutdown.
-    let [mut duties, mut client_listeners, mut peer_listener, mut write_path] =
-        <[Supervisor; 4]>::default();
-    let (stop_clients, stop_peers) = (CancellationToken::new(), CancellationToken::new());
+    let mut tasks = Tasks::default();
+    let stop_clients = CancellationToken::new();
+    let stop_peers = CancellationToken::new();
     let watchdog = cluster.start_watchdog([stop_clients.clone(), stop_peers.clone()])?;
+
     let raft = &Handle::current();
-    write_path.spawn(proposals_name, raft, proposals);
+    tasks.write_path.spawn(proposals_name, raft, proposals);
     for (name, task) in cluster.tasks(first_operator, hangup) {
-        duties.spawn(name, raft, task);
+        tasks.duties.spawn(name, raft, task);
     }
-    duties.spawn("watchdog", raft, watchdog.stopped());
+    tasks.duties.spawn("watchdog", raft, watchdog.stopped());
     let active = Config::clone(&config);
     let reloading =
         reload::run(host.clone(), reload_requests, active, service.clone(), pdp.clone());
-    duties.spawn("configuration", requests, reloading);
-    spawn_service_tasks(&mut duties, requests, &service, &pdp);
+    tasks.duties.spawn("configuration", requests, reloading);
+    spawn_service_tasks(&mut tasks.duties, requests, service, pdp);
 
-    let peer_api = Arc::new(PeerApi::new(cluster.clone(), Arc::new(service.clone())));
-    let serving = serve_connections(
-        listeners.peer,
-        tls.peers().clone(),
-        Limits::default(),
-        name.clone(),
-        peer_api,
-        peer_stats,
-        stop_peers.clone(),
-    );
-    peer_listener.spawn("peer listener", raft, serving);
+    layers.serve_peers(listeners.peer, &mut tasks.peer_listener, raft, &stop_peers);
 
     // A node that has answered a client must shut down gracefully, also while it builds its
     // routers.
     signals.listen(&**host)?;
-    let limits = Limits { connections_max: CONNECTIONS_MAX, ..Limits::default() };
-    let (name, rpc_api) =
-        (NodeName { folder: String::new(), ..name }, Arc::new(api::rpc::RpcApi(service.clone())));
-    let serving = serve_connections(
-        listeners.client,
-        tls.callers().clone(),
-        limits,
-        name,
-        rpc_api,
-        client_stats,
-        stop_clients.clone(),
-    );
-    client_listeners.spawn("client listener", requests, serving);
-
-    let http_server = http::Server::new(pdp.clone(), stop_clients.clone());
-    let public_url = config.public_url.as_deref();
-    if let Some(listener) = listeners.http {
-        let router = api::http::tls_router(&pdp, &service, public_url);
-        let serving = http_server.clone().serve_tls(listener, tls.callers().clone(), router);
-        client_listeners.spawn("HTTP listener", requests, serving);
-    }
-    if let Some(listener) = listeners.plain {
-        let (local, remote) = api::http::plain_routers(&pdp, &service, public_url);
-        let serving = http_server.serve_plain(listener, local, remote);
-        client_listeners.spawn("plain HTTP listener", requests, serving);
-    }
+    let clients = &mut tasks.client_listeners;
+    layers.serve_clients(listeners.client, clients, requests, &stop_clients);
+    layers.serve_http(listeners.http, listeners.plain, clients, requests, &stop_clients);
     info!(
         node = config.node,
         peers = config.peer_listen,
@@ -230,23 +154,10 @@ async fn run(
         "serving"
     );
 
-    let task_stopped = async {
-        let stopped = tokio::select! {
-            stopped = duties.first_stopped() => stopped,
-            stopped = client_listeners.first_stopped() => stopped,
-            stopped = peer_listener.first_stopped() => stopped,
-            stopped = write_path.first_stopped() => stopped,
-        };
-        if stop_clients.is_cancelled() {
-            // The watchdog has closed the listeners, and is about to abort the process.
-            std::future::pending::<()>().await;
-        }
-        stopped
-    };
     let result = tokio::select! {
-        () = shutdown_requested(signals, &service, config.shutdown_delay()) => Ok(()),
+        () = shutdown_requested(signals, service, config.shutdown_delay()) => Ok(()),
         error = cluster.failed() => Err(error),
-        stopped = task_stopped => {
+        stopped = tasks.first_stopped(&stop_clients) => {
             error!(%stopped, "a background task has stopped: exiting");
             Err(stopped.into())
         }
@@ -254,20 +165,190 @@ async fn run(
 
     service.begin_shutdown();
     stop_clients.cancel();
-    drop(duties);
-    client_listeners.join().await;
+    drop(tasks.duties);
+    tasks.client_listeners.join().await;
     if result.is_ok() {
         cluster.drain().await;
     }
+
     stop_peers.cancel();
     cluster.stop_raft().await;
-    peer_listener.join().await;
+    tasks.peer_listener.join().await;
+
     cluster.apply_committed().await;
     service.flush_usage().await;
-    flush_decision_log(&pdp).await;
+    flush_decision_log(pdp).await;
     cluster.close_storage().await?;
     drop(watchdog);
     result
+}
+
+/// The layers that answer requests. Each is dropped before those that it is built on.
+struct Layers<'a> {
+    service: Service,
+    client_stats: Arc<Stats>,
+    peer_stats: Arc<Stats>,
+    pdp: Pdp,
+    cluster: Arc<Cluster>,
+    name: NodeName,
+    tls: &'a NodeTls,
+    config: &'a Config,
+}
+
+impl<'a> Layers<'a> {
+    /// Starts Raft, and builds the other layers on it. Also returns the task that proposes writes.
+    async fn start(
+        host: &dyn Host,
+        config: &'a Arc<Config>,
+        tls: &'a Arc<NodeTls>,
+        data: Data,
+        pool: BackgroundPool,
+        fixed_time: Option<Tick>,
+    ) -> Result<(Self, Task), BoxError> {
+        let Data { opened, usage, folders } = data;
+        let views = opened.views.clone();
+        let audit = opened.audit.clone();
+        let name = NodeName {
+            node: config.node,
+            cluster: config.cluster.clone(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            folder: folders.own().to_owned(),
+        };
+
+        let (cluster, proposals) = Cluster::start(
+            config.clone(),
+            opened,
+            folders,
+            host.net(),
+            tls.clone(),
+            pool.clone(),
+            fixed_time,
+        )
+        .await?;
+
+        let pdp = decision_point(config, cluster.reader(), pool)?;
+        record_first_operator(&pdp, &config.first_operator);
+
+        let peer_stats = Stats::named("peer");
+        let client_stats = Stats::named("client");
+        for listener in [&peer_stats, &client_stats] {
+            listener.auth_log.set_observer(pdp.decision_log().clone());
+        }
+
+        let service = Service::new(Dependencies {
+            cluster_name: config.cluster.clone(),
+            node: config.node,
+            pdp: pdp.clone(),
+            cluster: cluster.clone(),
+            views,
+            audit,
+            usage,
+            listeners: vec![("peer", peer_stats.clone()), ("client", client_stats.clone())],
+            public_url: config.public_url.clone(),
+            signer: {
+                let tls = tls.clone();
+                Box::new(move |message| tls.sign(message))
+            },
+            client_ca: {
+                let tls = tls.clone();
+                Box::new(move || tls.client_ca())
+            },
+        });
+
+        let layers = Self { service, client_stats, peer_stats, pdp, cluster, name, tls, config };
+        Ok((layers, proposals))
+    }
+
+    fn serve_peers(
+        &self,
+        listener: Box<dyn Listener>,
+        tasks: &mut Supervisor,
+        runtime: &Handle,
+        stop: &CancellationToken,
+    ) {
+        let peer_api = Arc::new(PeerApi::new(self.cluster.clone(), Arc::new(self.service.clone())));
+        let serving = serve_connections(
+            listener,
+            self.tls.peers().clone(),
+            Limits::default(),
+            self.name.clone(),
+            peer_api,
+            self.peer_stats.clone(),
+            stop.clone(),
+        );
+        tasks.spawn("peer listener", runtime, serving);
+    }
+
+    fn serve_clients(
+        &self,
+        listener: Box<dyn Listener>,
+        tasks: &mut Supervisor,
+        runtime: &Handle,
+        stop: &CancellationToken,
+    ) {
+        let limits = Limits { connections_max: CONNECTIONS_MAX, ..Limits::default() };
+        let name = NodeName { folder: String::new(), ..self.name.clone() };
+        let rpc_api = Arc::new(api::rpc::RpcApi(self.service.clone()));
+        let serving = serve_connections(
+            listener,
+            self.tls.callers().clone(),
+            limits,
+            name,
+            rpc_api,
+            self.client_stats.clone(),
+            stop.clone(),
+        );
+        tasks.spawn("client listener", runtime, serving);
+    }
+
+    fn serve_http(
+        &self,
+        with_tls: Option<Box<dyn Listener>>,
+        plain: Option<Box<dyn Listener>>,
+        tasks: &mut Supervisor,
+        runtime: &Handle,
+        stop: &CancellationToken,
+    ) {
+        let server = http::Server::new(self.pdp.clone(), stop.clone());
+        let public_url = self.config.public_url.as_deref();
+
+        if let Some(listener) = with_tls {
+            let router = api::http::tls_router(&self.pdp, &self.service, public_url);
+            let serving = server.clone().serve_tls(listener, self.tls.callers().clone(), router);
+            tasks.spawn("HTTP listener", runtime, serving);
+        }
+        if let Some(listener) = plain {
+            let (local, remote) = api::http::plain_routers(&self.pdp, &self.service, public_url);
+            let serving = server.serve_plain(listener, local, remote);
+            tasks.spawn("plain HTTP listener", runtime, serving);
+        }
+    }
+}
+
+/// The node's tasks. Each group stops at a different stage of the shutdown.
+#[derive(Default)]
+struct Tasks {
+    write_path: Supervisor,
+    peer_listener: Supervisor,
+    client_listeners: Supervisor,
+    duties: Supervisor,
+}
+
+impl Tasks {
+    /// Waits until a task stops, unless the watchdog has stopped it.
+    async fn first_stopped(&mut self, stop_clients: &CancellationToken) -> TaskStopped {
+        let stopped = tokio::select! {
+            stopped = self.duties.first_stopped() => stopped,
+            stopped = self.client_listeners.first_stopped() => stopped,
+            stopped = self.peer_listener.first_stopped() => stopped,
+            stopped = self.write_path.first_stopped() => stopped,
+        };
+        if stop_clients.is_cancelled() {
+            // The watchdog has closed the listeners, and is about to abort the process.
+            std::future::pending::<()>().await;
+        }
+        stopped
+    }
 }
 
 struct Listeners {
@@ -330,6 +411,16 @@ impl Data {
         info!(node = config.node, revision = data.opened.views.load().revision.0, "recovered");
         Ok(data)
     }
+}
+
+/// The first operator's certificate, if the cluster has yet to form. Only the first entry needs it,
+/// and afterwards the file may be long gone.
+fn first_operator(config: &Config, data: &Data) -> Result<Option<Secret>, BoxError> {
+    if data.opened.views.load().state.cluster.is_some() {
+        return Ok(None);
+    }
+    let fingerprint = recovery::fingerprint_of(&config.first_operator)?;
+    Ok(Some(Secret::CertificateFingerprint(fingerprint)))
 }
 
 fn decision_point(config: &Config, reader: Reader, pool: BackgroundPool) -> Result<Pdp, BoxError> {
