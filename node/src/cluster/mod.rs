@@ -61,9 +61,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
 pub(crate) use alarm::{Alarm, AlarmKind};
-#[cfg(test)]
-pub(crate) use api::Counters;
-pub(crate) use api::{ClusterApi, Leader, PeerRequests, Write, WriteResult};
+pub(crate) use api::{ClusterApi, Counters, Leader, PeerRequests, Write, WriteResult};
 pub(crate) use certificates::reload as reload_certificates;
 pub(crate) use discovery::WaitingNode;
 pub(crate) use peer_api::PeerApi;

@@ -17,7 +17,7 @@ use prometheus_client::registry::Registry;
 
 use super::access::Context;
 use super::{Inner, credential_expiry, status};
-use crate::cluster::{Alarm, AlarmKind, PeerHealth};
+use crate::cluster::{Alarm, AlarmKind, Counters, PeerHealth};
 
 /// The number of recent writes from which latency percentiles are computed.
 const WRITES_SAMPLED: usize = 1_024;
@@ -79,7 +79,17 @@ pub(super) async fn encode(service: &Inner) -> Result<String, Error> {
 
 fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) {
     let counts = service.cluster.counters();
-    let seconds = |us: u64| us as f64 / 1e6;
+    register_gauges(registry, service, status, &counts);
+    register_slow_disk(registry, &counts);
+    register_counters(registry, service, status, &counts);
+}
+
+fn register_gauges(
+    registry: &mut Registry,
+    service: &Inner,
+    status: &NodeStatus,
+    counts: &Counters,
+) {
     let gauges = [
         (
             "staleness_seconds",
@@ -162,6 +172,9 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
     for (name, help, value) in gauges {
         registry.register(name, help, ConstGauge::new(value));
     }
+}
+
+fn register_slow_disk(registry: &mut Registry, counts: &Counters) {
     let slow_disk = Family::<_, Gauge<f64, AtomicU64>>::default();
     slow_disk
         .get_or_create(&[("directory", counts.data_directory.clone())])
@@ -171,6 +184,14 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
         "Duration of a Raft log sync while the slow disk alarm is active, otherwise 0",
         slow_disk,
     );
+}
+
+fn register_counters(
+    registry: &mut Registry,
+    service: &Inner,
+    status: &NodeStatus,
+    counts: &Counters,
+) {
     let counters = [
         (
             "leader_changes",
@@ -194,6 +215,10 @@ fn register_node(registry: &mut Registry, service: &Inner, status: &NodeStatus) 
     for (name, help, value) in counters {
         registry.register(name, help, ConstCounter::new(value));
     }
+}
+
+fn seconds(us: u64) -> f64 {
+    us as f64 / 1e6
 }
 
 fn register_alarms(registry: &mut Registry, alarms: &[Alarm]) {
