@@ -268,30 +268,11 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
             "the state database is missing",
         )
     })?;
-    // At the same time: after a crash, everybody waits for the first node that is back.
-    let (log_shared, loaded, snapshots) = thread::scope(|scope| {
-        let log = scope.spawn(|| log::load(&*engine));
-        let snapshots = scope.spawn(|| SnapshotStore::open(&folder.join("snapshots")));
-        let loaded = load(&*state_engine);
-        let log = log.join().unwrap_or_else(|panic| resume_unwind(panic));
-        (log, loaded, snapshots.join().unwrap_or_else(|panic| resume_unwind(panic)))
-    });
-    let newer = |fault| log::perhaps_newer(&*engine, fault);
-    let (log_shared, loaded, snapshots) =
-        (log_shared.map_err(newer)?, loaded.map_err(newer)?, Arc::new(snapshots?));
+
+    let (log_shared, loaded, snapshots) = load_parts(&*engine, &*state_engine, &folder)?;
+    let snapshots = Arc::new(snapshots);
     check_ends(&log_shared, &loaded.mark, &folder)?;
-    if let Some((last, fault)) = &snapshots.damaged {
-        if *last > loaded.mark.applied.map(|id| id.index) {
-            return Err(fault.clone());
-        }
-        // The log goes on from the state. If any of it was purged, Raft builds another snapshot
-        // before it begins.
-        tracing::warn!(
-            place = fault.place,
-            cause = fault.cause,
-            "ignoring a corrupt or unreadable snapshot: the state already contains its data"
-        );
-    }
+    check_snapshot(&snapshots, &loaded.mark)?;
     log::check_rules(&*engine, loaded.mark.applied)?;
 
     let health = Health::default();
@@ -304,14 +285,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         pending.redactions.add(Arc::new(job));
     }
     let present = Arc::new(CurrentEngine::new(state_engine));
-    let databases = (Arc::downgrade(&engine), Arc::downgrade(&present));
-    let compact = Box::new(move || {
-        let Some((log, state)) = databases.0.upgrade().zip(databases.1.upgrade()) else {
-            return Ok(false);
-        };
-        let is_log_compacted = log.compact(Database::Raft)?;
-        Ok(state.load().compact(Database::State)? && is_log_compacted)
-    });
+    let compact = compaction(Arc::downgrade(&engine), Arc::downgrade(&present));
     let audit = AuditReader::new(present.clone(), pending.clone(), views.clone());
 
     let step = Persister::new(
@@ -354,7 +328,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         snapshots,
         pending,
         shared: Arc::downgrade(&shared),
-        compact,
+        compact: Box::new(compact),
         // The persister first: its last flush lets the writer purge.
         close: Box::new(move || {
             persister.close();
@@ -371,6 +345,56 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
     );
     let machine = StateMachine::new(loaded, index, shared)?;
     Ok(Opened { log, machine, views, audit, storage })
+}
+
+/// Loads the log, the state and the snapshots in parallel: after a crash, the whole cluster waits
+/// for the first node that is back.
+fn load_parts(
+    log_engine: &dyn Engine,
+    state_engine: &dyn Engine,
+    folder: &Path,
+) -> Result<(LogShared, Loaded, SnapshotStore), Fault> {
+    let (log_shared, loaded, snapshots) = thread::scope(|scope| {
+        let log = scope.spawn(|| log::load(log_engine));
+        let snapshots = scope.spawn(|| SnapshotStore::open(&folder.join("snapshots")));
+        let loaded = load(state_engine);
+        let log = log.join().unwrap_or_else(|panic| resume_unwind(panic));
+        (log, loaded, snapshots.join().unwrap_or_else(|panic| resume_unwind(panic)))
+    });
+
+    let newer = |fault| log::perhaps_newer(log_engine, fault);
+    Ok((log_shared.map_err(newer)?, loaded.map_err(newer)?, snapshots?))
+}
+
+/// Refuses a damaged snapshot, unless the state has everything that was in it.
+fn check_snapshot(snapshots: &SnapshotStore, mark: &Watermark) -> Result<(), Fault> {
+    let Some((last, fault)) = &snapshots.damaged else { return Ok(()) };
+    if *last > mark.applied.map(|id| id.index) {
+        return Err(fault.clone());
+    }
+
+    // The log goes on from the state. If any of it was purged, Raft builds another snapshot before
+    // it begins.
+    tracing::warn!(
+        place = fault.place,
+        cause = fault.cause,
+        "ignoring a corrupt or unreadable snapshot: the state already contains its data"
+    );
+    Ok(())
+}
+
+/// Returns a function that compacts both databases, without keeping them open.
+fn compaction(
+    log: Weak<dyn Engine>,
+    state: Weak<CurrentEngine>,
+) -> impl Fn() -> Result<bool, Fault> + Send + Sync {
+    move || {
+        let Some((log, state)) = log.upgrade().zip(state.upgrade()) else {
+            return Ok(false);
+        };
+        let is_log_compacted = log.compact(Database::Raft)?;
+        Ok(state.load().compact(Database::State)? && is_log_compacted)
+    }
 }
 
 fn first_view(loaded: &Loaded, index: &Index) -> View {
