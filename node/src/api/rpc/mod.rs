@@ -65,6 +65,7 @@ impl Handler<CallerIdentity> for RpcApi {
         mut connection: Connection<CallerIdentity>,
         session: Option<Session>,
     ) -> BoxFuture<'static, ()> {
+        // A connection without a credential has no session, and may only use single sign-on.
         let Some(session) = session else {
             return Box::pin(sign_in::serve(self.0.clone(), connection));
         };
