@@ -399,9 +399,9 @@ impl Client {
     }
 
     /// Returns the status of one node, chosen by its index in the configuration.
-    pub async fn node_status(&self, place: usize, hashes: bool) -> Result<NodeStatus, ClientError> {
+    pub async fn node_status(&self, index: usize, hashes: bool) -> Result<NodeStatus, ClientError> {
         let limits = TimeLimits { measures: !hashes, ..self.limits() };
-        self.ask_node::<Members, _, _, _>(place, limits, call!(node, hashes)).await
+        self.ask_node::<Members, _, _, _>(index, limits, call!(node, hashes)).await
     }
 
     /// Changes the cluster's members, through any node. Repeating the same request is safe, and
@@ -436,9 +436,9 @@ impl Client {
     /// Takes a backup, or reads more of one from the node that has it.
     pub async fn backup(&self, request: BackupRequest) -> Result<BackupReply, ClientError> {
         let limits = TimeLimits { whole: 2 * BACKUP_WAIT, attempt: BACKUP_WAIT, measures: false };
-        match request.node.and_then(|id| self.place_of(id)) {
-            Some(place) => {
-                self.ask_node::<Members, _, _, _>(place, limits, call!(backup, request)).await
+        match request.node.and_then(|id| self.index_of(id)) {
+            Some(index) => {
+                self.ask_node::<Members, _, _, _>(index, limits, call!(backup, request)).await
             }
             None => self.read::<Members, _, _, _>(limits, call!(backup, request)).await,
         }

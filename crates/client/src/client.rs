@@ -32,7 +32,7 @@ use crate::arrivals::Counted;
 use crate::clock::{ClusterClock, is_rejected_for_its_time};
 use crate::config::{ClientConfig, Credential};
 use crate::error::ClientError;
-use crate::failover::{Event, Failover, Place, Purpose};
+use crate::failover::{Event, Failover, Place as NodeIndex, Purpose};
 use crate::health::{ClusterHealth, picture};
 use crate::pool::{Changes, Dialled, Live, NodeSlots, Service};
 use crate::write::{Heard, Next, NotMade, Write, WriteOutcome, is_passing};
@@ -341,7 +341,7 @@ impl Client {
             } else {
                 round.next(Purpose::Read, left).await
             };
-            let Some(place) = next else {
+            let Some(index) = next else {
                 return match (best, last_refusal) {
                     (Some((_, answer)), _) => Ok(answer),
                     (None, Some(refusal)) => Err(ClientError::Api(refusal)),
@@ -350,12 +350,12 @@ impl Client {
             };
 
             let remaining = TimeLimits { whole: left, ..limits };
-            match self.inner.call::<S, _, _, _>(place, remaining, &call).await {
+            match self.inner.call::<S, _, _, _>(index, remaining, &call).await {
                 Ok(Ok(answer)) if quality(&answer) == Quality::Final => {
                     // Others are asked first from now on.
-                    for place in passed_over {
+                    for index in passed_over {
                         let cause = "the node could not serve the request".to_owned();
-                        self.inner.failed(place, false, cause);
+                        self.inner.failed(index, false, cause);
                     }
                     return Ok(answer);
                 }
@@ -369,7 +369,7 @@ impl Client {
                     if best.as_ref().is_none_or(|(known, _)| *known <= quality) {
                         best = Some((quality, answer));
                     }
-                    passed_over.push(place);
+                    passed_over.push(index);
                 }
                 // Another node may be fresher, or have room.
                 Ok(Err(error)) if is_passing(&error) => {
@@ -397,7 +397,7 @@ impl Client {
                     return Err(ClientError::Message(cause));
                 }
                 Err(CallFault::Late) if S::LONG_ANSWERS && best.is_none() => {
-                    if let Some(error) = self.give_up_if_too_slow(place, limits, until).await {
+                    if let Some(error) = self.give_up_if_too_slow(index, limits, until).await {
                         return Err(error);
                     }
                     round.failing_over();
@@ -416,7 +416,7 @@ impl Client {
     /// would have even less time for the same work, so it is not asked.
     async fn give_up_if_too_slow(
         &self,
-        place: Place,
+        index: NodeIndex,
         limits: TimeLimits,
         until: Instant,
     ) -> Option<ClientError> {
@@ -426,12 +426,12 @@ impl Client {
         }
 
         // If the node hangs, most of the time must remain for another one.
-        let probe = self.inner.probe(place).boxed();
+        let probe = self.inner.probe(index).boxed();
         if !timeout(left / 4, probe).await.unwrap_or(false) {
             return None;
         }
 
-        let sentence = self.inner.sentence(place, &CallFault::Late);
+        let sentence = self.inner.sentence(index, &CallFault::Late);
         let cause = format!(
             "{sentence} after {:.1} s although the node is responsive: allow more time, or narrow \
              the request",
@@ -444,7 +444,7 @@ impl Client {
     #[doc(hidden)]
     pub async fn ask_node<S, T, F, Fut>(
         &self,
-        place: usize,
+        index: usize,
         limits: TimeLimits,
         call: F,
     ) -> Result<T, ClientError>
@@ -453,10 +453,10 @@ impl Client {
         F: Fn(S::Stub, Context) -> Fut,
         Fut: Future<Output = Result<Result<T, ApiError>, RpcError>>,
     {
-        match self.inner.call::<S, _, _, _>(place, limits.bounded(), &call).await {
+        match self.inner.call::<S, _, _, _>(index, limits.bounded(), &call).await {
             Ok(answer) => answer.map_err(ClientError::Api),
             Err(fault) => {
-                Err(ClientError::NoNode { tried: vec![self.inner.sentence(place, &fault)] })
+                Err(ClientError::NoNode { tried: vec![self.inner.sentence(index, &fault)] })
             }
         }
     }
@@ -537,7 +537,7 @@ impl Client {
 
             let left = until.saturating_duration_since(Instant::now());
             let purpose = if asks_outcome { Purpose::Read } else { Purpose::Write };
-            let Some(place) = round.next(purpose, left).await else {
+            let Some(index) = round.next(purpose, left).await else {
                 next = write.on(Heard::TimeIsUp);
                 continue;
             };
@@ -545,9 +545,9 @@ impl Client {
             // Choosing the node may have included a pause.
             let left = until.saturating_duration_since(Instant::now());
             let heard = if asks_outcome {
-                self.ask_outcome(place, request.request_id, left).await
+                self.ask_outcome(index, request.request_id, left).await
             } else {
-                self.send(place, request, left).await
+                self.send(index, request, left).await
             };
 
             match &heard {
@@ -559,7 +559,7 @@ impl Client {
         }
     }
 
-    async fn send(&self, place: Place, request: &SubmitRequest, left: Duration) -> Heard {
+    async fn send(&self, index: NodeIndex, request: &SubmitRequest, left: Duration) -> Heard {
         // The leader computes a confirmation's impact again, which takes as long as its preview.
         let may_take_long = request.command.len() >= LARGE_COMMAND || request.expect.is_some();
         let time = time_of_write(may_take_long, left, self.inner.config.attempt_timeout);
@@ -567,27 +567,27 @@ impl Client {
             let request = request.clone();
             async move { stub.submit(context, request).await }
         };
-        match self.inner.call::<Changes, _, _, _>(place, TimeLimits::uniform(time), call).await {
+        match self.inner.call::<Changes, _, _, _>(index, TimeLimits::uniform(time), call).await {
             Ok(Ok(reply)) => Heard::Answer(reply),
             Ok(Err(error)) => Heard::Error(error),
-            Err(fault) => heard(fault, &self.inner, place),
+            Err(fault) => heard(fault, &self.inner, index),
         }
     }
 
-    async fn ask_outcome(&self, place: Place, id: RequestId, left: Duration) -> Heard {
+    async fn ask_outcome(&self, index: NodeIndex, id: RequestId, left: Duration) -> Heard {
         let call = |stub: <Changes as Service>::Stub, context| async move {
             stub.outcome(context, id).await
         };
         let limits = TimeLimits::uniform(self.inner.config.attempt_timeout.min(left));
-        match self.inner.call::<Changes, _, _, _>(place, limits, call).await {
+        match self.inner.call::<Changes, _, _, _>(index, limits, call).await {
             Ok(Ok(reply)) => Heard::Outcome(reply),
             Ok(Err(error)) => Heard::Error(error),
-            Err(fault) => heard(fault, &self.inner, place),
+            Err(fault) => heard(fault, &self.inner, index),
         }
     }
 
-    /// The place of a node in the configuration, once the node has reported its id.
-    pub(crate) fn place_of(&self, id: u64) -> Option<Place> {
+    /// The index of a node in the configuration, once the node has reported its id.
+    pub(crate) fn index_of(&self, id: u64) -> Option<NodeIndex> {
         self.inner.lock().failover.nodes().iter().position(|node| node.id == Some(id))
     }
 
@@ -606,8 +606,8 @@ fn time_of_write(may_take_long: bool, left: Duration, attempt: Duration) -> Dura
 }
 
 /// Translates the failure of a call into what it means for the write.
-fn heard(fault: CallFault, inner: &Inner, place: Place) -> Heard {
-    let sentence = inner.sentence(place, &fault);
+fn heard(fault: CallFault, inner: &Inner, index: NodeIndex) -> Heard {
+    let sentence = inner.sentence(index, &fault);
     match fault {
         CallFault::NotConnected(_) | CallFault::Busy => Heard::NotSent(sentence),
         CallFault::Unsendable(cause) => Heard::Error(ApiError::new(ApiError::BAD_REQUEST, cause)),
@@ -648,7 +648,7 @@ impl Inner {
     /// Makes one call to one node, and reports the result to `failover`.
     async fn call<S, T, F, Fut>(
         self: &Arc<Self>,
-        place: Place,
+        index: NodeIndex,
         limits: TimeLimits,
         call: F,
     ) -> Result<Result<T, ApiError>, CallFault>
@@ -658,9 +658,9 @@ impl Inner {
         Fut: Future<Output = Result<Result<T, ApiError>, RpcError>>,
     {
         self.ask_home::<S>();
-        let answer = self.ask::<S, _, _, _>(place, limits, call).await;
+        let answer = self.ask::<S, _, _, _>(index, limits, call).await;
         if let Err(fault) = &answer {
-            self.blame(place, fault);
+            self.blame(index, fault);
         }
         answer
     }
@@ -684,7 +684,7 @@ impl Inner {
     /// answer to `failover`, and leaves it to the caller to report a failure.
     async fn ask<S, T, F, Fut>(
         &self,
-        place: Place,
+        index: NodeIndex,
         limits: TimeLimits,
         call: F,
     ) -> Result<Result<T, ApiError>, CallFault>
@@ -693,7 +693,7 @@ impl Inner {
         F: Fn(S::Stub, Context) -> Fut,
         Fut: Future<Output = Result<Result<T, ApiError>, RpcError>>,
     {
-        let arrivals = &self.node(place).arrivals;
+        let arrivals = &self.node(index).arrivals;
         let silence = limits.attempt.min(limits.whole);
         let until = Instant::now() + limits.whole;
         let left = || until.saturating_duration_since(Instant::now());
@@ -701,9 +701,9 @@ impl Inner {
         // A node that is starting accepts connections long before it answers.
         let connecting = silence.min(self.config.attempt_timeout).min(limits.whole);
         let live =
-            match arrivals.unless_silent(connecting, left(), self.connection::<S>(place)).await {
+            match arrivals.unless_silent(connecting, left(), self.connection::<S>(index)).await {
                 Ok(connected) => connected.map_err(CallFault::NotConnected)?,
-                Err(_) => return Err(self.connect_timed_out::<S>(place, connecting)),
+                Err(_) => return Err(self.connect_timed_out::<S>(index, connecting)),
             };
 
         // The call's time starts once it is connected, because on a slow link connecting takes
@@ -716,7 +716,7 @@ impl Inner {
         let is_check = limits.measures && !S::LONG_ANSWERS;
         let waiting = is_check.then(|| Waiting {
             inner: self,
-            place,
+            index,
             live: &live,
             asked,
             received: arrivals.received(),
@@ -727,7 +727,7 @@ impl Inner {
         std::mem::forget(waiting);
 
         let took = asked.elapsed();
-        let answer = self.classify(place, answer, &live, limits.measures.then_some(took));
+        let answer = self.classify(index, answer, &live, limits.measures.then_some(took));
         // A silent connection may hang for as long as TCP likes: the next call makes a new one.
         if matches!(answer, Err(CallFault::Late)) && self.is_long_wait(time) {
             live.discard();
@@ -737,11 +737,11 @@ impl Inner {
 
     /// Returns the fault for a connection that was not made in time. After a long wait, it also
     /// abandons the attempt to connect.
-    fn connect_timed_out<S: Service>(&self, place: Place, waited: Duration) -> CallFault {
+    fn connect_timed_out<S: Service>(&self, index: NodeIndex, waited: Duration) -> CallFault {
         if self.is_long_wait(waited) {
-            S::slot(self.node(place)).give_up();
+            S::slot(self.node(index)).give_up();
         }
-        let addr = self.config.nodes.get(place).cloned().unwrap_or_default();
+        let addr = self.config.nodes.get(index).cloned().unwrap_or_default();
         CallFault::NotConnected(Arc::new(ConnectError::Unreachable {
             addr,
             source: std::io::ErrorKind::TimedOut.into(),
@@ -755,7 +755,7 @@ impl Inner {
     }
 
     /// Reports a failed call to `failover`, if the node is to blame.
-    fn blame(&self, place: Place, fault: &CallFault) {
+    fn blame(&self, index: NodeIndex, fault: &CallFault) {
         let lasting = matches!(fault, CallFault::NotConnected(error) if !error.is_passing());
         match fault {
             // The fault lies in this call, not in the node.
@@ -763,36 +763,36 @@ impl Inner {
             // The node still serves its other services.
             _ if lacks_service(fault) => {}
             CallFault::NotConnected(_) | CallFault::Busy | CallFault::Lost(_) | CallFault::Late => {
-                self.failed(place, lasting, fault.to_string());
+                self.failed(index, lasting, fault.to_string());
             }
         }
     }
 
-    fn failed(&self, place: Place, lasting: bool, cause: String) {
+    fn failed(&self, index: NodeIndex, lasting: bool, cause: String) {
         let jitter_permille = rand::random_range(0..1_000);
-        self.note(&Event::Failed { place, lasting, jitter_permille }, Some((place, cause)));
+        self.note(&Event::Failed { place: index, lasting, jitter_permille }, Some((index, cause)));
     }
 
     /// Reports an answer to `failover`, or converts a transport error into a `CallFault`.
     fn classify<S: Service, T>(
         &self,
-        place: Place,
+        index: NodeIndex,
         answer: Result<Result<Result<T, ApiError>, RpcError>, tokio::time::error::Elapsed>,
         live: &Live<S>,
         took: Option<Duration>,
     ) -> Result<Result<T, ApiError>, CallFault> {
         match answer {
             Ok(Ok(answer)) => {
-                self.node(place).arrivals.answered();
+                self.node(index).arrivals.answered();
                 if !S::LONG_ANSWERS {
-                    self.node(place).answered_check.store(true, Ordering::Relaxed);
+                    self.node(index).answered_check.store(true, Ordering::Relaxed);
                 }
                 let event = match took {
                     Some(took) => Event::Answered {
-                        place,
+                        place: index,
                         round_trip_us: u64::try_from(took.as_micros()).unwrap_or(u64::MAX),
                     },
-                    None => Event::Connected { place, id: live.hello.node },
+                    None => Event::Connected { place: index, id: live.hello.node },
                 };
                 self.note(&event, None);
                 Ok(answer)
@@ -814,21 +814,21 @@ impl Inner {
         }
     }
 
-    async fn connection<S: Service>(&self, place: Place) -> Dialled<S> {
-        let live = S::slot(self.node(place)).get(|| self.dial::<S>(place)).await?;
+    async fn connection<S: Service>(&self, index: NodeIndex) -> Dialled<S> {
+        let live = S::slot(self.node(index)).get(|| self.dial::<S>(index)).await?;
         let stale_after_ms = live.hello.stale_after_ms.unwrap_or(0);
-        self.node(place).stale_after_ms.store(stale_after_ms, Ordering::Relaxed);
+        self.node(index).stale_after_ms.store(stale_after_ms, Ordering::Relaxed);
         let id = live.hello.node;
-        if self.lock().failover.nodes().get(place).is_some_and(|node| node.id != Some(id)) {
-            self.note(&Event::Connected { place, id }, None);
+        if self.lock().failover.nodes().get(index).is_some_and(|node| node.id != Some(id)) {
+            self.note(&Event::Connected { place: index, id }, None);
         }
         Ok(live)
     }
 
     /// Connects on a task of its own, so that the other callers get the connection even if the
     /// first one stops waiting.
-    fn dial<S: Service>(&self, place: Place) -> BoxFuture<'static, Dialled<S>> {
-        let addr = self.config.nodes.get(place).cloned().unwrap_or_default();
+    fn dial<S: Service>(&self, index: NodeIndex) -> BoxFuture<'static, Dialled<S>> {
+        let addr = self.config.nodes.get(index).cloned().unwrap_or_default();
         let closed = Arc::new(ConnectError::Unreachable {
             addr: addr.clone(),
             source: std::io::Error::other("the client is closed"),
@@ -844,7 +844,7 @@ impl Inner {
             .compressed(S::LONG_ANSWERS);
         let net = Counted {
             net: self.config.net.clone(),
-            arrivals: Arc::clone(&self.node(place).arrivals),
+            arrivals: Arc::clone(&self.node(index).arrivals),
         };
 
         let shared_tls = Arc::clone(&self.tls);
@@ -889,10 +889,10 @@ impl Inner {
         dialling.map(|ended| ended.unwrap_or_else(|error| Err(task_failed(error)))).boxed()
     }
 
-    fn node(&self, place: Place) -> &NodeSlots {
+    fn node(&self, index: NodeIndex) -> &NodeSlots {
         static NOBODY: std::sync::LazyLock<NodeSlots> =
             std::sync::LazyLock::new(NodeSlots::default);
-        self.nodes.get(place).unwrap_or(&NOBODY)
+        self.nodes.get(index).unwrap_or(&NOBODY)
     }
 
     fn now_ms(&self) -> u64 {
@@ -900,21 +900,21 @@ impl Inner {
     }
 
     /// Reports an event to `failover`, and publishes the new health.
-    fn note(&self, event: &Event, trouble: Option<(Place, String)>) {
+    fn note(&self, event: &Event, trouble: Option<(NodeIndex, String)>) {
         let now = self.now_ms();
         let mut machine = self.lock();
         machine.failover.on(now, event);
         match (event, trouble) {
-            (Event::Connected { place, .. } | Event::Answered { place, .. }, _) => {
-                if let Some(known) = machine.troubles.get_mut(*place) {
+            (Event::Connected { place: index, .. } | Event::Answered { place: index, .. }, _) => {
+                if let Some(known) = machine.troubles.get_mut(*index) {
                     *known = None;
                 }
             }
             (
                 Event::Failed { .. } | Event::Leader { .. } | Event::Reloaded | Event::HomeIsWell,
-                Some((place, cause)),
+                Some((index, cause)),
             ) => {
-                if let Some(known) = machine.troubles.get_mut(place) {
+                if let Some(known) = machine.troubles.get_mut(index) {
                     *known = Some(cause);
                 }
             }
@@ -936,11 +936,11 @@ impl Inner {
         ));
     }
 
-    fn sentence(&self, place: Place, fault: &CallFault) -> String {
+    fn sentence(&self, index: NodeIndex, fault: &CallFault) -> String {
         match fault {
             // These errors name the address themselves.
             CallFault::NotConnected(error) => error.to_string(),
-            _ => format!("`{}`: {fault}", self.config.nodes.get(place).map_or("?", String::as_str)),
+            _ => format!("`{}`: {fault}", self.config.nodes.get(index).map_or("?", String::as_str)),
         }
     }
 
@@ -956,7 +956,7 @@ impl Inner {
 /// leave a node that hangs.
 struct Waiting<'a, S: Service> {
     inner: &'a Inner,
-    place: Place,
+    index: NodeIndex,
     live: &'a Live<S>,
     asked: Instant,
     /// How many bytes had arrived from the node when it was asked.
@@ -965,13 +965,13 @@ struct Waiting<'a, S: Service> {
 
 impl<S: Service> Drop for Waiting<'_, S> {
     fn drop(&mut self) {
-        let is_silent = self.inner.node(self.place).arrivals.received() == self.received;
+        let is_silent = self.inner.node(self.index).arrivals.received() == self.received;
         let usual = self
             .inner
             .lock()
             .failover
             .nodes()
-            .get(self.place)
+            .get(self.index)
             .and_then(|node| node.round_trip_us)
             .unwrap_or_default();
 
@@ -981,7 +981,7 @@ impl<S: Service> Drop for Waiting<'_, S> {
             .max(2 * Duration::from_micros(usual));
         if is_silent && self.asked.elapsed() >= enough {
             self.live.discard();
-            self.inner.failed(self.place, false, CallFault::Late.to_string());
+            self.inner.failed(self.index, false, CallFault::Late.to_string());
         }
     }
 }
@@ -990,7 +990,7 @@ impl<S: Service> Drop for Waiting<'_, S> {
 async fn probe_for_ever(client: std::sync::Weak<Inner>, every: Duration, stop: CancellationToken) {
     loop {
         let Some(inner) = client.upgrade() else { return };
-        let probes = (0..inner.nodes.len()).map(|place| inner.probe(place));
+        let probes = (0..inner.nodes.len()).map(|index| inner.probe(index));
         tokio::select! {
             _ = join_all(probes) => {}
             () = stop.cancelled() => return,
@@ -1005,18 +1005,18 @@ async fn probe_for_ever(client: std::sync::Weak<Inner>, every: Duration, stop: C
 
 impl Inner {
     /// Asks one node for its status, which also names the leader. Returns whether the node is well.
-    async fn probe(&self, place: Place) -> bool {
+    async fn probe(&self, index: NodeIndex) -> bool {
         let call = |stub: <crate::pool::Members as Service>::Stub, context| async move {
             stub.node(context, false).await
         };
         let asked = self
             .ask::<crate::pool::Members, _, _, _>(
-                place,
+                index,
                 TimeLimits { measures: true, ..TimeLimits::uniform(self.config.attempt_timeout) },
                 call,
             )
             .await;
-        let answers_checks = self.node(place).answered_check.swap(false, Ordering::Relaxed);
+        let answers_checks = self.node(index).answered_check.swap(false, Ordering::Relaxed);
 
         match asked {
             Ok(Ok(status)) if status.leader.is_some() => {
@@ -1029,7 +1029,7 @@ impl Inner {
             // Checks have a connection of their own, which may be well.
             Err(CallFault::NotConnected(error)) if is_busy(&error) => {}
             Err(_) if answers_checks => {}
-            Err(fault) => self.blame(place, &fault),
+            Err(fault) => self.blame(index, &fault),
         }
         false
     }

@@ -12,7 +12,7 @@
 //! when it is well. Otherwise all clients would end up on one node when the nodes are restarted one
 //! after the other.
 
-/// Place of a node in the list of the configuration. Its id is learnt only when it answers.
+/// The index of a node in the configuration. A node's ID is known only once it has answered.
 pub type Place = usize;
 
 /// Which kind of node a call needs.
@@ -29,21 +29,21 @@ pub enum Purpose {
 pub enum Event {
     /// A node accepted a connection.
     Connected {
-        /// The node's place.
+        /// The node's index.
         place: Place,
         /// Its id.
         id: u64,
     },
     /// A node answered a short call.
     Answered {
-        /// The node's place.
+        /// The node's index.
         place: Place,
         /// How long it took, in microseconds.
         round_trip_us: u64,
     },
     /// A node could not be reached, broke off, or didn't answer in time.
     Failed {
-        /// The node's place.
+        /// The node's index.
         place: Place,
         /// Whether trying again won't help: mistrust, a refused credential.
         lasting: bool,
@@ -162,7 +162,7 @@ impl Failover {
         }
     }
 
-    /// What is known of each node, by place.
+    /// What is known of each node, by index.
     pub fn nodes(&self) -> &[Node] {
         &self.nodes
     }
