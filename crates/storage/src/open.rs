@@ -16,7 +16,6 @@ use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::thread;
-use std::time::Duration;
 
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::Revision;
@@ -210,11 +209,6 @@ impl Storage {
     /// Notes that one couldn't be received.
     pub fn note_snapshot_trouble(&self, fault: &Fault) {
         self.snapshots.note(fault);
-    }
-
-    /// How old the present snapshot is, by this machine's clock.
-    pub fn snapshot_age(&self) -> Option<Duration> {
-        self.snapshots.written_at().map(|at| at.elapsed().unwrap_or_default())
     }
 
     /// Where received snapshots belong: [`crate::snapshot::Receiving::create`].

@@ -12,7 +12,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwapOption;
 use bailiwick_policy::ids::Revision;
@@ -227,11 +227,6 @@ impl SnapshotStore {
 
     pub(crate) fn current(&self) -> Option<Snapshot> {
         self.current_file().map(|file| Snapshot { meta: file.meta.clone(), snapshot: file })
-    }
-
-    /// When the present one was written.
-    pub(crate) fn written_at(&self) -> Option<SystemTime> {
-        self.current_file()?.file.metadata().ok()?.modified().ok()
     }
 
     fn expected(&self) -> u64 {
