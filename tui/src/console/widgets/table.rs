@@ -163,6 +163,8 @@ impl<'a> Table<'a> {
             inner.height > 0 && self.columns.iter().any(|column| !column.title.is_empty()),
         );
         let height = usize::from(inner.height - headings);
+
+        // Rows near the visible ones are measured too, so that scrolling seldom resizes a column.
         let top = cursor.map_or(0, |cursor| first_shown(cursor.top, cursor.at, all.len(), height));
         let above = top % MEASURED_ROWS;
         let rows: Vec<(usize, Row)> = all
@@ -172,11 +174,13 @@ impl<'a> Table<'a> {
             .take(height + MEASURED_ROWS)
             .map(|(at, of)| (at, row(at, of)))
             .collect();
+
         let titles = self.titles(canvas.theme);
         let places = fit(self.columns, &wanted(self.columns, &titles, &rows), table.width);
         if headings > 0 {
             self.cells(canvas, (table.x, inner.y), &places, &titles);
         }
+
         let mut y = inner.y + headings;
         for (at, Row { cells, marked, changed }) in rows.into_iter().skip(above).take(height) {
             match cells.as_slice() {
@@ -185,6 +189,7 @@ impl<'a> Table<'a> {
                 }
                 cells => self.cells(canvas, (table.x, y), &places, cells),
             }
+
             if let Some(cursor) = cursor {
                 let target = if self.focused {
                     Target::Cursor { rows: at as isize - cursor.at as isize, columns: 0 }
@@ -196,6 +201,7 @@ impl<'a> Table<'a> {
             if cursor.is_some_and(|cursor| cursor.at == at) {
                 canvas.select(Rect { y, height: 1, ..inner }, self.focused);
             }
+
             let (sign, style) = if marked {
                 ("●", canvas.theme.marked)
             } else {
