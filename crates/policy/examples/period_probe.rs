@@ -5,6 +5,7 @@
 //! `scripts/bench period`
 
 #![expect(clippy::disallowed_types, reason = "this is no policy: it measures it")]
+#![expect(clippy::indexing_slicing, reason = "the probe indexes only what it has built")]
 
 use std::error::Error;
 use std::time::Instant;
