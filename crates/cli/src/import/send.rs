@@ -69,13 +69,16 @@ pub(super) async fn submit_remaining<A: Api>(
                 resume: directory.map(|_| job.resume()),
             }));
         };
+
         any_changed |= changed;
         all_warnings.extend(warnings);
         (job.applied, job.attempt) = (number, 0);
         save(&job, directory.as_deref(), out)?;
+
         let rows = batch.rows.len() as u64;
-        let line =
-            format!("batch {number} of {total}: {}, revision {revision}", counted(rows, "row"));
+        // Memberships and opening hours follow their rows, in batches of their own.
+        let content = if rows == 0 { "related changes".to_owned() } else { counted(rows, "row") };
+        let line = format!("batch {number} of {total}: {content}, revision {revision}");
         progress.batch(&line, rows, out)?;
         if let Some(on_batch) = out.on_batch {
             on_batch(number);

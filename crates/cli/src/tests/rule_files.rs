@@ -66,7 +66,8 @@ fn a_typo_does_not_pass_as_the_denial_of_a_rule() {
 #[test]
 fn a_store_sheet_carries_weekly_hours() {
     let fake = shop();
-    done(&fake, &format!("import stores {} --yes", file(&fake, "stores.csv", SHEET)));
+    let import = done(&fake, &format!("import stores {} --yes", file(&fake, "stores.csv", SHEET)));
+    assert_has(&import.stderr, "batch 2 of 2: related changes, revision");
     assert_has(&done(&fake, "export stores").stdout, ",Mon-Fri 09:00-17:00\n");
 }
 
